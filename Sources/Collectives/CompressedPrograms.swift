@@ -10,8 +10,8 @@ public struct CompressedPrograms: RankPrograms {
         case ring(messageBytes: [Int])
         case parameterServer(messageBytes: Int)
         case gathered(messageBytes: Int)
-        /// For each number in `floats`: coding, then a ring AllReduce of this many floats. After the last one, coding
-        /// once more.
+        /// One ring AllReduce per entry of `floats`, which gives its length. The codec runs before each AllReduce and
+        /// after the last one.
         case sums(floats: [Int])
     }
 

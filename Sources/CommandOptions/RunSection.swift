@@ -18,7 +18,7 @@ public struct RunSection: OptionSection {
             help: [
                 .train: "Algorithms from `relaxed algorithms`, separated by commas. Default: chosen from the data.",
                 .staleness: "Algorithms from `relaxed algorithms`, separated by commas. Default: asgd,hogwild.",
-                .theory: "Algorithms, separated by commas. Default: seven, which show all theorems.",
+                .theory: "Algorithms, separated by commas. Default: seven that cover all theorems.",
                 .benchCollectives: "The collectives to time, separated by commas.",
             ]),
         example: "hogwild")
@@ -77,14 +77,14 @@ public struct RunSection: OptionSection {
 
     public let targetLoss = number(
         "target-loss", "loss",
-        "Stop at this loss. For report: compare the seconds and bytes until this loss.",
+        "Stop at this loss. For report: compare seconds and bytes to reach this loss.",
         [.train, .staleness, .advise, .report],
         OptionTraits(
             rareVerbs: .training,
             help: [
                 .train: "Stop at this loss.", .staleness: "Stop at this loss.",
-                .advise: "Compare the times until this loss. Default: nearly that of synchronous SGD.",
-                .report: "Compare the seconds and bytes until this loss.",
+                .advise: "Loss to reach. Default: just above the lowest loss of synchronous SGD.",
+                .report: "Compare seconds and bytes to reach this loss.",
             ]))
 
     public let maxSeconds = time(

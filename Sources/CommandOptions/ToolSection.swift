@@ -63,8 +63,8 @@ public struct ToolSection: OptionSection {
     // For `relaxed predict` and `relaxed data info`.
     public let write = choice(
         "write", "what", ["labels", "scores", "probabilities"],
-        "What to write to --out for each row: labels (default), scores or probabilities; with several classes one for each, "
-            + "in the order of the labels.", [.predict])
+        "What --out gets for each row: labels (default), scores or probabilities. Multiclass models write "
+            + "one score per class, in label order.", [.predict])
     public let top = count(
         "top", in: 0...1_000_000_000,
         """
@@ -98,7 +98,7 @@ public struct ToolSection: OptionSection {
         "Output format: libsvm or csv. Default: csv if FILE ends in .csv, otherwise libsvm.", [.dataConvert])
 
     public let like = file(
-        "like", "Number categories and classes as in this file, for instance the training data.", [.dataConvert])
+        "like", "Use the category and class numbers of this file, such as the training data.", [.dataConvert])
 
     // For `relaxed data generate`.
     public let rows = count(

@@ -15,7 +15,7 @@ public struct CodecHeader: Sendable {
 
     /// The codec's name, for error messages.
     public var name: String { literalName.description }
-    // A StaticString, because reading a header must not count references.
+    // A StaticString, so that reading a header needs no reference counting.
     private let literalName: StaticString
     private let word: UInt64
 

@@ -30,7 +30,7 @@ public final class CountSketchCodec: SummedCodec {
         settings: [
             SettingFacts("rows", default: "5", "rows of the table, 1 to 255"),
             SettingFacts("width", default: nil, "floats in a row. Default: d / 50"),
-            SettingFacts("recover", default: "all", "`all` estimates, or only the largest with `top-k`"),
+            SettingFacts("recover", default: "all", "estimates to keep: `all` or the largest (`top-k`)"),
             SettingFacts("k", default: nil, "with `top-k`: number of estimates to keep. Default: d / 100"),
         ],
         forms: [

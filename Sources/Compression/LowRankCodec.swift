@@ -29,7 +29,7 @@ public final class LowRankCodec: SummedCodec {
         settings: [
             SettingFacts("rank", default: "4", "rank of the approximation"),
             SettingFacts("rows", default: nil, "rows of the matrix. Default: about sqrt(d)"),
-            SettingFacts("start", default: "warm", "`warm`, from the last message, or `random`"),
+            SettingFacts("start", default: "warm", "`warm` (reuse the last factor) or `random`"),
         ],
         forms: [.init(bytes: "4 rank (rows + columns)", isUnbiased: false, alpha: "1")], examples: ["low-rank:rank=4"])
 

@@ -109,7 +109,8 @@ struct CSVLayout {
                 categories.allSatisfy({ Set($0 ?? []).count == $0?.count ?? 0 })
             else {
                 throw InputError(
-                    at: name, found: "one column that matches two of the training data", expected: "distinct columns")
+                    at: name, found: "one column that matches two columns of the training data",
+                    expected: "distinct columns")
             }
         } else {
             let ignored = try options.ignored.map { wanted throws(InputError) in

@@ -53,7 +53,8 @@ internal import Platform
         }
     }
 
-    /// The same columns with other values for indicators. `scaled` converts 0, 1 and NaN in a column.
+    /// A copy with rescaled indicators. `scaled` maps an indicator's value (0, 1 or NaN) and its column to the new
+    /// value.
     func scaled(_ scaled: (_ value: Double, _ column: Int) -> Float) throws(InputError) -> PackedColumns {
         try PackedColumns(
             categories: fields.map(\.categories), off: { scaled(0, $0) }, on: { scaled(1, $0) },

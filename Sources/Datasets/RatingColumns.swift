@@ -22,7 +22,7 @@ struct RatingColumns {
         "joke",
         "restaurant", "game", "recipe", "article", "course", "place", "beer", "sku", "iid",
     ]
-    /// Words in the names of columns that have neither users nor items nor ratings.
+    /// A column whose name contains one of these words is not taken for the user, the item or the rating.
     private static let never = [
         "time", "date", "review", "comment", "text", "summary", "genre", "helpful", "index", "year",
     ]

@@ -230,7 +230,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
         } else if index > greatestIndex {
             expected = "an index from 0 to \(greatestIndex)"
         } else if index <= previous {
-            expected = "an index above \(previous), the one before it"
+            expected = "an index above the previous index \(previous)"
         } else {
             expected = "a value that is a finite 32-bit float"
         }

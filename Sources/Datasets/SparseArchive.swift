@@ -46,7 +46,7 @@ struct SparseArchive {
     /// The whole numbers of an array, each within `range`.
     private func numbers(_ array: String, in range: ClosedRange<Int>) throws(InputError) -> [Int] {
         guard let found = arrays[array] else {
-            throw InputError(at: name, found: "no array \(array)", expected: "those of scipy.sparse.save_npz")
+            throw InputError(at: name, found: "no array \(array)", expected: "a file from scipy.sparse.save_npz")
         }
         var numbers: [Int] = []
         numbers.reserveCapacity(found.values.count)
@@ -73,7 +73,7 @@ struct SparseArchive {
             zip(ends, ends.dropFirst()).allSatisfy({ $0 <= $1 })
         else {
             throw InputError(
-                at: name, found: "arrays that do not fit each other", expected: "those of scipy.sparse.save_npz")
+                at: name, found: "arrays that do not fit each other", expected: "a file from scipy.sparse.save_npz")
         }
         if let place = (0..<values.count).first(where: { !Float(values[$0]).isFinite }) {
             let row = ends.lastIndex { $0 <= place } ?? 0

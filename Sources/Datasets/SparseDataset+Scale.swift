@@ -38,7 +38,8 @@ extension SparseDataset {
         let greatest = unsafe maxima.pointer[largest]
         return
             "feature \(largest + (countsFromZero ? 0 : 1)) reaches \(greatest.short), but most others at most \(usual.short); "
-            + "a step size that suits it hardly changes their weights: divide its values by \(greatest.short), or train on a table, whose columns "
+            + "a step size small enough for this feature hardly changes the other weights: "
+            + "divide its values by \(greatest.short), or train on a table, whose columns "
             + "are scaled (relaxed data convert)"
     }
 }

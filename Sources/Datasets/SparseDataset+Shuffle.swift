@@ -14,7 +14,7 @@ extension SparseDataset {
 
     private func moved(to order: RowPermutation, team: WorkerTeam) throws(InputError) -> SparseDataset {
         let (count, workers, current, length) = (rowCount, team.count, permutation, order.groupLength)
-        // For each group of neighbours that stay together: its first row here.
+        // Adjacent rows move in groups. This holds the current position of each group's first row.
         let sources = try PageBuffer<UInt32>(count: (count + length - 1) / length)
         let offsets = try PageBuffer<Int>(count: count + 1)
         let indices = try PageBuffer<UInt32>(count: nonzeroCount, hugePages: true)

@@ -145,8 +145,8 @@ internal import Platform
         return start
     }
 
-    /// Whether a line below the column names has units, such as `[kg]`. Units are short texts above numbers. Above
-    /// texts, the line has empty fields.
+    /// Whether a line below the column names has units, such as `[kg]`. Each field must be empty, a dash, or a short
+    /// text in a column that has a number in the next line.
     private func hasUnits(_ line: TextSample.Line, above next: TextSample.Line) throws(CSVFault) -> Bool {
         let (units, row) = (try fields(of: line), try fields(of: next))
         guard units.count == row.count, units.contains(where: { !$0.isEmpty }) else { return false }

@@ -5,7 +5,7 @@ public import Platform
 /// The last rank and rank 0 do exchange messages, with weight 0, so that the end of a run reaches every rank.
 public struct Disconnected: Graph {
     public static let facts = GraphFacts(
-        name: "disconnected", summary: "the last rank is alone, all others are connected: a control", source: "5.1, W_3"
+        name: "disconnected", summary: "control case: all ranks are connected except the last", source: "5.1, W_3"
     )
 
     public let workers: Int

@@ -31,7 +31,8 @@ internal import Synchronization
         unsafe pointer = atomics(UnsafeMutablePointer(mutating: floats.baseAddress!))
     }
 
-    /// Passes plain floats, of which there must be some, to `body` as a model, without copying them. `body` must not change or keep the model.
+    /// Passes `floats` to `body` as a model, without copying them. `floats` must not be empty. `body` must not change
+    /// or keep the model.
     package static func reading<Result, Failure: Error>(
         _ floats: Span<Float>, _ body: (SharedParameters) throws(Failure) -> Result
     ) throws(Failure) -> Result {

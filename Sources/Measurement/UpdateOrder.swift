@@ -3,7 +3,7 @@
 public final class UpdateOrder {
     /// The most memory for all traces of a run, in bytes.
     public static let mostBytes = 64 << 20
-    /// The largest number of workers for which the matrix `delayedBy` is computed. Nobody reads a larger one.
+    /// The largest number of workers for which the matrix `delayedBy` is computed. A larger matrix would be unreadable.
     public static let mostWorkers = 256
     /// The most additions to the matrix per segment, which take some tenths of a second. Further updates are left out
     /// of the matrix.

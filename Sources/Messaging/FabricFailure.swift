@@ -44,7 +44,7 @@ final class FabricFailure: Sendable {
 }
 
 /// Flags for waiting loops: whether the run is over, and which ranks have left it. This is a plain pointer, because
-/// counting references would make all ranks write to the same cache line.
+/// reference counting would make all ranks write to the same cache line.
 @safe struct FailureSignals: @unchecked Sendable {
     // Sendable: the pointer never changes, its memory is only accessed atomically, and the fabric outlives its ranks.
 

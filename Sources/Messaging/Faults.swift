@@ -67,7 +67,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
         func rounds() throws(InputError) -> Range<UInt64> {
             let numbers = words.suffix(2).compactMap { UInt32($0) }
             guard numbers.count == 2, numbers[1] > 0 else {
-                throw refusal("rounds \"\(words[2]):\(words[3])\"", "the first round, from 0, and how many, at least 1")
+                throw refusal("rounds \"\(words[2]):\(words[3])\"", "FROM of at least 0 and ROUNDS of at least 1")
             }
             return UInt64(numbers[0])..<UInt64(numbers[0]) + UInt64(numbers[1])
         }

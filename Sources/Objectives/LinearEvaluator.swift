@@ -40,7 +40,7 @@ public final class LinearEvaluator {
         sums = try PageBuffer(count: parts)
         scores = try PageBuffer(count: data.rowCount)
         gradients = try PageBuffer(count: 0)
-        // The keys that an AUC sorts, in an array that grows.
+        // Counts the memory of the growing array of sort keys that the AUC needs.
         try MemoryCount.add(12, times: data.rowCount)
         let labels = unsafe UnsafeBufferPointer(start: data.rows.labels, count: data.rowCount)
         let mean = unsafe labels.reduce(0.0) { $0 + Double($1) } / Double(max(1, data.rowCount))

@@ -12,7 +12,7 @@ public enum ByteOrderMark {
         }
         if let compression = FileCompression(head: Array(head.prefix(FileCompression.headBytes))) {
             throw InputError(
-                at: name, found: "compressed data", expected: "the text itself, as \(compression.unpacker) unpacks it")
+                at: name, found: "compressed data", expected: "plain text; unpack it with \(compression.unpacker)")
         }
         return head.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
     }

@@ -72,7 +72,7 @@ extension TrainingTables {
             // In a short run, a large part of the time can pass before the last worker starts and after the first one ends.
             let together = staleness.shareTogether.flatMap { $0 < 0.95 ? $0 : nil }
             return "from read to write: \(percent(share)) of the workers' time"
-                + (together.map { "; other workers were busy in \(percent($0)) of it" } ?? "")
+                + (together.map { "; other workers were busy for \(percent($0)) of that time" } ?? "")
         }
     }
 
@@ -105,7 +105,7 @@ extension TrainingTables {
             return nil
         }
         return "oldest neighbour model (of \(Quantity.grouped(all.count)) pairs): worker \(last.worker) mixes in the "
-            + "model of worker \(last.neighbour) \(Quantity.number(last.mean)) iterations behind its own on average, "
+            + "model of worker \(last.neighbour), which is \(Quantity.number(last.mean)) iterations behind on average, "
             + "at most \(last.max)"
     }
 
@@ -150,10 +150,10 @@ extension TrainingTables {
         guard let matrix = staleness.delayedBy else { return "" }
         let covered = Double(staleness.delayedByCount ?? staleness.all.count) / Double(max(1, staleness.all.count))
         let updates = staleness.perWorker.map { UInt64((Double($0.count) * covered).rounded()) }
-        return "\nupdates by the column's worker "
+        return "\nrow i, column j: updates by worker j "
             + (staleness.counts == .mergeDelay
-                ? "between two merges of the row's, on average"
-                : "that an update of the row's missed, on average")
+                ? "between two merges of worker i, on average"
+                : "missed per update of worker i, on average")
             + (covered < 1 ? " over \(Quantity.grouped(staleness.delayedByCount ?? 0)) updates" : "") + "\n"
             + TerminalMatrix(matrix, updates: updates).rendered()
     }

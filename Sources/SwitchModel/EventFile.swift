@@ -167,7 +167,7 @@ public struct EventFile {
             position += 1
         }
         guard current != nil else {
-            throw error(at: start - 1, found: "a string without end", expected: "a closing \"")
+            throw error(at: start - 1, found: "an unterminated string", expected: "a closing \"")
         }
         position += 1
         return String(decoding: bytes[start..<position - 1], as: UTF8.self)
@@ -213,7 +213,9 @@ public struct EventFile {
             units.append(unit)
             position += 4
         }
-        guard current != nil else { throw error(at: start - 1, found: "a string without end", expected: "its end \"") }
+        guard current != nil else {
+            throw error(at: start - 1, found: "an unterminated string", expected: "a closing \"")
+        }
         position += 1
         return text + String(decoding: units, as: UTF16.self)
     }
@@ -281,7 +283,7 @@ public struct EventFile {
         let isVisible = found.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0 != "\u{FFFD}" && $0.value != 0x7F }
         return error(
             at: position,
-            found: found.isEmpty ? "the end of the file" : isVisible ? "\"\(found)\"" : "a byte that is no text",
+            found: found.isEmpty ? "the end of the file" : isVisible ? "\"\(found)\"" : "an unprintable byte",
             expected: expected)
     }
 

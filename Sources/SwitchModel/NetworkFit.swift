@@ -3,7 +3,7 @@ public struct NetworkFit: Sendable, Equatable, Encodable {
     /// A measured time, and how often the model counts each of the two constants in it.
     public struct Sample: Sendable {
         public let seconds: Double
-        /// How many times t_latency the time contains.
+        /// The coefficient of t_latency in the modelled time.
         public let latencies: Double
         /// Megabytes (of 10^6 bytes) that are transferred one after the other.
         public let megabytes: Double

@@ -61,7 +61,7 @@ import Testing
                 let floats = Array(vector[start..<start + size])
                 let norm = floats.reduce(0) { $0 + Double($1) * Double($1) }.squareRoot()
                 let step = float(bytes, at)
-                // The step is rounded up to as many bits as the levels leave.
+                // The step is rounded up to fewer mantissa bits, so that every level times the step is exact.
                 #expect(
                     Double(step) >= norm / Double(s) && Double(step) <= norm / Double(s) * (1 + Double(2 * s) / 0x1p24))
                 let expected = levels(

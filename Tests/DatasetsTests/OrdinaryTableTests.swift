@@ -47,7 +47,7 @@ import Testing
             let bytes = try scratch.output(of: "gzip", "-c", path)
             forms.append(("gzip", try DataInput(scratch.file("data.csv.gz", Array(bytes)))))
         }
-        // Where a comma has another meaning, or stands beside other separators, tabs make another table.
+        // Replacing commas with tabs would change the table if it has decimal commas, quotes or other separators.
         let hasDecimalCommas = text.contains(" ") && !text.contains(", ") && !text.contains("\n,")
         let isPlain =
             text.contains(",") && !hasDecimalCommas && !text.contains { "\";\t|:".contains($0) }

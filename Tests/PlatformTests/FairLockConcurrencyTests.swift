@@ -61,8 +61,8 @@ import Testing
 
     @Test(arguments: [0, 1]) func `nobody waits for those that sleep`(spins: Int) throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
-        // The other thread can sleep when its turn comes. With this patience, a thread that waited for it would wait
-        // forever.
+        // The other thread may be asleep when its turn comes. `patience` is unlimited, so the test hangs if the lock
+        // waits for a sleeping thread.
         let lock = FairLock(threads: 2, spins: spins, patience: .max)
         let isHeld = Atomic(false)
         let shared = Unprotected()

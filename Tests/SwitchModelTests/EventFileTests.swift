@@ -46,12 +46,12 @@ import Testing
         ("[{\"at\":5,\"\\u0061t\":6", "1:20", "a second \"at\""),
         ("[{\"a\":\"x\\q\"", "1:9", "an escape that JSON does not have"),
         ("[{\"a\":\"\\u00g1\"", "1:8", "an escape that JSON does not have"),
-        ("[{\"a\":\"\\", "1:7", "a string without end"),
-        ("[{\"at", "1:3", "a string without end"),
+        ("[{\"a\":\"\\", "1:7", "an unterminated string"),
+        ("[{\"at", "1:3", "an unterminated string"),
         ("[{\"at\":1,\"from\":2,\"to\":2,\"megabytes\":1}]", "1:2", "an event from rank 2 to itself"),
         ("[{\"at\":1,\"from\":2,\"to\":1,\"megabytes\":1},]", "1:41", "\"]\""),
         ("[{\"at\":1,\"from\":2,\"to\":1,\"megabytes\":1}] x", "1:42", "\"x\""),
-        ("[{\"x\":tru}]", "1:7", "\"tru\""), ("\u{1F}", "1:1", "a byte that is no text"),
+        ("[{\"x\":tru}]", "1:7", "\"tru\""), ("\u{1F}", "1:1", "an unprintable byte"),
     ])
     func `an error names line, column and what stands there`(text: String, place: String, found: String) {
         let error = #expect(throws: InputError.self) { try self.parse(text) }

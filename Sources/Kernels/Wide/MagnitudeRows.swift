@@ -93,7 +93,7 @@ public func wideCollectMagnitudes(
     return found
 }
 
-/// Appends those of 64 elements whose bits are set.
+/// Appends each element of a block of 64 whose bit is set in `mask`.
 @inline(__always)
 private func append(
     _ mask: UInt64, _ from: UnsafePointer<Float>, _ first: UInt16, _ places: UnsafeMutablePointer<UInt16>,

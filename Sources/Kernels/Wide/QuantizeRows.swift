@@ -252,7 +252,8 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
         return (found.low + 0, found.high + 0)
     }
 
-    /// Step (or, with one bit, the second knob) and factor of a bucket; NaNs if its range is too small or too large for simple arithmetic.
+    /// The step and the factor of a bucket. With one bit, `step` is the upper of the two quantization values. Both are
+    /// NaN if the bucket's range is too small or too large for simple arithmetic.
     @inline(never) private func knobs(_ low: Float, _ high: Float, _ bits: UInt32) -> (step: Float, factor: Float) {
         if let map = unsafe map { return unsafe (map[1], map[4]) }
         let levels = Float(1 &<< bits &- 1)

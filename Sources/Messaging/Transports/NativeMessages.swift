@@ -2,8 +2,8 @@ internal import Platform
 
 /// Messages through shared memory between one rank and all others.
 ///
-/// This is a pointer and not a class. A message takes only 40 ns, and counting references would double that. The
-/// creator must call `deallocate`. The fabric owns everything that this refers to.
+/// This is a pointer and not a class. A message takes only 40 ns, and reference counting would double that. The creator
+/// must call `deallocate`. The fabric owns everything that this refers to.
 @safe struct NativeMessages {
     @unsafe private struct Own {
         let rank: Int

@@ -286,7 +286,8 @@ enum PageDrawing {
 
     /// The `svg` element with the page's colours, without the definitions that `shapes` replaces.
     ///
-    /// `plots` has the index in the key for each plot. The plot with index 3 gets the class `k3`, which the key uses to hide it.
+    /// `plots` gives the legend entry of each plot. A plot with entry 3 gets the class `k3`, which the legend uses to
+    /// hide it.
     static func element(_ drawing: String, title: String, plots: [Int] = []) -> String {
         guard let start = drawing.firstRange(of: "<svg") else { return "" }
         var text = String(drawing[start.lowerBound...])

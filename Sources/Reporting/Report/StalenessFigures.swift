@@ -153,7 +153,7 @@ extension ReportFigures {
                 Figure(
                     known.count > 1 ? "delays-\(index + 1)" : "delays", title: "Who delayed whom: " + label,
                     caption:
-                        "How many updates by the column's worker an update of the row's worker missed, on average.",
+                        "Row i, column j: the mean number of worker j's updates that a gradient of worker i missed.",
                     x: .init("delaying worker"), y: .init("delayed worker"), .matrix(rows))
             }
             var drawn = figure(means)

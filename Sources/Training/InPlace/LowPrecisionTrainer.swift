@@ -108,8 +108,8 @@ final class LowPrecisionTrainer: Engine, @unchecked Sendable {
         return (seconds, isFinite)
     }
 
-    /// The factor by which parameters can grow until the next adjustment: a little more than the rows, of which there
-    /// have been `before` and will be `after`, in any unit. 16 bits have precision to spare, and leave four times as much.
+    /// The factor by which parameters may grow until the next adjustment: a little more than `after` / `before`, the
+    /// growth in the number of processed rows. 16 bits have precision to spare, so their factor is four times as large.
     private func room(from before: Int, to after: Int) -> Float {
         max(Self.leastRoom, 1.1 * Float(after) / Float(before)) * (bits == 16 ? 4 : 1)
     }

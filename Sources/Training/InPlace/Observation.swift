@@ -151,8 +151,8 @@ final class Observation {
     }
 }
 
-/// Applies the default method to a run whose updates were all stamped. It only uses the stamps that this method would
-/// have taken.
+/// Computes what the default method, `sampled`, would report for a run in which every update has timestamps. It uses
+/// only the timestamps that sampling would have taken.
 final class MethodComparison {
     private final class Part: @unchecked Sendable {
         // Sendable: between stretches, one thread of the team writes it. Otherwise only the coordinator uses it.

@@ -55,7 +55,7 @@ public final class LinearProblem: MinibatchProblem {
         return derivative * value
     }
 
-    /// The shares of the penalty in steps on single rows, computed on first use; nil without a penalty.
+    /// How the L2 penalty is divided among single-row steps. Computed on first use; nil without a penalty.
     func rowPenalty() throws(InputError) -> SparsePenalty? {
         guard objective.l2 > 0 else { return nil }
         if let counted = counted.withLock({ $0 }) { return counted }

@@ -254,8 +254,8 @@ extension RatingsProblem: InPlaceProblem {
         func place(_ k: Int) -> ParameterPointer {
             unsafe model + (k < count ? factors.user &+ k : factors.item &+ k &- count)
         }
-        // The factors are changed in a copy first. The replaced value of the watched one differs from its copied value exactly if another worker's
-        // update came in between. That update is now lost.
+        // The factors are changed in a copy first. If the monitored coordinate no longer has the copied value when it
+        // is overwritten, another worker has updated it in between. That update is now lost.
         let overwritten = unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: 4 * count) { memory in
             let (old, new) = unsafe (memory.baseAddress!, memory.baseAddress! + 2 * count)
             unsafe copyFactors(factors, to: old)

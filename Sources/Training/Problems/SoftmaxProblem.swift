@@ -206,8 +206,8 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
         let (nonzero, watched) = coordinate.quotientAndRemainder(dividingBy: classes)
         let first = unsafe Int(rows.indices[start + nonzero]) &* classes
         unsafe applyNonzeros(start, nonzero, derivatives, stepSize, to: model)
-        // The weights of this feature are changed in a copy first. The replaced value of the watched one differs from its copied value exactly if
-        // another worker's update came in between. That update is now lost.
+        // The weights of this feature are changed in a copy first. If the monitored coordinate no longer has the copied
+        // value when it is overwritten, another worker has updated it in between. That update is now lost.
         let overwritten = unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: 2 * classes) { memory in
             let (old, new) = unsafe (memory.baseAddress!, memory.baseAddress! + classes)
             for k in 0..<classes { unsafe old[k] = model[first &+ k].load(ordering: .relaxed) }

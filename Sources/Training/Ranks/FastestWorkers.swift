@@ -75,7 +75,7 @@ struct FastestWorkers {
     }
 
     private func work(_ worker: RankWorker, over communicator: Communicator) throws {
-        // A worker reads one model for each step. The model after the last step is then the last one that the server sends.
+        // A worker receives exactly one model per step, so it ends with the last model that the server sends.
         while let step = try worker.nextStep() {
             if try communicator.tryReceive(into: worker.x, from: worker.server) {
                 worker.skipGradient()

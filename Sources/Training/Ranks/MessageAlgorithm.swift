@@ -59,8 +59,8 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
 
     /// Bytes that rank `rank` allocates in addition to x and the gradient: see `Vector.byteCount`. Default: 0.
     ///
-    /// The run counts the buffers that `prepare` allocates, so most algorithms need not say anything. If this is more,
-    /// the rest counts as memory that `run` allocates later.
+    /// The run counts the buffers that `prepare` allocates, so most algorithms can keep the default. Bytes beyond those
+    /// buffers count as memory that `run` allocates later.
     func memoryBytes(rank: Int) -> Int
 
     /// Floats of server state next to the window of the parameters: see `Window.serverState`. Default: 0.

@@ -48,7 +48,7 @@ struct ModelServers: Sendable {
         let pieces = settings.take("pieces")
         if let pieces, isAtomic {
             throw InputError(
-                at: place, found: "pieces=\(pieces) without atomic=no", expected: "atomic=no, which pieces needs")
+                at: place, found: "pieces=\(pieces) without atomic=no", expected: "both settings together")
         }
         guard let count = Int(pieces ?? "8"), (2...1_024).contains(count) else {
             throw InputError(

@@ -154,7 +154,7 @@ public struct Neighbourhood: Sendable {
         /// The sum of `weights`.
         let others: Float
 
-        /// See `Neighbourhood.mix`. This is a method of the round, because copying the round would count references to
+        /// See `Neighbourhood.mix`. This is a method of the round, because copying the round would retain and release
         /// each of its arrays.
         func mix(
             _ x: Vector, into mixed: Vector, from first: Int, step t: UInt64, under faults: Faults,

@@ -27,8 +27,8 @@ extension ReplayableAlgorithm {
         x.descend(delayed.size(stepSize, tau: tau), along: g)
     }
 
-    /// The problem if `SparseSteps` take the steps: linear models on sparse rows, in shared memory. Clipping needs the
-    /// whole gradient.
+    /// The problem, if `SparseSteps` can train it: a linear model on sparse rows in shared memory. Nil with clipping,
+    /// which needs the whole gradient.
     var linearProblem: LinearProblem? {
         isNative && !needsVectors && plan.options.stepRule.clipNorm == nil ? plan.problem as? LinearProblem : nil
     }

@@ -4,7 +4,7 @@
 internal import Measurement
 internal import Platform
 
-/// The staleness of one worker's updates of one window, and which of the window's updates they were.
+/// Records the staleness of one worker's updates of a window, and their positions among all updates of that window.
 final class WindowObserver: @unchecked Sendable {
     // Sendable: it is written under the window's lock, or by the only rank that is running, and it is read in pauses.
 

@@ -82,7 +82,7 @@ public struct DelayedStep: Sendable {
             let least = factors.count
             guard least > 0 || tau == 0 else { throw refuse("tau 0 in the first line") }
             guard (least...largestTau).contains(tau) else {
-                throw refuse("tau above \(least - 1), that of the line before, and at most \(largestTau)")
+                throw refuse("tau above \(least - 1) (the previous line's tau) and at most \(largestTau)")
             }
             if let last = factors.last {
                 factors += Array(repeating: last, count: tau - least)

@@ -246,7 +246,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
         if !asked.isWithData {
             remarks.append(
-                "the advice is the mildest relaxation within \(NetworkAdvice.slack) times the shortest time per gradient"
+                "the advice is the candidate closest to synchronous SGD that takes at most "
+                    + "\(NetworkAdvice.slack) times as long per gradient as the fastest"
             )
             if chosen.speedUp > 1.05 {
                 let most = Quantity.number(chosen.speedUp, digits: 3)

@@ -71,7 +71,7 @@ struct SweepRecord: AdviceText {
         let rule =
             asked.isWithData
             ? "the fastest to reach a loss of \(Quantity.number(asked.targetLoss ?? 0, digits: 5))"
-            : "the mildest within 1.25 times the shortest time per gradient"
+            : "the closest to synchronous SGD that is at most 25% slower than the fastest"
         let (head, foot) = (asked.line(""), "\(legend): \(rule)\n")
         return width == nil
             ? head + "\n" + map.rendered(width: nil) + foot

@@ -81,7 +81,7 @@ enum SweptCollective: Hashable {
         let own = factor(rank)
         for i in 0..<vector.count { unsafe vector[i] = Float(own * (1 + i % 31)) }
         try communicator.barrier()
-        /// The number of elements in the range that are not `factor` times those of rank 0, whose factor is 1.
+        /// Counts the elements in `range` that differ from `factor` times the input of rank 0.
         func wrong(_ found: UnsafeBufferPointer<Float>, _ range: Range<Int>, factor: Int) -> Int {
             range.count { i in unsafe found[i] != Float(factor * (1 + i % 31)) }
         }

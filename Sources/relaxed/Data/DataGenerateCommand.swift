@@ -23,7 +23,7 @@ extension VerbCommand {
 struct GenerateSparseCommand: VerbCommand {
     static let verb = Verb.generateSparse
     static let configuration = described(
-        "Write sparse rows of two classes, with features as frequent as words.",
+        "Write sparse rows of two classes, with Zipf-distributed features.",
         more: """
             Writes LIBSVM text. The feature of rank r is drawn with a probability proportional to 1 / (r + 30). Every \
             value is 1 / sqrt(nonzeros). The label is the sign of the sum of the features' hidden weights, but one \
@@ -75,8 +75,8 @@ struct GenerateRatingsCommand: VerbCommand {
         "Write ratings from a random matrix factorisation, with noise.",
         more: """
             Writes CSV with the columns user, item and rating. A rating is 3.5 + b_u + c_i + <p_u, q_i> + noise. The \
-            biases b and c have standard deviation 0.3, and <p_u, q_i> has 1. That of the noise, --noise, is the best \
-            possible root mean squared error.
+            biases b and c have standard deviation 0.3, and <p_u, q_i> has 1. The best possible RMSE is --noise, the \
+            standard deviation of the noise.
             """)
 
     @OptionGroup var arguments: VerbArguments<Self>
@@ -164,7 +164,8 @@ private struct QuadraticRows {
         guard 2 * parameters * workers <= 100_000_000 else {
             throw InputError(
                 at: "\(tools.parameters)", found: "\(parameters) for \(workers) workers",
-                expected: "at most \(50_000_000 / workers): each needs 2 rows per worker, of 100000000 in all")
+                expected: "at most \(50_000_000 / workers): each parameter needs 2 rows per worker, "
+                    + "and the limit is 100000000 rows")
         }
         if workers == 1 && varsigma > 0 {
             throw InputError(at: "\(tools.varsigma)", "needs \(Options.run.workers) 2 or more")

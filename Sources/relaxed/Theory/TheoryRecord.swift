@@ -208,7 +208,7 @@ struct TheoryRecord: JSONRecord {
             [
                 .text("algorithm") { $0.name }, .text("theorem") { $0.forecast.theorem.rawValue },
                 .number("T") { Quantity.count($0.forecast.iterations) },
-                .number("gamma, printed") { Quantity.number($0.forecast.stepSize(.asPrinted)) },
+                .number("gamma (book)") { Quantity.number($0.forecast.stepSize(.asPrinted)) },
                 .number("gamma") { Quantity.number($0.forecast.stepSize(.corrected)) },
                 .number("bound") { Quantity.number($0.forecast.bound.total, digits: 3) },
             ] + causes.map { cause in .number(cause) { $0.terms[cause].map { Quantity.number($0, digits: 3) } ?? "" } })

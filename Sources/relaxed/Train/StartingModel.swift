@@ -79,7 +79,8 @@ struct StartingModel {
                 try require(
                     hasIntercept == intercept,
                     hasIntercept ? "a model with an intercept" : "a model without an intercept",
-                    intercept ? "one, as \(options.intercept) says" : "none, as \(options.noIntercept) says")
+                    intercept
+                        ? "an intercept, as \(options.intercept) says" : "no intercept, as \(options.noIntercept) says")
             }
         case .ratings(let model):
             try require(

@@ -105,7 +105,7 @@ final class TrainingDisplay {
         }
     }
 
-    /// Call this after all runs, of which there must be at least one.
+    /// Call this after all runs. There must be at least one run.
     func end() {
         guard let running, let first = records.first else { return }
         if let hidden { running.show(evaluationTable?.line(hidden) ?? "") }

@@ -51,7 +51,7 @@ import Testing
         return (placement.workers, topology.lastCaches)
     }
 
-    /// Workers of which only the node matters.
+    /// Workers for tests in which only their NUMA nodes matter.
     private static func workers(_ count: Int, perNode: Int) -> [Placement.Worker] {
         (0..<count).map {
             Placement.Worker(

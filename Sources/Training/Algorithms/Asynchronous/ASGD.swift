@@ -16,7 +16,7 @@ public struct ASGD: ReplayableAlgorithm {
         settings: ModelServers.settings + [
             SettingFacts(
                 "read", default: "sent",
-                "when a pull copies the model: when it is `sent`, or when it is `asked` for, so that copies wait for the server's port"
+                "when the server copies the model: `sent` (as it sends) or `asked` (on request; the copy then queues)"
             ),
             DelayedStep.setting,
         ],

@@ -69,7 +69,7 @@ extension RunRecord.LowPrecision {
         var text: FigureText =
             "\(bits)-bit parameters in units of \(.number(Double(unit), digits: 3)), rounding \(rounding)"
         if limitedParameters > 0 {
-            text += "; parameters at the end of their range when the unit was changed: \(.count(limitedParameters))"
+            text += "; saturated parameters, summed over all range checks: \(.count(limitedParameters))"
         }
         return AlgorithmFigure("lowPrecision", self, text: text)
     }

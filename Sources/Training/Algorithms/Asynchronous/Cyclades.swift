@@ -46,7 +46,8 @@ private final class CycladesTrainer: SharedTrainer {
         guard let problem = run.problem as? LinearProblem else { preconditionFailure("\(run.problem) is not linear") }
         self.run = run
         self.problem = problem
-        // The order and the visits of the rows, and each worker's last row with each feature.
+        // Counts the memory for the row order, the row visits, and each worker's table of the last row that used each
+        // feature.
         try MemoryCount.add(16, times: problem.rowCount)
         try MemoryCount.add(4 * problem.parameterCount, times: run.team.count)
         penalty = try problem.rowPenalty()

@@ -12,7 +12,7 @@ public struct SSP: ReplayableAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "ssp", summary: "asgd, but workers wait if they are too far ahead",
         section: "4; Ho et al. 2013", theorem: .asynchrony,
-        settings: [SettingFacts("bound", default: "4", "s, most updates a worker may be ahead"), DelayedStep.setting],
+        settings: [SettingFacts("bound", default: "4", "s, a worker's maximum lead in updates"), DelayedStep.setting],
         options: [.recordOrder])
 
     private let bound: UInt64

@@ -13,7 +13,7 @@ public import Platform
 /// the mean gradient, whatever the codec does.
 public struct ChocoSGD: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
-        name: "choco-sgd", summary: "dsgd with a consensus step, for codecs that lose much",
+        name: "choco-sgd", summary: "dsgd with a consensus step, for very lossy codecs",
         section: "Koloskova et al. 2019",
         settings: GraphSettings.facts + [
             SettingFacts("step", default: "0.04", "eta, how far models move towards their neighbours', at most 1")

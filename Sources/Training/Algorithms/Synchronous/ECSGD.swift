@@ -19,7 +19,8 @@ public struct ECSGD: MessageAlgorithm {
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedExchange(
             run, codec: "sign", collectives: [.multiServer, .parameterServer, .natural],
-            insteadOfOthers: "; csgd with \(Options.exchange.errorFeedback) takes any", hasFeedback: true)
+            insteadOfOthers: "; csgd with \(Options.exchange.errorFeedback) supports every collective",
+            hasFeedback: true)
     }
 
     public func ranks(workers: Int) -> Int { compressed.collective.ranks(workers: workers) }

@@ -37,7 +37,7 @@ import Testing
             }
             let recorded = staleness.perWorker[worker]
             #expect(recorded.count == UInt64(own.count))
-            // The mean is a quotient, so only the rounded product equals the sum.
+            // mean * count has a rounding error, so it is rounded before the comparison with the sum.
             #expect(
                 (recorded.mean * Double(own.count)).rounded()
                     == Double(own.reduce(0) { $0 + $1.writeVersion - $1.readVersion }))

@@ -102,8 +102,8 @@ import Testing
                     try end(algorithm, codec, layout, stepSize: stepSize, iterations: iterations))
             }
         }
-        // norm(f'(x_0))^2 is 9, so without feedback the model even moves away from the optimum. The residuals hold back
-        // gamma Omega, so the square of this error falls with gamma^2.
+        // norm(f'(x_0))^2 is 9, so without feedback the model even moves away from the optimum. With feedback, the
+        // residuals offset the model by gamma Omega, so the squared error is proportional to gamma^2.
         let (stalled, reached) = (ends["csgd"]!, ends["ec-sgd"]!)
         #expect(stalled[0] > 9 && stalled[1] > 0.5 * stalled[0])
         #expect(reached[1] < 0.1 * stalled[1])
