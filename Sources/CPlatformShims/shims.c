@@ -13,7 +13,7 @@ const struct relaxed_empty_sequence relaxed_no_code = {.abort = &target.next};
 
 struct relaxed_memory_count *relaxed_thread_memory(void) {
     // Half of the largest number, so that no difference of two counts overflows.
-    static _Thread_local struct relaxed_memory_count count = {.most = INT64_MAX / 2, .start = -1};
+    static _Thread_local struct relaxed_memory_count count = {.most = INT64_MAX / 2, .start = INT64_MIN};
     return &count;
 }
 

@@ -96,9 +96,9 @@ package enum MemoryCount {
 
     /// Replaces the provisional limit of a small run by the free memory.
     private static func readFreeMemory(_ count: UnsafeMutablePointer<relaxed_memory_count>) {
-        guard unsafe count.pointee.start >= 0 else { return }
+        guard unsafe count.pointee.start != .min else { return }
         unsafe count.pointee.most = count.pointee.start + Int64(min(availableMemoryBytes() ?? .max, 1 << 61))
-        unsafe count.pointee.start = -1
+        unsafe count.pointee.start = .min
     }
 
     /// Takes freed memory off the count. `refused` is the size of a buffer that the kernel has refused.

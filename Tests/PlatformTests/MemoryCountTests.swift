@@ -64,6 +64,18 @@ import Testing
         #expect(other?.place == "--codec")
     }
 
+    @Test(arguments: [-1, -(1 << 30)]) func `a thread that has freed other threads' buffers can lay out a run`(
+        count: Int
+    ) throws {
+        let change = count - MemoryCount.bytes
+        MemoryCount.note(change)
+        defer { MemoryCount.note(-change) }
+        let (_, counted) = try MemoryCount.layOut(at: "data", "a model") { () throws(InputError) in
+            try Holder(16 << 20)
+        }
+        #expect(counted == 16 << 20)
+    }
+
     private final class Holder {
         let buffer: PageBuffer<UInt8>
         init(_ count: Int) throws(InputError) { buffer = try PageBuffer(count: count) }

@@ -60,9 +60,9 @@ static inline void relaxed_fence_all_threads(void) { syscall(SYS_membarrier, MEM
 
 /// What a thread has laid out, in bytes: see MemoryCount.swift.
 struct relaxed_memory_count {
-    int64_t bytes;     // counted so far, less what this thread has freed
+    int64_t bytes;     // counted minus freed; negative if this thread has freed other threads' buffers
     int64_t most;      // more than this is refused
-    int64_t start;     // the count at which free memory is read once `most` is reached; -1 if `most` is final
+    int64_t start;     // `bytes` when the layout began; INT64_MIN once `most` is based on free memory
     int64_t refused;   // what the count would have been, if something was refused
     int64_t reserved;  // address space that will be mapped, but never touched
 };
