@@ -208,7 +208,7 @@ public struct Window {
     var waiting: [(rank: Int, condition: (WindowState) -> Bool)] = []
     var isAwaited = false
     /// The state that is passed to conditions, under the lock. It is reused, to avoid an allocation for each check.
-    private var shown: WindowState
+    private var shown = WindowState(updates: [], ended: [])
 
     init(
         owner: Int, vector: Vector, serverState: Vector, ranks: Int, isCounted: Bool, lastVersion: UInt64,
@@ -219,8 +219,6 @@ public struct Window {
         self.vector = vector
         self.serverState = serverState
         self.signals = signals
-        shown = WindowState(
-            updates: Array(repeating: 0, count: ranks), ended: Array(repeating: false, count: ranks))
         lock = FairLock(threads: ranks)
         precondition(MemoryLayout<Held>.size <= FairLock.heldByteCount, "\(MemoryLayout<Held>.size) bytes held")
         unsafe held = lock.held.assumingMemoryBound(to: Held.self)
@@ -272,6 +270,11 @@ public struct Window {
     }
 
     var state: WindowState {
+        if shown.updates.isEmpty {
+            // Allocated on first use: with a window on every rank, these arrays would take N^2 entries.
+            let ranks = updates.count / Self.stride
+            shown = WindowState(updates: Array(repeating: 0, count: ranks), ended: Array(repeating: false, count: ranks))
+        }
         shown.version = version
         shown.slowest = nil
         for rank in shown.updates.indices {

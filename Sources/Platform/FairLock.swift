@@ -17,7 +17,8 @@ internal import Synchronization
 
     /// The current turn (with `held`), the next turn and the number of sleepers, each on cache lines of its own.
     private let counters: UnsafeMutablePointer<PaddedCounter>
-    /// The states of the drawn turns. Place `turn % placeCount` holds `turn << 2 | state`. There are at least twice as many places as threads.
+    /// The states of the drawn turns. Place `turn % placeCount` holds `turn << 2 | state`. If threads take turns,
+    /// there are at least twice as many places as threads.
     private let places: UnsafeMutablePointer<PaddedCounter>
     private let placeCount: Int
     /// The lock that is used instead of turns if threads do not spin.
@@ -42,7 +43,7 @@ internal import Synchronization
         self.spins = spins
         self.patience = patience
         // At most two turns of each thread matter at a time: the one it waits for, and an earlier one at which it was passed over.
-        placeCount = 1 << (Int.bitWidth - (2 * (threads + 1) - 1).leadingZeroBitCount)
+        placeCount = spins == 0 ? 1 : 1 << (Int.bitWidth - (2 * (threads + 1) - 1).leadingZeroBitCount)
         unsafe counters = Self.counters(3)
         unsafe places = Self.counters(placeCount)
         // Starts at `placeCount`, so that the zeros in the places belong to earlier turns. Relaxed: no other thread can
@@ -67,7 +68,7 @@ internal import Synchronization
         unsafe UnsafeMutableRawPointer(places).deallocate()
     }
 
-    /// The memory that a lock takes, in bytes.
+    /// An upper bound on the memory that a lock takes, in bytes.
     public static func byteCount(threads: Int) -> Int { 128 * (3 + 4 * (threads + 1)) }
 
     /// The current turn. The thread that has drawn it holds the lock; if no thread has, the lock is free.
