@@ -59,13 +59,20 @@ public struct FigureText: Sendable, ExpressibleByStringInterpolation {
     public static func += (text: inout FigureText, more: FigureText) { text.parts += more.parts }
 }
 
-/// The figures of an algorithm in one object of a record. JSON has them next to the object's own keys. Decoding skips
-/// them, because only the algorithm knows their types.
+/// The figures of an algorithm in one object of a record. JSON has them next to the object's own keys.
 public struct AlgorithmFigures: Codable, Sendable, Equatable {
     public internal(set) var all: [AlgorithmFigure] = []
 
     public init() {}
-    public init(from decoder: any Decoder) {}
+    public init(from decoder: any Decoder) throws { try self.init(decoder.container(keyedBy: FigureKey.self), except: []) }
+
+    /// Only the algorithm knows the types of its figures, so they stay untyped until the subscript reads them.
+    init(_ object: KeyedDecodingContainer<FigureKey>, except known: Set<String>) throws {
+        all = try Set(object.allKeys.map(\.stringValue)).subtracting(known).sorted().map {
+            AlgorithmFigure($0, try object.decode(UntypedValue.self, forKey: FigureKey(stringValue: $0)))
+        }
+    }
+
     public func encode(to encoder: any Encoder) throws {
         var object = encoder.container(keyedBy: FigureKey.self)
         for figure in all { try object.encode(any: figure.value, forKey: FigureKey(stringValue: figure.name)) }
@@ -73,7 +80,10 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
 
     /// The value of the figure `name`; nil if there is none of this type.
     public subscript<Value: Codable & Sendable>(name: String) -> Value? {
-        get { all.first { $0.name == name }?.value as? Value }
+        get {
+            guard let value = all.first(where: { $0.name == name })?.value else { return nil }
+            return value as? Value ?? UntypedValue.convert(value, to: Value.self)
+        }
         set {
             all.removeAll { $0.name == name }
             if let newValue { all.append(AlgorithmFigure(name, newValue)) }
@@ -81,7 +91,7 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
     }
 
     public static func == (a: Self, b: Self) -> Bool {
-        a.all.elementsEqual(b.all) { $0.name == $1.name && "\($0.value)" == "\($1.value)" }
+        UntypedValue.convert(a, to: UntypedValue.self) == UntypedValue.convert(b, to: UntypedValue.self)
     }
 }
 
@@ -103,18 +113,13 @@ extension RecordWithFigures {
     }
 }
 
-extension KeyedDecodingContainer {
-    /// The compiler calls this for the property `figures`, which has no key of its own.
-    public func decode(_: AlgorithmFigures.Type, forKey key: Key) -> AlgorithmFigures { AlgorithmFigures() }
-}
-
 extension KeyedEncodingContainer {
     fileprivate mutating func encode(any value: some Encodable, forKey key: Key) throws {
         try encode(value, forKey: key)
     }
 }
 
-private struct FigureKey: CodingKey {
+struct FigureKey: CodingKey {
     let stringValue: String
     var intValue: Int? { nil }
     init(stringValue: String) { self.stringValue = stringValue }

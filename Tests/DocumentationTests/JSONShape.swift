@@ -114,8 +114,8 @@ private struct ShapeDecoder: Decoder {
 private struct Keys<Key: CodingKey>: KeyedDecodingContainerProtocol {
     let shape: JSONShape
     var codingPath: [any CodingKey] { [] }
-    /// Only a dictionary takes any key. It asks for this list.
-    var allKeys: [Key] { [Key(stringValue: "any key")].compactMap(\.self) }
+    /// A dictionary asks for this list. So does a record that looks for figures, after it has read its own keys.
+    var allKeys: [Key] { shape.properties.isEmpty ? [Key(stringValue: "any key")].compactMap(\.self) : [] }
 
     private func part(_ key: Key) -> JSONShape {
         if key.stringValue != "any key" { return shape.part(key.stringValue) }

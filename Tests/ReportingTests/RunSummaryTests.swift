@@ -57,4 +57,15 @@ import Testing
         let seeds = try object(RunRecords([record(), record(seed: 2)], summary: [summary], isList: true))
         #expect((seeds["runs"] as? [Any])?.count == 2 && (seeds["summary"] as? [Any])?.count == 1)
     }
+
+    @Test func `a record that is written and read again keeps the figures of its algorithm`() throws {
+        var run = record()
+        run.add(AlgorithmFigure("layout", ["rates": [1, 2.5]]))
+        run.add(AlgorithmFigure("mass", 2.0))
+        let text = try JSONOutput.text(of: HeadedRecord(environment: RunEnvironment(seed: 1), body: run))
+        let read = try JSONDecoder().decode(RunRecord.self, from: Data(text.utf8))
+        let (layout, mass): ([String: [Double]]?, Double?) = (read.figures["layout"], read.figures["mass"])
+        #expect(layout == ["rates": [1, 2.5]] && mass == 2 && read.figures == run.figures)
+        #expect(try JSONOutput.text(of: read) == JSONOutput.text(of: run))
+    }
 }
