@@ -4,8 +4,8 @@ public import Measurement
 
 /// A table of runs with several seeds. Each line can be printed while later runs continue.
 ///
-/// With one algorithm it has a line per run, then the mean and the standard deviation. With several algorithms it has a
-/// line per algorithm.
+/// With one algorithm it has a line per run, then the mean, its standard error and the standard deviation. With
+/// several algorithms it has a line per algorithm.
 public struct SeedsTable: Sendable {
     /// A column for one figure of a summary. `width` is that of a single number.
     private typealias Field = (
@@ -26,7 +26,9 @@ public struct SeedsTable: Sendable {
         let loss: @Sendable (Double) -> String = { TrainingTables.text($0) }
         let staleness: @Sendable (Double) -> String = { Quantity.number($0) }
         let hasAccuracy = first.points[0].accuracy != nil
-        let hasMergeDelay = algorithms != nil || first.staleness.counts == .mergeDelay
+        // Racing threads in shared memory may use replicas in later runs, even if they did not in the first.
+        let mayUseReplicas = first.variesBy == .threads && first.exchange == nil
+        let hasMergeDelay = algorithms != nil || mayUseReplicas || first.staleness.counts == .mergeDelay
         fields = [
             (first.test == nil ? "loss" : "test loss", 7, \.loss, loss),
             (hasAccuracy ? "accuracy" : "R2", 7, { hasAccuracy ? $0.accuracy : $0.r2 }, loss),
@@ -60,7 +62,7 @@ public struct SeedsTable: Sendable {
     }
 
     /// Formats the summary of an algorithm's runs. A table with a line per algorithm gets one line with means and
-    /// standard errors. A table with a line per run gets one line with the means and one with the standard deviations.
+    /// standard errors. A table with a line per run gets three: means, standard errors and standard deviations.
     public mutating func lines(_ summary: RunSummary) -> String {
         if isByAlgorithm {
             let cells = fields.map { field in
@@ -72,6 +74,7 @@ public struct SeedsTable: Sendable {
                 [summary.algorithm, "\(summary.workers)", "\(summary.seeds.count)"] + cells + [ending(summary)])
         }
         return table.line(["mean"] + cells(summary, \.mean) + [""])
+            + table.line(["±"] + cells(summary, \.standardError) + [""])
             + table.line([Self.deviation] + cells(summary, \.standardDeviation) + [""])
     }
 

@@ -73,8 +73,8 @@ struct SeedsTests {
         let outcome = try workspace.relaxed("\(options) --seeds 1,2,7 --json record.json")
         let lines = outcome.output.split(separator: "\n").map { $0.split(separator: " ").prefix(2) }
         let table = lines[lines.firstIndex { $0.first == "seed" }!...].map { $0.joined(separator: " ") }
-        #expect(table[0].hasPrefix("seed loss") && table.count == 7)
-        for (line, name) in zip(table[2...], ["1 ", "2 ", "7 ", "mean ", "sd"]) {
+        #expect(table[0].hasPrefix("seed loss") && table.count == 8)
+        for (line, name) in zip(table[2...], ["1 ", "2 ", "7 ", "mean ", "± ", "sd"]) {
             #expect(line.hasPrefix(name), "\(line)")
         }
         let found: Runs = try decode(workspace.text("record.json"))
