@@ -2,7 +2,7 @@ public import Platform
 
 extension StalenessSummary {
     /// The format of a line.
-    private static let form = "worker,readVersion,writeVersion"
+    private static let form = UpdateLogReader.columns.joined(separator: ",")
     private static let mostWorkers = 1 << 16
     private static let mostBytes = 1 << 32
     /// The maximum number of periods in `overTime`.
@@ -10,12 +10,12 @@ extension StalenessSummary {
 
     /// Reads a log with a line `worker,readVersion,writeVersion` for each update, in any order. `-` is standard input.
     ///
-    /// - `worker` is a number from 0.
+    /// - `worker` is a whole number, such as a rank or a thread id. The summary lists workers in ascending order.
     /// - `readVersion` is the number of updates that the model had when the worker began to read it.
     /// - `writeVersion` is that number just before the worker's own update. tau is the difference of the two.
     ///
-    /// The first line may hold the names of the columns. If the log has every update of the model, the summary also
-    /// says which workers delayed which.
+    /// With a header, the columns may be in any order, and other columns are ignored. If the log has every update of
+    /// the model, the summary also says which workers delayed which.
     ///
     /// Throws an error with the line, what was found and what was expected.
     public init(readingLog path: String) throws(InputError) {
@@ -30,16 +30,15 @@ extension StalenessSummary {
     }
 
     init(log bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
-        var updates: [LoggedUpdate] = []
-        for (index, line) in bytes.split(separator: 10, omittingEmptySubsequences: false).enumerated() {
-            let text = line.last == 13 ? line.dropLast() : line
-            if text.isEmpty || index == 0 && text.elementsEqual(Self.form.utf8) { continue }
-            updates.append(
-                try LoggedUpdate(text, at: "\(name):\(index + 1)", form: Self.form, mostWorkers: Self.mostWorkers))
+        var updates = try UpdateLogReader.updates(in: bytes, name: name)
+        let ids = Set(updates.lazy.map(\.worker)).sorted()
+        let workers = ids.count
+        if workers == 0 { throw InputError(at: name, found: "no update", expected: "a line \(Self.form) for each update") }
+        guard workers <= Self.mostWorkers else {
+            throw InputError(at: name, found: "\(workers) workers", expected: "at most \(Self.mostWorkers)")
         }
-        guard let workers = updates.map(\.worker).max().map({ $0 + 1 }) else {
-            throw InputError(at: name, found: "no update", expected: "a line \(Self.form) for each update")
-        }
+        let ranks = Dictionary(uniqueKeysWithValues: zip(ids, 0...))
+        for i in updates.indices { updates[i].worker = ranks[updates[i].worker]! }
         let recorders = (0..<workers).map { _ in StalenessRecorder() }
         for update in updates { recorders[update.worker].record(update.tau) }
         self.init(method: .exact, every: 1, recorders: recorders)
@@ -77,51 +76,6 @@ extension StalenessSummary {
             let sum = own.reduce(0.0) { $0 + Double($1.tau) }
             return Period(
                 updates: own[own.endIndex - 1].write + 1, count: UInt64(own.count), mean: sum / Double(own.count))
-        }
-    }
-}
-
-/// One line of a log.
-private struct LoggedUpdate {
-    let worker: Int
-    let read: UInt64
-    let write: UInt64
-
-    var tau: UInt64 { write - read }
-
-    init(_ line: ArraySlice<UInt8>, at place: String, form: String, mostWorkers: Int) throws(InputError) {
-        func shown(_ bytes: some Collection<UInt8>) -> String {
-            TextLines.shown(String(decoding: bytes, as: UTF8.self))
-        }
-        let fields = line.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
-        guard fields.count == 3 else { throw InputError(at: place, found: shown(line), expected: form) }
-        func number(_ index: Int, _ column: String) throws(InputError) -> UInt64 {
-            var value: UInt64 = 0
-            let digits = fields[index].drop { $0 == UInt8(ascii: " ") }
-            var isNumber = !digits.isEmpty
-            for byte in digits {
-                let (product, isLarge) = value.multipliedReportingOverflow(by: 10)
-                let (sum, isLarger) = product.addingReportingOverflow(UInt64(byte &- 48))
-                isNumber = isNumber && byte &- 48 < 10 && !isLarge && !isLarger
-                value = sum
-            }
-            guard isNumber else {
-                throw InputError(
-                    at: place, found: "\(column) \(shown(fields[index]))", expected: "a whole number from 0")
-            }
-            return value
-        }
-        let rank = try number(0, "worker")
-        guard rank < mostWorkers else {
-            throw InputError(at: place, found: "worker \(rank)", expected: "a number below \(mostWorkers)")
-        }
-        worker = Int(rank)
-        read = try number(1, "readVersion")
-        write = try number(2, "writeVersion")
-        guard write >= read, write < .max else {
-            throw InputError(
-                at: place, found: "readVersion \(read) and writeVersion \(write)",
-                expected: "a writeVersion that is not below readVersion")
         }
     }
 }

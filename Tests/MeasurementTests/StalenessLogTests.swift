@@ -1,5 +1,6 @@
 import Measurement
 import Platform
+import TestSupport
 import Testing
 
 @Suite struct StalenessLogTests {
@@ -46,7 +47,7 @@ import Testing
         (["0,x,0"], "log.csv:1", "readVersion \"x\"", "a whole number from 0"),
         (["-1,0,0"], "log.csv:1", "worker \"-1\"", "a whole number from 0"),
         (["0,0,99999999999999999999"], "log.csv:1", "writeVersion \"99999999999999999999\"", "a whole number from 0"),
-        (["139871,0,0"], "log.csv:1", "worker 139871", "a number below 65536"),
+        (["0;999;1.000"], "log.csv:1", "writeVersion \"1.000\"", "a whole number from 0"),
         (
             ["0,5,4"], "log.csv:1", "readVersion 5 and writeVersion 4",
             "a writeVersion that is not below readVersion"
@@ -56,5 +57,32 @@ import Testing
         lines: [String], place: String, found: String, expected: String
     ) {
         #expect(throws: InputError(at: place, found: found, expected: expected)) { try summary(lines) }
+    }
+
+    @Test(arguments: [
+        "1,0,0\n2,0,1", "139871000,0,0\n139872000,0,1", "0;0;0\r1;0;1\r;;", "0\t0\t0\n1\t0\t1",
+        "# worker readVersion writeVersion\n0.0e+00 0.0e+00 0.0e+00\n1.0e+00  0.0e+00 1.0e+00",
+        ",write_version,Worker,read_version,loss\n0,0,0,0,0.7\n1,1,1,0,0.6",
+        "worker,readVersion,writeVersion\n0,0,0\n\"worker\",\"readVersion\",\"writeVersion\"\n1,0,1",
+    ]) func `logs of two workers are read as programs and spreadsheets write them`(text: String) throws {
+        let staleness = try summary([text])
+        #expect(staleness.perWorker.map(\.histogram) == [[[0, 1]], [[1, 1]]])
+        #expect(staleness.delayedBy == [[0, 0], [1, 0]])
+    }
+
+    @Test func `damaged logs are read or refused with their name`() {
+        var random = SplitMix(seed: 1)
+        for _ in 0..<300 {
+            var text = Array("worker,readVersion,writeVersion\n0,0,0\n1,0,1\n")
+            for _ in 0..<2 {
+                text[text.indices.randomElement(using: &random)!] = "019,;\t \"#.e-\n\r\0é".randomElement(using: &random)!
+            }
+            do throws(InputError) {
+                let count = try StalenessSummary(log: String(text), name: "log.csv").all.count
+                #expect(count == 1 || count == 2)
+            } catch {
+                #expect(error.place.hasPrefix("log.csv"))
+            }
+        }
     }
 }
