@@ -34,11 +34,11 @@ public struct SweepSection: OptionSection {
         "fit", "Estimate the network's latency and transfer time from the measured times.", [.benchCollectives])
 
     public let mailbox = text(
-        "mailbox", "list", "What to measure, separated by commas: communicator, round-trip or window. Default: all.",
+        "mailbox", "list", "What to measure, separated by commas. Default: communicator,round-trip,window.",
         [.benchMailboxes], example: "window")
 
     public let capacity = count(
-        "capacity", in: 1...1 << 20, "Ignored: the number of messages in flight is fixed.", [.benchMailboxes],
+        "capacity", in: 1...1 << 20, "Number of slots in the ring mailbox. Default: 1024.", [.benchMailboxes],
         OptionTraits(rare: true))
 
     public var rules: [OptionRule] {

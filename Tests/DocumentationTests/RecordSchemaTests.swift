@@ -59,7 +59,7 @@ import Testing
                 ]
             ),
             ("bench-codecs", [], ["bench codecs -b 64 -e 64 -n 1 --codec qsgd"]),
-            ("bench-mailboxes", [], ["bench mailboxes --mailbox window -b 64 -e 64 -n 1"]),
+            ("bench-mailboxes", [], ["bench mailboxes --mailbox latest-value -b 64 -e 64 -n 1"]),
             ("data", [], ["data info sparse"]),
             ("data-dense", [], ["data info dense.csv"]),
             ("data-ratings", [], ["data info ratings.csv --format ratings"]),

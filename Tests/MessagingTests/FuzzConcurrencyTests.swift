@@ -162,7 +162,7 @@ import Testing
     // MARK: Mailboxes
 
     /// The sender and the receiver of a ring. They call `failed` with a description of any error.
-    @available(*, deprecated) private func ring(
+    private func ring(
         _ seed: UInt64, _ pair: Int, _ failed: @escaping @Sendable (String) -> Void
     ) throws -> [() ->
         Void]
@@ -207,7 +207,7 @@ import Testing
         return [sender, receiver]
     }
 
-    @available(*, deprecated) @Test func `rings neither lose nor tear messages, whichever side closes them and when`()
+    @Test func `rings neither lose nor tear messages, whichever side closes them and when`()
         throws
     {
         try fuzz(15) { seed in

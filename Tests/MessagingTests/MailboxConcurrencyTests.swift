@@ -16,7 +16,7 @@ import Testing
         #expect(failures.withLock { $0 } == [])
     }
 
-    @available(*, deprecated) @Test(arguments: [1, 2, 3, 64]) func `a ring delivers every item once and in order`(
+    @Test(arguments: [1, 2, 3, 64]) func `a ring delivers every item once and in order`(
         capacity: Int
     ) throws {
         let ring = try RingMailbox<Int>(capacity: capacity)
@@ -41,7 +41,7 @@ import Testing
         #expect(ring.tryReceive() == nil)
     }
 
-    @available(*, deprecated) @Test func `slots of a ring are whole vectors, written and read in place`() throws {
+    @Test func `slots of a ring are whole vectors, written and read in place`() throws {
         let ring = try RingMailbox<Float>(capacity: 2, slotCount: 300)
         try pair(
             {
@@ -64,7 +64,7 @@ import Testing
             })
     }
 
-    @available(*, deprecated) @Test func `a full ring refuses items, and an empty ring returns none`() throws {
+    @Test func `a full ring refuses items, and an empty ring returns none`() throws {
         let ring = try RingMailbox<UInt8>(capacity: 2)
         #expect(ring.tryReceive() == nil)
         #expect(ring.trySend(1) && ring.trySend(2) && !ring.trySend(3))
@@ -72,7 +72,7 @@ import Testing
         #expect(ring.tryReceive() == 2 && ring.tryReceive() == 3 && ring.tryReceive() == nil)
     }
 
-    @available(*, deprecated) @Test func `a one-slot mailbox delivers every message once and in order`() throws {
+    @Test func `a one-slot mailbox delivers every message once and in order`() throws {
         let there = try OneSlotMailbox<Int>()
         let back = try OneSlotMailbox<Int>()
         try pair(
@@ -89,7 +89,7 @@ import Testing
             { for _ in 0..<5_000 { try back.send(-(try there.receive())) } })
     }
 
-    @available(*, deprecated) @Test
+    @Test
     func `a reader of a latest-value mailbox sees only whole vectors, in order, and finally the last one`() throws {
         let mailbox = try LatestValueMailbox<UInt64>(count: 100)
         mailbox.read { vector, isNew in #expect(!isNew && vector.allSatisfy { $0 == 0 }) }
@@ -110,7 +110,7 @@ import Testing
             })
     }
 
-    @available(*, deprecated) @Test func `a closed mailbox delivers what was sent, then wakes the waiting receiver`()
+    @Test func `a closed mailbox delivers what was sent, then wakes the waiting receiver`()
         throws
     {
         let ring = try RingMailbox<Int>(capacity: 4)
@@ -135,7 +135,7 @@ import Testing
             })
     }
 
-    @available(*, deprecated) @Test func `closing wakes a waiting sender`() throws {
+    @Test func `closing wakes a waiting sender`() throws {
         let ring = try RingMailbox<Int>(capacity: 1)
         let slot = try OneSlotMailbox<Int>()
         #expect(ring.trySend(1) && slot.trySend(1))

@@ -14,24 +14,29 @@ struct BenchMailboxesCommand: VerbCommand {
         more: """
             communicator: messages in one direction, as in collectives. round-trip: a message there and back. window: \
             updates of a vector that the other worker reads, as in asynchronous algorithms. time is the mean time of a \
-            message, round trip or update. rate counts its bytes once.
+            message, round trip or update. rate counts its bytes once. Records and CSV files also have the library's \
+            standalone mailboxes: ring, ring-round-trip, one-slot-round-trip and latest-value.
             """)
 
     @OptionGroup var arguments: VerbArguments<Self>
+
+    private var capacity: Int { given.capacity ?? 1_024 }
+    /// Programs that read the files expect the rows of the standalone mailboxes.
+    private var measuresAll: Bool { given.json != nil || given.csv != nil || given.capacity != nil }
 
     func run() throws {
         let sizes = try given.sizes(unit: 4, least: 4, largest: "1M")
         let contests =
             try given.mailbox.map { text throws(InputError) in
                 try GivenOptions.list(
-                    text, of: MailboxContest.all + MailboxContest.former, at: Options.sweep.mailbox, "mailbox",
+                    text, of: MailboxContest.allCases, at: Options.sweep.mailbox, "mailbox",
                     name: \.name)
-            } ?? MailboxContest.all
+            } ?? (measuresAll ? MailboxContest.allCases : MailboxContest.usedByRuns)
         _ = try given.placementPolicy()
         let output = try OutputPlan(given)
         let largest = sizes.max() ?? 0
-        // The sender's message, the receiver's copy, and a window.
-        try given.requireMemory(3 * largest, at: largest)
+        // The sender's message, the receiver's copy, and a window; or two rings of two slots.
+        try given.requireMemory((contests.contains(.ringRoundTrip) ? 4 : 3) * largest, at: largest)
         let placement = try output.placement(workers: 2)
 
         let team = try WorkerTeam(placement: placement)
@@ -40,26 +45,30 @@ struct BenchMailboxesCommand: VerbCommand {
         var table = RowTable(MailboxRow.fields(contests))
         running?.show(table.header)
         for contest in contests {
-            for bytes in sizes {
+            for bytes in contest == .oneSlotRoundTrip ? [8] : sizes {
                 let row = try measure(contest, bytes: bytes, team: team)
                 rows.append(row)
                 running?.show(table.line(row))
             }
         }
         running?.show(table.rest)
+        let writes = contests.contains(.latestValue) ? try LatestValueWrites(bytes: sizes[0], team: team) : nil
+        if let writes { running?.show(writes.text) }
         try output.finish(
-            rows, ["placement": placement, "capacity": Communicator.messagesUnderWay],
+            rows, ["placement": placement, "capacity": capacity, "latestValueWrites": writes],
             RunEnvironment(seed: nil), running)
     }
 
     private func measure(_ contest: MailboxContest, bytes: Int, team: WorkerTeam) throws
         -> MailboxRow
     {
-        let count = min(contest.kind == .roundTrip ? 3_000 : 50_000, max(4, (64 << 20) / bytes))
+        let count = min(contest.isRoundTrip ? 3_000 : 50_000, max(4, (64 << 20) / bytes))
+        // The ring takes at most 64 MiB, unless a single slot is larger.
+        let capacity = min(capacity, max(1, (64 << 20) / bytes))
         var seconds: [Double] = []
         var wrong = 0
         for batch in 0..<given.warmUps + (given.n ?? 20) {
-            let (time, bad) = try contest.exchange(bytes: bytes, count: count, team: team)
+            let (time, bad) = try contest.exchange(bytes: bytes, count: count, capacity: capacity, team: team)
             wrong += bad
             if batch >= given.warmUps { seconds.append(time / Double(count)) }
         }

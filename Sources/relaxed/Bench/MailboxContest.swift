@@ -5,42 +5,45 @@ import Messaging
 import Platform
 
 /// A way to pass vectors from one rank to another.
-struct MailboxContest: Hashable {
-    enum Kind {
-        /// Messages in one direction, as in collectives.
-        case stream
-        /// A message there and back.
-        case roundTrip
-        /// Pushes to a window that the other rank reads, as asynchronous workers do.
-        case window
-    }
+enum MailboxContest: String, CaseIterable {
+    /// Messages in one direction, as in collectives.
+    case communicator
+    /// A message there and back.
+    case roundTrip = "round-trip"
+    /// Pushes to a window that the other rank reads, as asynchronous workers do.
+    case window
+    // The library's standalone mailboxes, which training runs do not use.
+    case ring
+    case ringRoundTrip = "ring-round-trip"
+    case oneSlotRoundTrip = "one-slot-round-trip"
+    case latestValue = "latest-value"
 
-    let name: String
-    let kind: Kind
+    static let usedByRuns: [Self] = [.communicator, .roundTrip, .window]
 
-    static let all = [
-        MailboxContest(name: "communicator", kind: .stream), MailboxContest(name: "round-trip", kind: .roundTrip),
-        MailboxContest(name: "window", kind: .window),
-    ]
-
-    /// Names of mailboxes that earlier versions measured, though no run used them.
-    static let former = [
-        MailboxContest(name: "ring", kind: .stream), MailboxContest(name: "ring-round-trip", kind: .roundTrip),
-        MailboxContest(name: "one-slot-round-trip", kind: .roundTrip),
-        MailboxContest(name: "latest-value", kind: .window),
-    ]
+    var name: String { rawValue }
+    var isRoundTrip: Bool { [.roundTrip, .ringRoundTrip, .oneSlotRoundTrip].contains(self) }
 
     /// Passes `count` vectors of `bytes` bytes. Returns how long it took, and how many vectors arrived damaged.
-    func exchange(bytes: Int, count: Int, team: WorkerTeam) throws -> (seconds: Double, wrong: Int) {
+    func exchange(bytes: Int, count: Int, capacity: Int, team: WorkerTeam) throws -> (seconds: Double, wrong: Int) {
+        switch self {
+        case .communicator, .roundTrip, .window: try communicate(bytes: bytes, count: count, team: team)
+        case .ring: try MailboxTraffic.ringStream(bytes / 4, count, capacity).run(on: team)
+        case .ringRoundTrip: try MailboxTraffic.ringRoundTrip(bytes / 4, count).run(on: team)
+        case .oneSlotRoundTrip: try MailboxTraffic.oneSlotRoundTrip(count).run(on: team)
+        case .latestValue: try MailboxTraffic.latestValue(bytes / 4, count).run(on: team)
+        }
+    }
+
+    private func communicate(bytes: Int, count: Int, team: WorkerTeam) throws -> (seconds: Double, wrong: Int) {
         let fabric = try Fabric(count: 2, placement: team.placement)
-        if kind == .window { try fabric.openWindow(.parameters, on: 0, count: bytes / 4) }
+        if self == .window { try fabric.openWindow(.parameters, on: 0, count: bytes / 4) }
         let results = try fabric.run(on: team) { communicator -> (seconds: Double, wrong: Int) in
             let vector = try Vector(count: bytes / 4)
             vector.fill(with: 0)
             try communicator.barrier()
             let start = communicator.now
             let wrong =
-                kind == .window
+                self == .window
                 ? try update(vector, count, over: communicator) : try send(vector, count, over: communicator)
             try communicator.barrier()
             return (communicator.now - start, wrong)
@@ -52,7 +55,7 @@ struct MailboxContest: Hashable {
         let (peer, byteCount) = (1 - communicator.rank, 4 * vector.count)
         var wrong = 0
         for i in 1...count {
-            for sender in 0...(kind == .roundTrip ? 1 : 0) {
+            for sender in 0...(self == .roundTrip ? 1 : 0) {
                 if communicator.rank == sender {
                     try unsafe communicator.send(byteCount: byteCount, to: peer) { slot in
                         unsafe slot.assumingMemoryBound(to: Float.self).update(repeating: Float(i))

@@ -142,7 +142,8 @@ struct BenchTests {
         }
         let outcome = try Workspace().relaxed("bench mailboxes -b 64 -e 4K -f 64 -n 1 -w 0 --quiet --json -")
         let rows = try JSONDecoder().decode(Record.self, from: Data(outcome.output.utf8)).rows
-        #expect(outcome.code == 0 && rows.count == 6 && rows.allSatisfy { $0.wrong == 0 })
+        #expect(outcome.code == 0 && rows.count == 13 && rows.allSatisfy { $0.wrong == 0 })
+        #expect(outcome.output.contains("latestValueWrites"))
     }
 
     private struct Codecs: Decodable {

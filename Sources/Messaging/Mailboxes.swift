@@ -1,4 +1,4 @@
-// The mailboxes of the first release, for programs that were written against it. Ranks exchange messages through
+// Standalone mailboxes for threads outside a fabric. Ranks exchange messages through
 // `Communicator`. Each mailbox has one sender thread and one receiver thread.
 
 public import Platform
@@ -6,7 +6,6 @@ internal import Synchronization
 
 /// A bounded queue of slots with one or more elements. The sender writes a slot in place (`claim`, then `publish`), and
 /// the receiver reads it in place (`peek`, then `release`).
-@available(*, deprecated, message: "Use Communicator.")
 @safe public final class RingMailbox<Element: BitwiseCopyable>: @unchecked Sendable {
     // Sendable: a slot belongs to the sender until it is published, and then to the receiver until it is released.
 
@@ -114,7 +113,6 @@ internal import Synchronization
 }
 
 /// A mailbox for one small message at a time.
-@available(*, deprecated, message: "Use Communicator.")
 public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
     private let ring: RingMailbox<Element>
 
@@ -138,7 +136,6 @@ public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
 }
 
 /// The newest complete vector of one writer, for one reader. Neither waits for the other.
-@available(*, deprecated, message: "Use a window of Communicator.")
 @safe public final class LatestValueMailbox<Element: BitwiseCopyable>: @unchecked Sendable {
     // Sendable: of three buffers the writer has one, the reader has one, and the third changes hands by exchanges of
     // `middle`. Only the writer uses `writing`, and only the reader uses `reading`.
@@ -175,7 +172,6 @@ public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
 }
 
 /// A mailbox was closed, or the rank at its other end is gone.
-@available(*, deprecated, message: "Use FabricError.")
 public struct MailboxClosed: Error, Sendable, Equatable, CustomStringConvertible {
     public let rank: Int?
     public let reason: String
