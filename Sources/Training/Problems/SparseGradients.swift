@@ -29,7 +29,7 @@ protocol SparseRowProblem: InPlaceProblem {
 
 /// The minibatches of one worker whose gradients are not applied yet. Only the coordinates of their rows are read,
 /// computed and changed. The results are bit for bit those of whole vectors.
-@safe final class SparseGradients {
+@safe final class SparseGradients: PendingGradients {
     private let problem: any SparseRowProblem
     /// B.
     private let batch: Int

@@ -42,7 +42,13 @@ public struct DelayedSGD: MessageAlgorithm {
         1 + min(law.largest, plan.options.epochs.multiplied(by: FabricRunner.stepsPerEpoch(self, plan)))
     }
 
+    /// The problem if each gradient is a multiple of one row. Pending gradients then take at most 16 MB.
+    private var linearProblem: LinearProblem? {
+        plan.options.batchSize == 1 ? SparseGradients.problem(plan) as? LinearProblem : nil
+    }
+
     public func prepare(_ worker: RankWorker) throws(InputError) {
+        if linearProblem != nil { return }
         if let problem = SparseGradients.problem(plan) {
             worker.rows = try SparseGradients(problem, plan, worker.sampler, slots: history)
         } else {
@@ -53,6 +59,9 @@ public struct DelayedSGD: MessageAlgorithm {
     private func delay(_ t: UInt64) -> UInt64 { min(t, UInt64(law.delay(t, seed: plan.options.seed))) }
 
     public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+        if let problem = linearProblem {
+            return try run(worker, LinearRowGradients(problem, x: worker.x, slots: history), over: communicator)
+        }
         if let rows = worker.rows { return try run(worker, rows, over: communicator) }
         let models = worker.buffers
         func place(_ t: UInt64) -> Int { Int(t % UInt64(models.count)) }
@@ -73,7 +82,7 @@ public struct DelayedSGD: MessageAlgorithm {
 
     /// The same for gradients with few coordinates. These are kept instead of models: when the model has version t, this
     /// computes the gradients of all steps that read this version.
-    private func run(_ worker: RankWorker, _ rows: SparseGradients, over communicator: Communicator) throws {
+    private func run(_ worker: RankWorker, _ rows: some PendingGradients, over communicator: Communicator) throws {
         /// A step whose gradient is not applied yet.
         struct Pending {
             var delay = 0
@@ -103,13 +112,11 @@ public struct DelayedSGD: MessageAlgorithm {
                 chosen += 1
             }
             if plan.options.keepsUpdateLog { pending[now].seconds = communicator.now }
-            try worker.compute {
-                while case let reader = pending[now].firstReader, reader >= 0 {
-                    pending[reader].isFinite = rows.compute(reader, at: worker.x, worker.gradient)
-                    pending[now].firstReader = pending[reader].nextReader
-                }
-                return pending[now].isFinite
+            while case let reader = pending[now].firstReader, reader >= 0 {
+                pending[reader].isFinite = rows.compute(reader, at: worker.x, worker.gradient)
+                pending[now].firstReader = pending[reader].nextReader
             }
+            worker.note(finite: pending[now].isFinite)
             rows.descend(worker.x, step.size, now)
             let delay = pending[now].delay
             worker.recordUpdate(

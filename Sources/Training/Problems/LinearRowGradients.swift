@@ -1,0 +1,54 @@
+// Keeps the pending gradients of a linear model on single sparse rows. The worker's thread uses it.
+
+internal import Kernels
+internal import Messaging
+internal import Objectives
+internal import Platform
+
+/// Gradients that are computed now and applied later. Each one waits in a numbered slot.
+protocol PendingGradients {
+    /// Chooses the next rows for a slot. Returns the number of their parameters.
+    @discardableResult func choose(_ sampler: RowSampler, _ slot: Int) -> Int
+    /// Computes the slot's gradient at `x`. Returns false if it is not finite; it is then 0. `zeros` is scratch space.
+    func compute(_ slot: Int, at x: Vector, _ zeros: Vector) -> Bool
+    /// x -= stepSize times the slot's gradient.
+    func descend(_ x: Vector, _ stepSize: Float, _ slot: Int)
+}
+
+/// The gradient of one row is a multiple of the row, so a slot stores only that factor. The results have the same bits
+/// as with whole vectors.
+@safe final class LinearRowGradients: PendingGradients {
+    private let step: LinearStep
+    private let model: UnsafeMutablePointer<Float>
+    private let slots: PageBuffer<(row: Int, derivative: Float)>
+
+    /// All later calls must pass the same `x`.
+    init(_ problem: LinearProblem, x: Vector, slots: Int) throws(InputError) {
+        unsafe model = x.floats.baseAddress!
+        unsafe step = problem.step(on: atomics(model))
+        self.slots = try PageBuffer(count: slots)
+    }
+
+    @inline(__always) func choose(_ sampler: RowSampler, _ slot: Int) -> Int {
+        sampler.advance()
+        let row = sampler.chosen[0]
+        unsafe slots.pointer[slot].row = row
+        unsafe step.prefetch(row..<row + 1)
+        return unsafe step.coordinateCount(row)
+    }
+
+    @inline(__always) func compute(_ slot: Int, at _: Vector, _: Vector) -> Bool {
+        var derivative: Float = 0
+        let isFinite = unsafe step.read(slots.pointer[slot].row, into: &derivative) as Bool
+        unsafe slots.pointer[slot].derivative = isFinite ? derivative : 0
+        return isFinite
+    }
+
+    @inline(__always) func descend(_: Vector, _ stepSize: Float, _ slot: Int) {
+        let ((row, derivative), rows, x) = unsafe (slots.pointer[slot], step.rows, model)
+        for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row &+ 1] {
+            unsafe x[Int(rows.indices[k])].addProduct(-stepSize, derivative * rows.values[k])
+        }
+        if unsafe step.interceptIndex >= 0 { unsafe x[step.interceptIndex].addProduct(-stepSize, derivative) }
+    }
+}
