@@ -17,7 +17,7 @@ struct Duel: Sendable {
     var fusedAVX512: String?
     /// Whether to measure our encoder that applies error feedback in the same pass.
     var isFused = false
-    /// The required speed, divided by that of the C function; nil if there is no requirement.
+    /// The required ratio of our speed to the C function's speed; nil if there is no requirement.
     var limit: Double?
     /// The tolerated relative difference of the squared errors. For a deterministic codec, it is just large enough for
     /// rounding errors.

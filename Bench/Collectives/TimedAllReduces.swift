@@ -63,7 +63,7 @@ struct TimedAllReduces {
         -> Int
     {
         let seconds = try unsafe batch(communicator, vector, 10, allReduce)
-        // All ranks must use the same number, that of rank 0. The others add 0 to it.
+        // Broadcasts rank 0's count: the other ranks contribute 0 to the sum.
         var agreed = communicator.rank > 0 ? 0 : Float(max(1, min(200_000, batchSeconds / seconds)))
         try unsafe withUnsafeMutablePointer(to: &agreed) {
             try unsafe communicator.ringAllReduce(FloatVector(start: $0, count: 1))

@@ -71,7 +71,7 @@ import Platform
         return Double(bytes) / seconds / 1e6
     }
 
-    /// The speed limit in MB/s. One pinned worker reads every byte of the mapped file once.
+    /// An upper bound on the parsing speed, in MB/s. One pinned worker reads every byte of the mapped file once.
     private static func countLines(_ path: String, _ team: WorkerTeam, _ check: ResultCheck) throws -> Double {
         let start = monotonicNanoseconds()
         let text = try Data(contentsOf: URL(fileURLWithPath: path), options: .alwaysMapped)
@@ -106,8 +106,8 @@ import Platform
         return (numbers[0], numbers[1])
     }
 
-    /// The peak memory of this process (its largest resident set). Unlike `ru_maxrss`, it does not include that of the
-    /// process that started it.
+    /// The peak memory of this process (its largest resident set). Unlike `ru_maxrss`, it excludes the parent process's
+    /// peak.
     private static func peakBytes() throws -> Int {
         let status = try String(contentsOfFile: "/proc/self/status", encoding: .utf8)
         let line = status.split(separator: "\n").first { $0.hasPrefix("VmHWM:") }

@@ -33,7 +33,7 @@ public struct NaiveGossip: MessageAlgorithm {
             worker.descend(step.size)
             try neighbours.exchange(worker.x, through: messages, step: step.t, over: communicator) {
                 place, weight, message throws(CodecError) in
-                // Without a place, the message is the worker's own, and `weight` is minus the sum of its neighbours'
+                // If `place` is nil, the message is the worker's own, and `weight` is minus the sum of its neighbours'
                 // weights.
                 if place == nil { worker.x.scale(by: 1 + weight) } else { try message.add(weight, to: worker.x) }
             }

@@ -131,7 +131,8 @@ struct Advice: ParsableCommand {
             // this out.
             case (_, "recursive-doubling"): max(128, 8_192 / workers)
             case ("csgd", _), ("ec-sgd", _): 4
-            // Every algorithm averages its models at least once in 16 iterations. The middle half of 32 has that many.
+            // Every algorithm averages its models at least once in 16 iterations. With 32 iterations, the measured
+            // middle half covers 16.
             default: 32
             }
         var options = TrainingOptions(candidate.algorithm)

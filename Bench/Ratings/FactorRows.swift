@@ -11,7 +11,7 @@ final class FactorRows: Sendable {
     private static let passes = 40
     private static let rate: Float = 1e-3
 
-    /// This is not a constant, because the compiler would unroll the plain loops for it.
+    /// A run-time value, because the compiler would unroll the plain loops for a compile-time constant.
     private let factors: Int
     private let model: SharedParameters
     private let plain: PageBuffer<Float>

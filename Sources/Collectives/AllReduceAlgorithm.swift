@@ -1,7 +1,7 @@
 public import Messaging
 public import SwitchModel
 
-/// Algorithms that replace every rank's vector by the sum of all. Their names are those of the switch model's patterns.
+/// Algorithms that replace every rank's vector by the sum of all. They are named after the switch model's patterns.
 public enum AllReduceAlgorithm: String, Sendable, CaseIterable, Encodable {
     case direct
     case ring = "ring-allreduce"

@@ -84,7 +84,8 @@ final class CodingClock {
         } catch { return error }
     }
 
-    /// Advances the rank's modelled clock by the time to encode or decode this many floats, which took `seconds`. A straggler is slow at this too.
+    /// Charges the rank's modelled clock for encoding or decoding this many floats. `seconds` is the measured duration.
+    /// The straggler's factor applies.
     @inline(__always) func charge(_ floats: Int, _ seconds: Double, _ communicator: Communicator) throws {
         if codecTime == .none || !communicator.isModel { return }
         try communicator.compute(seconds: codecTime.seconds(floats: floats) ?? seconds, isStep: false) {}
@@ -174,7 +175,7 @@ public class CodedMessages {
         try coding.charge(floats, seconds, communicator)
     }
 
-    /// Encodes a site's elements of the vector into a message slot, by default that of the site.
+    /// Encodes a site's elements of the vector into a message slot, by default the site's own slot.
     final func encode(_ chunk: FloatVector, at site: Int, step: UInt64, into slot: Int? = nil) throws(CodecError) {
         let slot = slot ?? site
         let length = try unsafe sites.encode(chunk, at: site, step: step, into: messages.space(slot))

@@ -7,9 +7,9 @@ internal import Messaging
     let vector: FloatVector
     let step: UInt64
     let communicator: Communicator
-    /// The factor with which each vector enters the sum.
+    /// The weight of each vector in the sum.
     let termScale: Float
-    /// The factor of the result; nil if the sum is already the mean.
+    /// The factor that turns the sum into the mean; nil if the sum is already the mean.
     let resultScale: Float?
 
     var elements: Int { unsafe vector.count }

@@ -13,8 +13,8 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     case parameterServer = "parameter-server"
     /// Q(... Q(Q(v_1) + v_2) ... + v_N) / N, chunk by chunk around a ring (eq. 3.3; the mean, as ERRATA says).
     case ring = "ring-allreduce"
-    /// What suits the codec. Codecs that are linear in the vector (`low-rank`, `count-sketch`, `random-k`) add up floats; with sparse codecs each
-    /// worker sends its message to all.
+    /// The aggregation that suits the codec. Codecs that are linear in the vector (`low-rank`, `count-sketch`,
+    /// `random-k`) add up floats; with sparse codecs each worker sends its message to all.
     case natural
 
     /// The pattern by which the switch model prices the collective; nil for `natural`, where it depends on the codec.
@@ -23,7 +23,8 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     /// The number of ranks that N workers need: one more if there is a dedicated server.
     public func ranks(workers: Int) -> Int { pattern?.ranks(workers: workers) ?? workers }
 
-    /// Whether there are servers, which have the mean of the vector or of a chunk after the first half, before it is compressed again.
+    /// Whether the collective has servers. After the first half of an average, a server holds the mean of the vector or
+    /// of its chunk, not yet compressed again.
     public var hasServers: Bool { self == .multiServer || self == .parameterServer }
 }
 
@@ -38,7 +39,7 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
 public final class CompressedAverage: CodedMessages {
     public let collective: CompressedCollective
 
-    /// The algorithm. The file of each describes its sites and message slots.
+    /// The averaging algorithm. Each algorithm's file describes its sites and message slots.
     enum Scheme {
         case multiServer, parameterServer, ring
         case gathered

@@ -28,8 +28,8 @@ public final class CompressedGossip: CodedMessages {
     /// Like `messageBytes`, but before the first message of varying size this is the size for normally distributed numbers.
     public var typicalMessageBytes: Int { messageBytes(of: 0, isTypical: true) }
 
-    /// Encodes `vector` and sends the message to the targets of a round. Calls `decode` first with this rank's own message and no place, then with
-    /// the message of each source and the source's index in the round.
+    /// Encodes `vector` and sends the message to the targets of a round. Calls `decode` first with this rank's own
+    /// message and a nil index, then with the message of each source and the source's index in the round.
     ///
     /// `vector` may change as soon as `decode` is called. Throws `FabricError`, and `CodecError` if the vector is not finite.
     public func exchange(

@@ -85,7 +85,8 @@ public struct CompressedPrograms: RankPrograms {
         let n: Double
         /// The seconds to encode or decode a chunk once.
         let c: Double
-        /// The seconds from the start of a message to its arrival, and to the start of the next one from the same port.
+        /// Seconds from the start of a message until it arrives (`m`), and until its port can start the next message
+        /// (`port`).
         let m: Double
         let port: Double
 
@@ -277,7 +278,7 @@ extension CompressedAverage {
     }
 
     private func described(isTypical: Bool) -> CompressedPrograms.Scheme {
-        /// Message lengths by number of floats. Chunks have one or two different numbers of floats.
+        /// Caches the message length for each chunk size. There are at most two chunk sizes.
         var lengths: [Int: Int] = [:]
         func messageBytes(of site: Int) -> Int {
             let count = sites.codec(of: site).codec.count

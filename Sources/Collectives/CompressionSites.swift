@@ -28,8 +28,8 @@ final class CompressionSites {
     private let seed: UInt64
     private let rank: Int
     private let workers: Int
-    /// One codec for each number of elements that sites have, from the smallest on; these numbers differ by at most 1.
-    /// If codecs keep state, one codec for each site.
+    /// One codec per distinct site length, shortest first; the lengths differ by at most 1. If codecs keep state, each
+    /// site has its own codec.
     private let codecs: [SiteCodec]
     private let isBySite: Bool
     private let shortest: Int

@@ -1,10 +1,10 @@
 // AllReduce by recursive halving, followed by the same rounds backwards (section 5).
 //
 // With N ranks and d elements, chunk c has the elements d c / N ..< d (c + 1) / N. After round k, 1 <= k <= ceil(log2
-// N), rank n keeps the ceil(N / 2^k) chunks from chunk n on (mod N). It sends the chunks beyond these to the rank that
-// is ceil(N / 2^k) places to its right and keeps them, and adds the chunks that it gets from the left (J. L. Träff,
-// "Optimal, Non-pipelined Reduce-scatter and Allreduce Algorithms", 2024). So with any N a rank sends 2 ceil(log2 N)
-// messages, in total 2 (N - 1) / N of the vector.
+// N), rank n keeps the ceil(N / 2^k) chunks from chunk n on (mod N). It sends its other chunks to the rank ceil(N /
+// 2^k) places to its right, and adds the chunks that it gets from the left (J. L. Träff, "Optimal, Non-pipelined
+// Reduce-scatter and Allreduce Algorithms", 2024). So with any N a rank sends 2 ceil(log2 N) messages, in total 2
+// (N - 1) / N of the vector.
 //
 // If N is a power of two, partners exchange chunks, and the chunks that rank n keeps begin at n rounded down to a multiple of N / 2^k. Then the
 // chunks of a message always lie next to each other.
@@ -47,7 +47,8 @@ extension Communicator {
         return (kept, (count - 1) >> (round - 1) + 1 - kept)
     }
 
-    /// Sends `length` chunks from number `start` on, where chunk 0 follows the last one. They are sent in place if they lie next to each other.
+    /// Sends `length` chunks starting at chunk `start`, wrapping around after the last chunk. Contiguous chunks are
+    /// sent without a copy.
     private func hand(_ vector: FloatVector, from start: Int, length: Int, to peer: Int) throws {
         let (head, tail) = unsafe vector.cyclicChunks(start, length, of: count)
         if tail.isEmpty {
@@ -74,8 +75,8 @@ extension Communicator {
 }
 
 extension FloatVector {
-    /// The `length` chunks from number `start` on, of `owners`, where chunk 0 follows the last one. `head` ends at the last chunk at most; `tail` is
-    /// the rest.
+    /// Divides the vector into `owners` chunks and returns `length` of them, starting at `start`. If they wrap around,
+    /// `head` is the part up to the end of the vector and `tail` is the rest.
     fileprivate func cyclicChunks(
         _ start: Int, _ length: Int, of owners: Int
     ) -> (head: FloatVector, tail: FloatVector) {

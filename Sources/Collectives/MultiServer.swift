@@ -6,10 +6,11 @@
 // No message of a phase depends on another, so a rank sends all of them before it waits for the first. It sends each one when the previous one has
 // left the port. Ranks that keep step thus send to different ranks at any time, and no message waits for a port (`Pattern.closedForm` has the times).
 //
-// If one worker is late, all messages to and from it queue at its ports. After it arrives this takes the port time of 2 (N - 1) messages, as on the
-// ring. But the ranks that wait for its answers fall out of step, and their later messages collide at receive ports, which does not happen on a ring.
-// With a worker that is three times slower this takes up to a tenth longer than the ring. It would take up to nine tenths longer if each message
-// waited for another.
+// If one worker is late, all messages to and from it queue at its ports. Once that worker is ready, clearing the queues
+// takes the port time of 2 (N - 1) messages, as on the ring. But the ranks that wait for its answers fall out of step,
+// and their later messages collide at receive ports, which does not happen on a ring. With a worker that is three times
+// slower this takes up to a tenth longer than the ring. It would take up to nine tenths longer if each message waited
+// for another.
 //
 // A server adds up its own chunk first, then those of the others in the order of the messages. With compression its own chunk is encoded and decoded
 // too. The server encodes the mean once, and all ranks, itself included, decode the same bytes. Sites: the chunks 0..<N in phase 1, site N in phase

@@ -32,7 +32,7 @@ protocol Payload {
     func post(_ chunk: Chunk, to peer: Int) throws -> Communicator.Posted
     /// Receives a message from `peer` into a chunk.
     func receive(_ chunk: Chunk, from peer: Int, as arrival: Arrival, releasing: Bool) throws
-    /// Turns a chunk that this rank has packed into what its receivers get.
+    /// Applies this rank's own packed message to the chunk, so that the rank gets the same values as its receivers.
     func unpack(_ chunk: Chunk, as arrival: Arrival) throws
 }
 
@@ -100,7 +100,8 @@ extension Communicator {
 }
 
 extension FloatVector {
-    /// Adds as many floats as the vector has to it, or copies them there. `source` may be nil if the vector is empty.
+    /// Adds `count` floats from `source` to this vector, or copies them into it. `source` may be nil if the vector is
+    /// empty.
     @inline(__always) func take(_ source: UnsafeRawPointer?, adding: Bool) {
         guard count > 0, let target = baseAddress, let source = unsafe source?.assumingMemoryBound(to: Float.self)
         else { return }

@@ -57,8 +57,8 @@ extension Communicator {
         countAsMessages(2 * rings, byteCount: 4 * vector.count)
     }
 
-    /// The number of rings: several for vectors that exceed the caches, with shares of half a megabyte. By measurement this is a fifth faster with
-    /// vectors of 64 MB, but slower with 16 MB.
+    /// The default number of rings. Vectors that exceed the caches use several, each with half a megabyte of every
+    /// chunk. Several rings measured a fifth faster for vectors of 64 MB, but slower for 16 MB.
     private func bestRings(for vector: FloatVector) -> Int {
         let (bytes, shareBytes) = (4 * vector.count, 512 << 10)
         return isModel || bytes <= 32 << 20 ? 1 : (bytes / count + shareBytes - 1) / shareBytes
@@ -97,7 +97,7 @@ extension Communicator {
 }
 
 extension Payload {
-    /// Runs some of the 2 (N - 1) steps, on share `ring` of `rings` of each chunk.
+    /// Runs some of the 2 (N - 1) steps. Each chunk is divided into `rings` parts, and only part `ring` is processed.
     func goRound(_ steps: Range<Int>, ring: Int = 0, of rings: Int = 1) throws {
         let count = communicator.count
         if steps.isEmpty {

@@ -2,23 +2,25 @@ public import Messaging
 
 /// The peers with which a rank exchanges vectors in one round, in the order in which it sends and receives.
 public struct NeighbourRound: Sendable {
-    /// The targets by time slot; nil where the rank lets the time of a message pass.
+    /// The target of each time slot; nil if the rank idles for that slot.
     let targets: [Int?]
     let sources: [(place: Int, peer: Int)]
     /// Whether the rank must wait until its last message has left, because it may receive nothing at that time. It would
     /// otherwise begin the next round before the others.
     var awaitsLastMessage: Bool { sources.count < targets.count }
 
-    /// Sends to `targets` in their order, and receives from `sources` in the order of the indices in `order`. A rank that is listed twice is sent two
-    /// messages, or sends two. Where a target is nil, the rank lets the time of a message pass on modelled clocks.
+    /// Sends to `targets` in their order, and receives from `sources` in the order of the indices in `order`. A rank
+    /// that is listed twice is sent two messages, or sends two. Where a target is nil, the rank idles for the duration
+    /// of one message on modelled clocks.
     public init(targets: [Int?], sources: [Int], receivingOrder order: [Int]) {
         precondition(order.sorted() == Array(sources.indices), "\(order) must list \(sources.count) sources once")
         self.targets = targets
         self.sources = order.map { (place: $0, peer: sources[$0]) }
     }
 
-    /// Neighbours that send to each other. A rank sends by distance to the right (mod N) and receives by distance to the left, because the vector
-    /// that was sent to distance k comes from k places to the left.
+    /// A round in which neighbours send to each other. Targets are sorted by their distance to the right (mod N) and
+    /// sources by their distance to the left, because the vector that was sent to distance k comes from k places to the
+    /// left.
     fileprivate init(neighbours: [Int], rank: Int, count: Int) {
         func right(_ peer: Int) -> Int { (peer - rank + count) % count }
         func left(_ peer: Int) -> Int { (rank - peer + count) % count }
@@ -47,9 +49,10 @@ extension Communicator {
 
     /// Sends `vector` to all targets of a round, and calls `combine` with the vector of each source in place. Returns once all have been read.
     ///
-    /// `combine` must not change `vector`, because the neighbours are reading it. `place` is the source's index in the round. Each message leaves as
-    /// soon as the previous one is on its way. If the first targets of all ranks are different ones, and so are the second targets and so on, no rank
-    /// waits for a port, and k messages take k (t_latency + t_transfer) under `occupied`. With N = 1 or without neighbours nothing is sent.
+    /// `combine` must not change `vector`, because the neighbours are reading it. `place` is the source's index in the
+    /// round. Each message leaves as soon as the previous one is on its way. If no two ranks have the same target in
+    /// the same time slot, no rank waits for a port, and k messages take k (t_latency + t_transfer) under `occupied`.
+    /// With N = 1 or without neighbours nothing is sent.
     ///
     /// `faults` determines which messages of round `t` do not arrive. If a source's vector does not arrive, `missing`
     /// is called in place of `combine`.
@@ -68,7 +71,7 @@ extension Communicator {
         _ combine: (_ place: Int, _ theirs: Span<Float>) -> Void
     ) throws(FabricError) {
         try post(in: round, at: t, faults, count: vector.count) { _ in vector }
-        // An index and not a slice of the list: counting a reference here would wait until the messages are on their way.
+        // Uses an index, not a slice: a slice's reference counting would stall until the messages are on their way.
         var next = 0
         while faults.isNone, next + 1 < round.sources.count {
             let (one, other) = (round.sources[next], round.sources[next + 1])

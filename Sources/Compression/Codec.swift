@@ -54,9 +54,10 @@ public protocol FusedFeedbackCodec: Codec {
     var feedbackCount: Int { get }
     /// Encodes v = vector + scale * residual, and leaves the new residual v - Q(v) in the feedback buffer.
     ///
-    /// v is rounded once (`vector.addingProduct(residual, scale)`). The new residual is what `decode(_:adding:to:)` with scale -1 makes of v. Throws
-    /// the errors of `encode(_:draw:into:)`, `wrongCount` for a feedback buffer of another size, and `notFinite` with the index and the value in v.
-    /// After an error the content of the feedback buffer is undefined.
+    /// v is rounded once (`vector.addingProduct(residual, scale)`). The new residual equals the result of calling
+    /// `decode(_:adding:to:)` on v with scale -1. Throws the errors of `encode(_:draw:into:)`, `wrongCount` for a
+    /// feedback buffer of another size, and `notFinite` with the index and the value in v. After an error the content
+    /// of the feedback buffer is undefined.
     func encode(
         _ vector: Span<Float>, feedback memory: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
         into bytes: inout MutableRawSpan

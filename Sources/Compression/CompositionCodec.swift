@@ -62,8 +62,8 @@ public final class CompositionCodec: Codec {
         return first.isDeterministic ? max(b, a + b * (1 - a)) : a + b * (1 - a)
     }
 
-    /// The error of the dropped elements plus the second codec's bound for the kept ones, if the choice of elements
-    /// depends only on the vector. Otherwise the bound that follows from `relativeErrorBound`.
+    /// A bound on the squared error. With a deterministic sparsifier, it is the error of the dropped elements plus the
+    /// second codec's bound for the kept ones. Otherwise it is `relativeErrorBound` * |y|^2.
     public func errorBound(for vector: Span<Float>) -> Double? {
         let places = UnsafeMutableRawPointer.allocate(
             byteCount: max(1, first.placeBytes(kept: first.largestKept)), alignment: 8)
@@ -131,7 +131,7 @@ public final class CompositionCodec: Codec {
             let places = unsafe UnsafeRawBufferPointer(rebasing: bytes[Self.headerBytes...])
             return try unsafe first.readPlaces(places, offset: Self.headerBytes)
         }
-        // If only the values tell the number of elements, the places have a fixed length.
+        // If `readPlaces` returned no element count, `placeBytes` does not depend on `kept`.
         let used = Self.headerBytes + first.placeBytes(kept: named ?? 0)
         let rest = bytes.extracting(used..<bytes.byteCount)
         var kept = 0

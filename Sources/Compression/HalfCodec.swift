@@ -65,7 +65,7 @@ public final class HalfCodec: ResizableCodec {
     /// smallest number of the format.
     public var relativeErrorBound: Double? { rounding == .nearest ? 1 : nil }
 
-    /// The mean squared error itself.
+    /// The expected squared error for this vector, plus a margin of about 0.1%.
     public func errorBound(for vector: Span<Float>) -> Double? {
         let magnitude = vector.indices.reduce(Float(0)) { max($0, abs(vector[$1])) }
         let power = Double(sign: .plus, exponent: format.exponent(forMagnitude: magnitude), significand: 1)

@@ -229,7 +229,7 @@ public final class LowRankCodec: SummedCodec {
 
     // MARK: Checks
 
-    /// Throws the reason why a product of the vector is not finite: an element, or a sum that overflowed.
+    /// Throws if `product` is not finite: `notFinite` if `vector` has a non-finite element, otherwise `tooLarge`.
     private func checkFinite(_ product: UnsafePointer<Float>, _ length: Int, of vector: Span<Float>) throws(CodecError)
     {
         guard unsafe firstNonFinite(product, count: length) < length else { return }

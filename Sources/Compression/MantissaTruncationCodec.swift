@@ -52,7 +52,7 @@ public final class MantissaTruncationCodec: ResizableCodec {
     /// `errorBound(for:)`.
     public var relativeErrorBound: Double? { droppedBits == 0 ? 0 : 1 }
 
-    /// The squared error itself.
+    /// The exact squared error for this vector.
     public func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
         for i in vector.indices {

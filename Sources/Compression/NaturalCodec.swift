@@ -12,7 +12,7 @@ public import Platform
 /// the probability of rounding up. The variance of an element is at most x^2 / 8. That includes denormals: a vector
 /// that has some is encoded times 2^23. Only if the same vector also has floats above 2^104 are denormals rounded to 0
 /// or 2^-126, with a standard deviation of at most 2^-127 each. Above 2^127 the next power of two is not a float. The
-/// largest float replaces it, and the mean is right to half of its last digit.
+/// largest float replaces it, and the bias is at most half an ulp.
 ///
 /// Encoded form: `CodecHeader` (setting 0), then as UInt32 the power of two by which the floats were multiplied, 0 or 23, then d + ceil(d / 8) bytes
 /// as `NaturalCoder` describes.

@@ -9,8 +9,8 @@ public import Platform
 /// to |x| s / norm, from 0 to s.
 ///
 /// The squared error is at most min(n / s^2, sqrt(n) / s) |y|^2 for buckets of n floats (Lemma 3.1 of the paper). Each
-/// float takes 16 random bits, or 15 with more than 16,383 levels. So the mean is right to 2^-17 of a step, and to the
-/// rounding of float32, 2^-23 of the norm.
+/// float takes 16 random bits, or 15 with more than 16,383 levels. So the bias is at most 2^-17 of a step, plus a
+/// float32 rounding error of 2^-23 of the norm.
 ///
 /// Messages contain the step norm / s. It is rounded up to a float with so few significant bits that its product with
 /// any level is exact. If the norm overflows, the largest float replaces it. Levels can then be larger than with a true

@@ -10,8 +10,8 @@ public import Platform
 /// Encoded form: `CodecHeader` (setting: the bits), the bucket length as UInt32 (0: the whole vector), then the buckets one after the other, each
 /// 8 + ceil(bits * n / 8) bytes for its n floats, as `Quantizer` describes. The message does not say how floats were rounded.
 ///
-/// A draw uses 16 random bits per float. The mean is therefore right to 2^-17 of a step, and to the rounding of
-/// float32, 2^-22 of the bucket's largest magnitude. Nearest rounding is right to 2^-16 of a step, and rounds ties up.
+/// A draw uses 16 random bits per float. The bias is therefore at most 2^-17 of a step, plus a float32 rounding error
+/// of 2^-22 of the bucket's largest magnitude. Nearest rounding is accurate to 2^-16 of a step, and rounds ties up.
 public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(
         name: "quantize", number: 4, summary: "floats rounded to 2^bits equal steps within a bucket",
@@ -110,7 +110,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         return (rounding == .nearest ? step / 2 : step) + 0x1p-16 * step + 0x1p-22 * limit
     }
 
-    /// Increases a sum of squared errors by the rounding of float32, which adds 2^-22 sqrt(`squares`) to the root of the sum.
+    /// Adds float32 rounding error to a sum of squared errors: (sqrt(sum) + 2^-22 sqrt(squares))^2.
     private static func withRounding(_ sum: Double, squares: Double) -> Double {
         let root = sum.squareRoot() + 0x1p-22 * squares.squareRoot()
         return root * root

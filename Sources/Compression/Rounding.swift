@@ -1,6 +1,6 @@
 // Defines rounding modes and their errors. These are plain values, which any thread may use.
 
-/// How a codec chooses between the two values next to a float that the encoded form can represent.
+/// How a codec chooses between the two representable values on either side of a float.
 public enum Rounding: String, Sendable, CaseIterable {
     /// The upper value, with the probability that makes the mean exact; otherwise the lower one.
     case stochastic

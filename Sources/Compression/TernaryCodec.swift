@@ -7,7 +7,7 @@ public import Platform
 /// Rounds every float x of a bucket to m sign(x) with probability |x| / m, and otherwise to 0. m is the largest magnitude of the bucket.
 ///
 /// The codec is unbiased. The mean squared error is exactly the sum of |x| (m - |x|), so it is small if all magnitudes
-/// are similar. A draw uses 16 random bits per float, so the mean is right to 2^-17 of m.
+/// are similar. A draw uses 16 random bits per float, so the mean is accurate to 2^-17 of m.
 ///
 /// Encoded form: `CodecHeader` (setting 0), the bucket length as UInt32 (0: the whole vector), then the buckets one after the other, each
 /// 4 + ceil(n / 4) bytes for its n floats: m in float32, then 0, 1 or 2 for -1, 0 or 1 in 2 bits as `Quantizer` describes. (Five values per byte
@@ -55,7 +55,7 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
         (max(1, Double(min(message.quantizer.bucket, count)).squareRoot()) - 1) / 2
     }
 
-    /// The mean squared error itself.
+    /// The expected squared error for this vector.
     public func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
         for start in stride(from: 0, to: vector.count, by: message.quantizer.bucket) {

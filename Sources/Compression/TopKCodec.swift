@@ -71,8 +71,8 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
         try encodeValues(vector, draw: draw, into: &bytes)
     }
 
-    /// The feedback buffer holds v and the magnitude from which elements were kept. Setting the kept elements to zero right away would take a second
-    /// pass.
+    /// The feedback buffer holds v and the threshold that selected the kept elements. Setting the kept elements to zero
+    /// right away would take a second pass.
     public var feedbackCount: Int { selector.feedbackCount }
 
     public func encode(

@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// A copy of a text in which a single tab separates fields. Each line has the same number as in the text.
+/// A copy of a text in which a single tab separates fields. Line numbers are unchanged.
 struct BlankRuns: ~Copyable {
     private let buffer: PageBuffer<UInt8>
     private let count: Int

@@ -6,8 +6,7 @@ internal import Platform
 /// Consecutive records of the text, and the rows that they fill.
 struct CSVChunk {
     var text = 0..<0
-    /// The number of quote characters in the chunk as it was first cut. After that, its ends move to the ends of
-    /// records.
+    /// The number of quote characters in the chunk before its boundaries are aligned to records.
     var quotes = 0
     /// The number of lines that end in the chunk. It is an upper bound on the rows, and exact if no line is blank and no field has a newline.
     var lines = 0

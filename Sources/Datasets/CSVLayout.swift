@@ -22,7 +22,7 @@ struct CSVLayout {
     let possibleRowNumbers: Set<Int>
     /// Columns that the user wants as categories, even if their fields are numbers.
     let named: Set<Int>
-    /// Advice for errors, if the first line was read as data but may have the names of the columns; nil otherwise.
+    /// A hint for error messages if the first line was read as data but may be a header; nil otherwise.
     let headerHint: String?
 
     /// Notes for the user on how the first lines were read.

@@ -200,7 +200,7 @@ struct CSVReader {
     ) throws(InputError) -> [DecimalMark?] {
         var marks = [DecimalMark?](repeating: nil, count: textColumns.count)
         var faults: [CSVFault] = []
-        // A column with known categories may have any text, and so may labels that are compared with those of a model.
+        // Any text is allowed in a column with known categories, and in labels that are matched to a model's classes.
         let given = Set(givenCategories(layout).keys).union(layout.named)
         let judged = layout.features + [layout.label].compactMap(\.self)
         for column in judged where textColumns[column] && !given.contains(column) {
@@ -248,7 +248,7 @@ struct CSVReader {
         return next
     }
 
-    /// With fewer rows than this, a column may count them by chance.
+    /// The minimum number of rows for detecting a row-number column. Fewer values may be consecutive by chance.
     private static let leastRowsToCount = 10
 
     /// A feature that only numbers the rows from 0 or 1. In a file sorted by class, such a feature would reveal the
@@ -293,7 +293,7 @@ struct CSVReader {
         return categories
     }
 
-    /// For each number of a chunk's table, the index of its text in `texts`; -1 if `texts` does not have it.
+    /// Maps each category number in a chunk's table to the category's index in `texts`, or to -1 if it is absent.
     private static func numbers(of table: CategoryTable, in texts: [String]) -> [Double] {
         let places = Dictionary(uniqueKeysWithValues: texts.enumerated().map { ($1, Double($0)) })
         return table.strings.map { places[$0] ?? -1 }

@@ -11,7 +11,7 @@ public final class DataInput {
     let file: TextFile
     /// All decompressed bytes, including the first ones, which have been examined.
     let decoder: any Decoder
-    /// Whether the bytes are those of a regular file, which can be mapped instead.
+    /// Whether the data come unchanged from a regular file, which can be memory-mapped instead of using `decoder`.
     let isPlainFile: Bool
     /// The zip file, if the data are the arrays in it.
     let zip: ZipFile?
@@ -74,7 +74,8 @@ public final class DataInput {
             ? try file.mapped(roundBytes: roundBytes) : try StreamText(decoder, roundBytes: roundBytes)
     }
 
-    /// The result of `read`. If the file changed meanwhile, this throws an error that says so, since that explains any other error.
+    /// Calls `read` and returns its result. Throws if the file changed meanwhile. That error replaces any error from
+    /// `read`, because the change is its likely cause.
     func unchanged<Result: ~Copyable>(
         _ read: () throws(InputError) -> Result
     ) throws(InputError) -> Result {

@@ -116,7 +116,7 @@ struct DatasetCache {
         return true
     }
 
-    /// Whether the arrays are as a reader would have created them, so that damage cannot cause accesses outside them later.
+    /// Whether the arrays are valid sparse rows. This check keeps a damaged cache from causing out-of-bounds accesses.
     private func isSound(
         _ rows: CSRRows, _ doubles: UnsafePointer<Double>, _ header: CacheHeader, _ team: WorkerTeam
     ) -> Bool {
@@ -172,7 +172,7 @@ extension SourceStamp {
 /// The header of a cache file.
 private struct CacheHeader {
     static let magic = UInt64(littleEndian: 0x3152_5343_4152_4C52)  // "RLRACSR1"
-    /// The version for rows whose features count from 1, and that for rows whose features count from 0. The layouts are the same.
+    /// The format versions for 1-based and for 0-based features, in that order. Both have the same layout.
     static let versions: [UInt64] = [3, 4]
     static let wordCount = 18
     static let byteCount = wordCount * 8
@@ -202,7 +202,8 @@ private struct CacheHeader {
         remainderCount = unsafe dataset.labels.remainders.count
     }
 
-    /// Reads the words of a file. Impossible counts are capped, so that `fileBytes` is not the size of any file.
+    /// Parses the header from its stored words. Impossibly large counts are capped, so that `fileBytes` neither
+    /// overflows nor matches the size of a real file.
     init(words: [UInt64]) {
         func count(_ word: UInt64) -> Int { Int(min(word, Self.greatestCount)) }
         countsFromZero = words[1] == Self.versions[1]

@@ -34,9 +34,10 @@ public struct DatasetFile: Sendable {
     /// The path, or `-` for standard input.
     public let path: String
     public let cache: Cache
-    /// Whether features count from 0 even if the file has no feature 0. A cache does not store this, so it is then neither read nor written.
+    /// Whether features count from 0 even if the file has no feature 0. If true, the cache is neither read nor written,
+    /// because it does not store this setting.
     public let countsFromZero: Bool
-    /// The file with the labels of a sparse matrix, which has none itself.
+    /// The label file for a SciPy sparse matrix, which stores no labels.
     public let labels: String?
 
     public init(_ path: String, cache: Cache = .none, countsFromZero: Bool = false, labels: String? = nil) {
@@ -79,7 +80,7 @@ public struct DatasetFile: Sendable {
         if let result = try cache.load(name: path, stamp: stamp, team: team) {
             return loaded(result, isFromCache: true)
         }
-        // Before the long reading, checks the path of the cache if the user named it.
+        // Checks a cache path from the user now, because reading the source may take a long time.
         if self.cache != .besideSource { try AtomicFile.check(cache.path, option: "\(Options.data.cache)") }
         let result = try read()
         let seconds = Double(monotonicNanoseconds() - start) / 1e9

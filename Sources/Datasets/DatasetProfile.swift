@@ -18,7 +18,7 @@ public struct DatasetProfile: Sendable {
     public let leastNonzeros: Int
     public let mostNonzeros: Int
     public let labels: LabelSummary
-    /// The features that occur, by descending number of rows. Equally frequent features ascend.
+    /// The features that occur, by descending number of rows. Ties are sorted by feature index.
     public let features: [FeatureCount]
     /// The expected number of features that two random rows have in common: the sum over features of (share of rows with it)^2.
     ///

@@ -7,7 +7,7 @@ public import Platform
 extension DenseDataset {
     /// Holds out a share of the rows, drawn at random, for testing. The others are for training. Both keep the order of the file.
     ///
-    /// Throws if one of the two would be empty.
+    /// Throws if the training set or the test set would be empty.
     /// - Precondition: the share is above 0 and below 1.
     public func split(holdingOut share: Double, seed: UInt64) throws(InputError) -> (
         train: DenseDataset, test: DenseDataset

@@ -4,7 +4,7 @@
 internal import Kernels
 public import Platform
 
-/// The numbers of dense rows in memory, which does not change while they are in use.
+/// A pointer to the values of dense rows. The values do not change while they are in use.
 @frozen @unsafe public enum DenseNumbers: @unchecked Sendable {
     // Sendable: no thread writes to the memory.
 
@@ -112,7 +112,7 @@ public final class DenseDataset: Sendable {
             labels: LabelPages(labels))
     }
 
-    /// The same rows with new values, whose number must be the same.
+    /// The same rows with new values. The number of values must not change.
     func with(values: DenseValues, packing: PackedColumns? = nil) -> DenseDataset {
         DenseDataset(
             name: name, columns: columns, labelName: labelName, classNames: classNames, values: values,

@@ -134,8 +134,8 @@ public struct DenseReader: Sendable {
         }
     }
 
-    /// The files with labels that reading the data would use. These are the IDX and NPY files among `named`, which may
-    /// also have names of columns, and the label files next to the IDX files `images`.
+    /// The label files that reading the data would use: the IDX and NPY files in `named`, and the label files next to
+    /// the IDX files in `images`. Other entries of `named`, such as column names, are ignored.
     public static func labelFiles(named: [String?], images: [String?]) -> [String] {
         let named = named.compactMap { $0 }.filter { path in
             // Opening a pipe would take its bytes.

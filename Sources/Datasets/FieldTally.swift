@@ -50,7 +50,7 @@ struct FieldTally {
             }
         }
 
-        /// The first field of each of two units; nil if all numbers have the same one.
+        /// Two example fields with different units; nil if all numbers have the same unit.
         var units: (Sample, Sample)? {
             if let firstPercent, let firstOther { return (firstPercent, firstOther) }
             let first = currencies.map(\.first).sorted { $0.position < $1.position }

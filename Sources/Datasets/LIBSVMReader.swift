@@ -15,7 +15,7 @@ public struct LIBSVMReader: Sendable {
     public var chunkBytes: Int
     /// Whether features count from 0 even if the file has no feature 0. If it has one, they always do.
     public var countsFromZero = false
-    /// The file with the labels of a sparse matrix, which has none itself.
+    /// The label file for a SciPy sparse matrix, which stores no labels.
     public var labels: String?
     private let team: WorkerTeam
 

@@ -33,7 +33,7 @@ final class LabelPages: Sendable {
         self.init(buffer, ExactLabels(values: values, remainders: rest))
     }
 
-    /// Creates labels from their floats and, unless floats hold them, the exact labels.
+    /// Creates labels from their Float values. `exact` is nil if Float represents all labels exactly.
     init(_ buffer: consuming PageBuffer<Float>, _ exact: ExactLabels?) {
         self.buffer = buffer
         self.exact = exact
@@ -78,7 +78,7 @@ final class LabelPages: Sendable {
     }
 }
 
-/// The exact labels of data whose labels floats do not hold.
+/// Exact label values, for labels that Float cannot represent.
 final class ExactLabels: Sendable {
     let values: PageBuffer<Double>
     /// One for each label, or none if all are 0.

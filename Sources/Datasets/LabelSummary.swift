@@ -26,7 +26,7 @@ extension LabelSummary {
     /// Counts the labels, which must be finite.
     init(of labels: LabelPages) {
         var counts: [Label: Int] = [:]
-        // The first labels are found faster by comparing them than by their hashes.
+        // The first four distinct labels go in an array, where a linear search is faster than hashing.
         var first: [(label: Label, rows: Int)] = []
         var run: (label: Label, rows: Int) = (0, 0)
         func count(_ run: (label: Label, rows: Int)) {
@@ -70,7 +70,8 @@ extension LabelSummary {
     /// Whether the labels are classes rather than counts, years or measurements.
     ///
     /// Up to `few` distinct labels are always classes. More labels are classes if they are at most 100 integers, the
-    /// least is in `first`, they leave out at most a tenth of their range, and each occurs in two rows on average.
+    /// smallest is in `first`, they cover at least 90% of their range, and there are at least two rows per label on
+    /// average.
     func areClasses(few: Int, first: ClosedRange<Double>, rowCount: Int) -> Bool {
         guard case .distinct(let counts) = self, let least = counts.first?.label, let greatest = counts.last?.label
         else {

@@ -84,7 +84,7 @@ public struct NameTable: Sendable {
         return product.high ^ product.low
     }
 
-    /// The number of a name, which is added if it is new, and whether it is.
+    /// Returns a name's number and whether the name is new. A new name is added to the table.
     @inline(__always)
     mutating func number(_ key: UInt64, _ text: UnsafeBufferPointer<UInt8>) -> (number: UInt32, isNew: Bool) {
         let (found, place) = unsafe find(key, text)

@@ -46,7 +46,8 @@ struct NumberType: Equatable {
         }
     }
 
-    /// The remainders of `count` labels, at any address, that Double does not hold. The first is the label of row `first`.
+    /// The remainders of the labels that Double cannot represent. `raw` holds `count` labels, starting with row
+    /// `first`, and need not be aligned.
     func remainders(_ count: Int, at raw: UnsafeRawPointer, firstRow first: Int) -> [LabelRemainder] {
         if byteCount < 8 || kind == .real { return [] }
         return (0..<count).compactMap { k in

@@ -58,8 +58,8 @@ extension RatingsDataset {
             if let user = pair(row)?.user { unsafe counts[user + 1] = counts[user + 1] + 1 }
         }
         for user in 0..<users { unsafe counts[user + 1] = counts[user + 1] + counts[user] }
-        // At first, `ends` has the start of each user's items. Each item that is put into place moves it by one, so
-        // that it is their end afterwards.
+        // Each entry of `ends` begins as the start offset of a user's items. It advances with each stored item, and so
+        // finishes as the end offset.
         for row in 0..<data.rowCount {
             guard let (user, item) = pair(row) else { continue }
             let place = unsafe ends.pointer[user]

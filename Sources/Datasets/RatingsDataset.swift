@@ -35,7 +35,7 @@ public final class RatingsDataset: Sendable {
     /// The users and items that are not in the training data, if these are test data.
     public let unknown: Unknown
 
-    /// The number of distinct users and items that are not in the training data, and of ratings with one of them.
+    /// Counts the distinct users and items that are not in the training data, and the ratings that involve them.
     public struct Unknown: Sendable, Codable, Equatable {
         public var users = 0
         public var items = 0
@@ -142,7 +142,7 @@ public final class RatingsDataset: Sendable {
 
     /// Holds out every `k`th rating. Users and items without other ratings are unknown in the held-out data.
     ///
-    /// Throws if one of the two would be empty.
+    /// Throws if the remaining or the held-out data would be empty.
     public func split(holdingOutEvery k: Int) throws(InputError) -> (rest: RatingsDataset, held: RatingsDataset) {
         let heldCount = rowCount / k
         guard heldCount > 0 && heldCount < rowCount else {

@@ -39,7 +39,8 @@ struct RatingsLayout {
         let line = sample.lines.first { !$0.isBare && !$0.isComment }
         if let line, unsafe hasDoubleColons(text[line.range]) { return UInt8(ascii: ":") }
         if let found = unsafe sample.separator(in: text)?.separator { return found.byte }
-        // If lines have different numbers of fields, names without quotes may contain the separator. Take the first of the usual ones.
+        // If lines have different numbers of fields, names without quotes may contain the separator. Fall back to the
+        // first separator in `usual` that the line contains.
         let usual = [UInt8(ascii: "\t"), UInt8(ascii: ";"), UInt8(ascii: ","), UInt8(ascii: " ")]
         return usual.first { byte in line.map { unsafe text[$0.range].contains(byte) } ?? false } ?? UInt8(ascii: ",")
     }

@@ -15,7 +15,7 @@ public struct RatingsReader: Sendable {
         public var header = DenseReader.Header.automatic
         /// Whether lines without a rating are refused.
         public var needsRatings = true
-        /// The users and items of the training data. By default, all that occur are known.
+        /// The users and items of the training data. By default, every user and item in the file counts as known.
         public var like: (users: NameTable, items: NameTable)?
 
         public init() {}

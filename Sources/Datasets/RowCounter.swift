@@ -74,7 +74,8 @@ struct RowCounts: Equatable {
         return unsafe unsafeBitCast(unsafeBitCast(lanes, to: SIMD4<UInt64>.self) & bytes, to: Lanes.self)
     }
 
-    /// Whether a byte is a digit, a sign, a point, or one of a few others that do not begin a line. False for spaces, newlines and `#`.
+    /// Whether a byte is a digit, a sign or a point. The bit masks also accept `()*,/:;<=>?`, which never begin a valid
+    /// line. False for spaces, newlines and `#`.
     @inline(__always) private static func beginsNumber(_ byte: UInt8) -> Bool {
         byte & 0xF0 == 0x30 || byte & 0xF8 == 0x28
     }

@@ -8,8 +8,9 @@ public import Platform
 public enum RowOrder: String, CaseIterable, Codable, Sendable {
     /// A new permutation of the rows in each epoch.
     case shuffled
-    /// One random order of the rows, drawn before the first epoch. Each epoch visits its blocks of 64 rows in a new order. It learns like `shuffled`,
-    /// and if the rows were moved to this order in memory, it reads them as fast as `blocks`.
+    /// One random order of the rows, drawn before the first epoch. Each epoch visits its blocks of 64 rows in a new
+    /// order. Training converges as with `shuffled`. If the rows are stored in this order, reading is as fast as with
+    /// `blocks`.
     case shuffleOnce = "shuffle-once"
     /// Blocks of 64 consecutive rows, in a new order in each epoch. Memory access is much faster, but the order is less random if neighbouring rows
     /// are alike.
@@ -45,7 +46,7 @@ public struct Partition: Sendable, Equatable {
         // The last workers take one block more, because they also have the last block of the data, which may be short.
         let (share, rest) = blockCount.quotientAndRemainder(dividingBy: workers)
         let smaller = workers - rest
-        /// The number of blocks that the first `ranks` workers together have before round `round`.
+        /// The total number of blocks in the first `round` chunks of the first `ranks` workers.
         func blocks(of ranks: Int, before round: Int) -> Int {
             let (few, many) = (min(ranks, smaller), max(0, ranks - smaller))
             return few * (share * round / rounds) + many * ((share + 1) * round / rounds)
@@ -105,7 +106,7 @@ public struct Partition: Sendable, Equatable {
                 ) : nil)
     }
 
-    /// The schedule of worker `rank` for `rowCount` rows that it has to itself.
+    /// The schedule of worker `rank` for `rowCount` rows that no other worker shares.
     package convenience init(
         _ order: RowOrder, ownRows rowCount: Int, weight: Double, rank: Int, seed: UInt64
     ) throws(InputError) {

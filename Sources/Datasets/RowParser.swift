@@ -2,7 +2,7 @@
 
 internal import Glibc
 
-/// The arrays that receive the rows, from their first elements.
+/// Pointers to the start of the arrays that receive the rows.
 @unsafe struct RowTarget {
     let rowOffsets: UnsafeMutablePointer<Int>
     let indices: UnsafeMutablePointer<UInt32>

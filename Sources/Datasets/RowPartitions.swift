@@ -57,7 +57,7 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
 
 /// The rows of each worker. They are disjoint and together contain all rows.
 public final class RowPartitions: Sendable {
-    /// The rows of one worker after another. Those of each worker ascend.
+    /// Row indices, grouped by worker and ascending within each group.
     private let rows: [UInt32]
     /// Where the rows of each worker begin in `rows`, and the end.
     private let starts: [Int]
@@ -126,7 +126,8 @@ public final class RowPartitions: Sendable {
         return bits >> 31 == 1 ? ~bits : bits | 1 << 31
     }
 
-    /// Where the rows of `worker` begin: at its even share, or at the nearest change of the value if that is less than a quarter of a share away.
+    /// The start of `worker`'s rows in `order`. This is the boundary of an even split, moved to the nearest change of
+    /// value if that change is less than a quarter of a partition away.
     private static func cut(_ worker: Int, of workers: Int, in order: [UInt64]) -> Int {
         let even = worker * order.count / workers
         if even == 0 || even == order.count { return even }
@@ -178,7 +179,8 @@ public final class RowPartitions: Sendable {
         let falling = room.indices.sorted { weights[$0] > weights[$1] }
         while left > 0 {
             let open = falling.filter { counts[$0] < room[$0] }
-            // For each worker, the sum of its weight and all smaller ones, relative to its own. The smallest weights themselves would underflow to 0.
+            // For each worker: (its weight + all smaller weights) / its weight. Ratios are used because the smallest
+            // weights would underflow to 0.
             var sums = [Double](repeating: 1, count: open.count)
             for k in open.indices.dropLast().reversed() {
                 sums[k] += sums[k + 1] * exp(weights[open[k + 1]] - weights[open[k]])

@@ -29,8 +29,8 @@ package struct RowWriter: ~Copyable {
 }
 
 extension Double {
-    /// The shortest text that is read as this number, such as `3` or `0.1`. If a 32-bit float holds the number, the
-    /// text identifies it among 32-bit floats.
+    /// The shortest text that parses back to this number, such as `3` or `0.1`. If Float represents the number exactly,
+    /// the text only needs to parse back to the same Float.
     package var shortest: String {
         if self == rounded() && magnitude < 1e15 { return "\(Int(self))" }
         let float = Float(self)

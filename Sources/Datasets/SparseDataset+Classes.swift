@@ -33,7 +33,7 @@ extension SparseDataset {
             labels: LabelPages(indices), permutation: permutation)
     }
 
-    /// Whether the labels are more than two classes, each in two rows on average.
+    /// Whether the labels form more than two classes, with at least two rows per class on average.
     ///
     /// Counts and years are not classes. Up to 10 distinct integers are always classes, even with gaps between them,
     /// because a file may have rows of only some classes.

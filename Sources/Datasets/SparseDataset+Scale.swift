@@ -4,16 +4,16 @@ internal import Kernels
 public import Platform
 
 extension SparseDataset {
-    /// A feature is far larger than the others if its largest value is this many times as large as theirs.
+    /// A feature counts as large if its maximum magnitude is at least this many times the median feature's maximum.
     private static let largeRatio: Float = 100
 
     /// A warning for the user if one feature is far larger than the others; nil if none is.
     ///
     /// Large values require a small step size. The weights of all other features then hardly change.
     public func scaleWarning() throws(InputError) -> String? {
-        // If hardly any features occur, a table of all of them costs more than the rows.
+        // With far more features than nonzeros, per-feature tables would cost more than the data set itself.
         guard featureCount > 1, featureCount / 16 <= nonzeroCount else { return nil }
-        // Most data need no look at each feature.
+        // In most data all magnitudes are within `largeRatio` of each other, so the per-feature pass can be skipped.
         let range = unsafe magnitudeRange(rows.values, count: nonzeroCount)
         if range.greatest < Self.largeRatio * range.least { return nil }
         let maxima = try PageBuffer<Float>(count: featureCount)

@@ -134,8 +134,8 @@ public struct Standardisation: Sendable, Equatable {
         return dataset.with(labels: LabelPages(scaled), classNames: nil)
     }
 
-    /// The common divisor of all columns if it is an integer up to 255 and nothing else is done to them; nil otherwise. The quotient of two such
-    /// integers is the same float, whether it is computed in Float or in Double.
+    /// The scale that all columns share, if it is an integer up to 255 and all offsets are 0; nil otherwise. Dividing a
+    /// byte by such a scale gives the same float whether it is computed in Float or in Double.
     private var commonDivisor: Float? {
         guard let scale = scales.first, scale == scale.rounded(), scale <= 255 else { return nil }
         return offsets.allSatisfy { $0 == 0 } && scales.allSatisfy { $0 == scale } ? Float(scale) : nil
@@ -158,7 +158,7 @@ public struct Standardisation: Sendable, Equatable {
 }
 
 extension ColumnStatistics {
-    /// The divisor that makes the deviation 1. It is 1 for a deviation so small that dividing by it would overflow, and for one of a few units in the
-    /// last place of the mean, which is only a rounding error.
+    /// The divisor for standardising: normally the standard deviation. It is 1 if dividing by the deviation could
+    /// overflow, or if the deviation is only rounding noise (at most 4 ulp of the mean).
     fileprivate var scale: Double { deviation.isNormal && deviation > 4 * mean.ulp ? deviation : 1 }
 }

@@ -91,7 +91,7 @@ struct TableForm {
             guard unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma),
                 let base = text.baseAddress
             else { continue }
-            // If commas separate the fields, only those in quotes may be decimal marks.
+            // If commas separate the fields, only commas inside quotes may be decimal marks.
             if usual == .point, unsafe !text[line.range].contains(UInt8(ascii: "\"")) { continue }
             var cursor = unsafe CSVCursor(
                 base: base, end: base + line.range.upperBound, separator: separator, p: base + line.range.lowerBound)

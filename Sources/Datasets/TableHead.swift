@@ -122,7 +122,8 @@ internal import Platform
         return [fields, words].first { $0.count == fieldCount && !$0.contains(where: isNumber) }
     }
 
-    /// The index of the line with the column names, if there are titles of the table or of several columns above it; `start` otherwise.
+    /// The index of the header line, after skipping titles of the table or of column groups; `start` if there are no
+    /// titles.
     private mutating func firstNames(
         _ lines: [TextSample.Line], from start: Int, _ fieldCount: Int
     ) throws(CSVFault) -> Int {

@@ -97,7 +97,8 @@ package struct TextFile: ~Copyable {
             descriptor: descriptor, byteCount: byteCount, roundBytes: roundBytes ?? byteCount, name: name)
     }
 
-    /// The bytes in order, decompressed if the first ones name a compression, and whether the file could be mapped instead.
+    /// A decoder for the file's bytes, and whether the file could be memory-mapped instead. The decoder decompresses
+    /// the bytes if they start with the signature of a compression format.
     func decoder() throws(InputError) -> (decoder: any Decoder, isPlainFile: Bool) {
         let blocks = try ByteBlocks(descriptor: descriptor, name: name)
         let skipped = try FileCompression.skipFrames(of: blocks)

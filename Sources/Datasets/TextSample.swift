@@ -93,7 +93,7 @@ struct TextSample {
         return rows.isEmpty ? lines : rows
     }
 
-    /// The separator that splits all lines into the same number of fields, at least two, and this number.
+    /// The separator that splits all lines into equally many fields (at least two), and the field count.
     ///
     /// Lines above the table, such as a title, may have other numbers of fields; the separator with the fewest such
     /// lines wins. If no separator splits the rest equally, the result is the separator on which most lines agree. Nil
@@ -128,7 +128,7 @@ struct TextSample {
 
     /// Whether all commas are decimal commas, as in `1,5 2,5 0`.
     private func hasDecimalCommas(between rows: [Line], _ text: UnsafeBufferPointer<UInt8>) -> Bool {
-        // Titles and column names are in the first half.
+        // Samples the second half of the lines, to skip titles and column names.
         let sample = rows.suffix((rows.count + 1) / 2).prefix(50)
         let blanks = sample.first?.counts[FieldSeparator.blanks.rawValue]
         // In a row `1 234,5` below the names `x,y`, the comma separates fields, and the blank separates thousands.

@@ -129,7 +129,7 @@ public struct BaseGraph: Graph {
             }
             left -= size
         }
-        // All other parts have given the last part the mean, and all its ranks already have the same.
+        // Drop empty final rounds: the last part's ranks have already received the mean from the other parts.
         while rounds.last?.isEmpty == true { rounds.removeLast() }
         return rounds
     }

@@ -191,8 +191,8 @@ public enum Connections {
                 let slot = ports[sending][sender].firstIndex(of: nil)!
                 let other = ports[receiving][receiver].firstIndex(of: nil)!
                 if slot != other {
-                    // The receiver's port is busy in `slot`. Exchange the two slots for the message there, for the one that then collides with it,
-                    // and so on. This ends, because the sender's port is free in `slot`.
+                    // The receiver's port is busy in `slot`. Swap `slot` and `other` along the alternating path of
+                    // messages that starts there. The path ends, because the sender's port is free in `slot`.
                     var path: [(side: Int, rank: Int, peer: Int, slot: Int)] = []
                     var (side, rank, busy) = (receiving, receiver, slot)
                     while let peer = ports[side][rank][busy] {

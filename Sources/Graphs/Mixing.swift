@@ -185,7 +185,7 @@ enum FastestMixing {
         return (0..<n).map { rank in
             var seen: Set<Int> = []
             return graph.sources(of: rank, round: 0).map { source in
-                // A source that is listed twice gets its whole weight at the first place.
+                // If a source is listed twice, its first entry gets the whole weight.
                 guard seen.insert(source).inserted else { return 0 }
                 let index = edges.firstIndex { $0.a == min(rank, source) && $0.b == max(rank, source) }!
                 return best.weights[index]

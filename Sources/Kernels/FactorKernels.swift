@@ -1,9 +1,9 @@
 // Multiplies two factor rows of a matrix factorization, and updates both for one rating. Every worker thread runs these
 // functions.
 //
-// The memory model is that of SparseKernels.swift, but with eight coordinates at a time. The compiler does not split
-// the instructions `relaxed_load8` and `relaxed_store8`, and their lanes do not tear. So a racing reader sees the same
-// as with relaxed atomics, and the same updates may be lost.
+// The memory model is the same as in SparseKernels.swift, but with eight coordinates at a time. The compiler does not
+// split the instructions `relaxed_load8` and `relaxed_store8`, and their lanes do not tear. So a racing reader sees the
+// same as with relaxed atomics, and the same updates may be lost.
 
 public import CPlatformShims
 public import Synchronization

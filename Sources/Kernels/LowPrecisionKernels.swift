@@ -1,8 +1,8 @@
 // Multiplies one row with a model of 8 or 16 bits per parameter, and updates this model without bias (De Sa et al.
 // 2015). Every worker thread runs these functions.
 //
-// The memory model is that of SparseKernels.swift: codes are relaxed atomics, and racing updates may be lost. Codes are read and written one by
-// one; the arithmetic in between handles eight at a time.
+// The memory model is the same as in SparseKernels.swift: codes are relaxed atomics, and racing updates may be lost.
+// Codes are read and written one by one; the arithmetic in between handles eight at a time.
 
 public import CPlatformShims
 public import Platform

@@ -33,7 +33,8 @@ public import Synchronization
         unsafe codes = UnsafeMutableRawPointer(buffer.pointer).assumingMemoryBound(to: Atomic<Code>.self)
     }
 
-    /// Rounds the parameters of `model` to codes. The unit is chosen so that the largest parameter can grow by the factor `room`, and then by `reach`.
+    /// Rounds the parameters of `model` to codes. The unit is chosen so that the codes cover magnitudes up to
+    /// max|parameter| * `room` + `reach`.
     @specialized(where Code == Int8) @specialized(where Code == Int16)
     public func take(_ model: SharedParameters, room: Float, reach: Float = 0) {
         precondition(model.count == count, "\(model.count) parameters into \(count)")

@@ -8,7 +8,7 @@ public enum RandomConsumer: UInt64, CaseIterable, Sendable {
     case straggler
     /// The seed of each place in a run that compresses messages.
     case codecSite
-    /// What a codec rounds up, keeps, or projects on.
+    /// A codec's random choices: rounding directions, kept elements and projections.
     case codec
     /// The initial model.
     case modelStart

@@ -7,8 +7,8 @@ public import CPlatformShims
 
 /// Prefetches for `add` and `copy`, 1,024 bytes ahead: the source for reading, the target for writing.
 ///
-/// This is useful for vectors of `bytes` bytes, which the cores' caches still hold. For smaller vectors it only costs
-/// time, and for larger ones the processor's own prefetcher is faster.
+/// Prefetching helps if the vector's size is in the range `bytes`, where it still fits in the cores' caches. For
+/// smaller vectors it only costs time, and for larger ones the processor's own prefetcher is faster.
 @usableFromInline enum Ahead {
     @usableFromInline static let bytes = 16 << 10...4 << 20
 

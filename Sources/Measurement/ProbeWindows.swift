@@ -64,7 +64,7 @@ public struct ProbeWindows: Sendable, Equatable {
             self.init(start: now, period: period, length: period, updatesPerLook: updatesPerLook)
             return
         }
-        // All workers stamp after one and a half times the interval between two checks. The window stays open for two
+        // Within 1.5 intervals between clock checks, every worker has started stamping. The window stays open for two
         // more updates, until the last update to be evaluated has been applied.
         let lead = ticks(1.5 * Double(updatesPerLook))
         // The fractional parts of multiples of the golden ratio are spread evenly over the period, however many

@@ -211,7 +211,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// gradient goes into an update.
         public var droppedGradients: UInt64?
         public var droppedShare: Double?
-        /// The size of the vectors divided by that of their encoded forms.
+        /// The uncompressed size of the vectors divided by their encoded size.
         public var compressionRatio: Double?
         /// The measured processor time that the busiest rank spends in its codecs.
         public var codecSecondsPerIteration: Double?
@@ -298,7 +298,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
     /// Losses of the workers' own models at the end of a run. The loss of the mean of these models is in the last of
     /// `points`.
     public struct WorkerLosses: Codable, Sendable, Equatable {
-        /// The number of models that were evaluated. If these are not all, their ranks are evenly spaced.
+        /// The number of models that were evaluated. If only some workers' models were evaluated, their ranks are
+        /// evenly spaced.
         public var workers: Int
         public var mean: Double
         public var min: Double

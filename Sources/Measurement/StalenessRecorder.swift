@@ -110,7 +110,7 @@ internal import Platform
         largest = max(largest, other.largest)
     }
 
-    /// Adds `count` updates with the same distribution as those of another recorder, if that has any.
+    /// Adds `count` updates that follow the distribution in `other`. Does nothing if `other` is empty.
     public func merge(_ other: StalenessRecorder, as count: UInt64) {
         let share = Double(count) / Double(max(1, other.count))
         // Rounding cumulative counts makes the added updates sum up to `count`.

@@ -164,8 +164,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var perNeighbour: [Neighbour]?
     /// For a model on several servers: the distribution over all workers' updates, by server.
     public var perServer: [Distribution]?
-    /// For a model on several servers: the number of reads, and how many of them found the servers after different
-    /// numbers of updates.
+    /// For a model on several servers: the number of reads, and how many of them were torn, that is, saw different
+    /// update counts on different servers.
     public var reads: UInt64?
     public var tornReads: UInt64?
     /// The number of gradients in flight when an update is applied, including its own: the mean over all updates, and
@@ -281,8 +281,7 @@ public struct MeasurementCost: Codable, Sendable, Equatable {
     public var upperQuartile: Double
     public var pairs: Int
 
-    /// The approximate standard error of the median: that of equally many normally distributed values with these
-    /// quartiles.
+    /// The approximate standard error of the median, estimated from the quartiles under a normal distribution.
     public var standardError: Double { 0.93 * (upperQuartile - lowerQuartile) / Double(pairs).squareRoot() }
     /// Whether two standard errors are at most 2 percent of the throughput.
     public var isTelling: Bool { standardError <= 0.01 }
@@ -303,8 +302,8 @@ public struct StalenessParts: Codable, Sendable, Equatable {
     /// A mean over all updates of the run.
     public struct Mean: Codable, Sendable, Equatable {
         public var meanUpdates: Double
-        /// How far the exact mean of the same run may be from this one. Only several runs can tell how much runs differ
-        /// from each other.
+        /// The standard error of this estimate, relative to the exact mean of the same run. Only several runs can tell
+        /// how much runs differ from each other.
         public var standardErrorUpdates: Double
 
         public init(_ mean: Double, standardError: Double) {
@@ -329,8 +328,8 @@ public struct StalenessParts: Codable, Sendable, Equatable {
         self.interruptedUpdates = interruptedUpdates
     }
 
-    /// The parts for `count` updates whose staleness is known exactly and adds up to `sum`. `interrupted` has the same
-    /// two numbers for the interrupted ones among them.
+    /// The parts for `count` updates whose staleness is known exactly and adds up to `sum`. `interrupted` has the count
+    /// and the staleness sum of the interrupted updates.
     ///
     /// Concurrency is the mean staleness of the updates that were not interrupted. Interruption is the rest of the
     /// total mean. All standard errors are 0. Nil if `count` is 0.

@@ -11,7 +11,8 @@ public struct UpdateMerge {
         /// stamped updates.
         public var inFlightTicks = 0.0
         public var updateTicks = 0.0
-        /// Ticks that this worker spent training, and the part of them in which the others trained, too, on average.
+        /// Ticks that this worker spent training, and their overlap with another worker's training, averaged over the
+        /// other workers.
         public var workTicks = 0.0
         public var togetherTicks = 0.0
         /// What the log says about all updates, stamped or not.
@@ -77,7 +78,7 @@ public struct UpdateMerge {
 }
 
 extension UpdateMerge.Result {
-    /// Adds a stretch, in which this worker and the others trained during these times.
+    /// Adds a stretch of training. `own` and `others` are the intervals in which this worker and its peers trained.
     fileprivate mutating func add(_ own: ClosedRange<UInt64>, others: [ClosedRange<UInt64>]) {
         workTicks += Double(own.upperBound - own.lowerBound)
         for other in others {
@@ -86,7 +87,8 @@ extension UpdateMerge.Result {
         }
     }
 
-    /// An update counts as interrupted if it took more than twice as long as usual, and longer by more than `absence`.
+    /// An update counts as interrupted if it took more than twice the usual time and also exceeded the usual time by
+    /// more than `absence`.
     fileprivate mutating func note(inFlight ticks: UInt64, absence: UInt64, tau: UInt64) {
         usualInFlight.add(ticks)
         guard ticks > usualInFlight.value &+ max(usualInFlight.value, absence) else { return }
@@ -108,7 +110,7 @@ struct WindowSums: Sendable {
     let index: UInt64
     /// Ticks from the start of a read to the write, and to the start of the next read.
     var ticks: (inFlight: Double, whole: Double)
-    /// Updates by others during the same two times.
+    /// Updates by other workers during the two intervals of `ticks`.
     var updates: (inFlight: Double, whole: Double)
 
     init(_ index: UInt64) { self.init(index: index, ticks: (0, 0), updates: (0, 0)) }

@@ -35,7 +35,7 @@ public final class UpdateOrder {
     private var writers: [UInt8] = []
     /// For each version, how many more gradients are in flight than at the version before.
     private var steps: [Int32] = [0]
-    /// The number of elements of `steps` that have been summed, and the sum from the start of the run to there.
+    /// The running prefix sum of `steps`: how many elements it covers, and its value since the start of the run.
     private var summed = (count: 0, value: 0)
 
     /// `workers` must be at most `mostWorkers`.
@@ -58,8 +58,8 @@ public final class UpdateOrder {
         return (0..<workers).map { Array(delays[$0 * workers..<($0 + 1) * workers]) }
     }
 
-    /// Adds the traces of a segment, by rank, and begins the next segment in them. `end` is the version of the model at
-    /// which the one segment ends and the other begins.
+    /// Adds one segment's traces, indexed by rank, and resets them for the next segment. `end` is the model's version
+    /// at the boundary between the two segments.
     public func merge(_ traces: [UpdateTrace], end: UInt64) {
         let start = traces.first?.start ?? 0
         var known = end
@@ -210,7 +210,8 @@ public final class UpdateOrder {
         let summed: Int
         var additions: Int
         var covered: UInt64 = 0
-        /// The number of new reads among the elements that had been summed, and the earliest of them.
+        /// How many new reads fall in the part of `steps` that was already summed, and the index of the earliest such
+        /// read.
         var early = 0
         var least: Int
     }

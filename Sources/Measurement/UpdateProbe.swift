@@ -265,7 +265,7 @@ extension UpdateStamps {
         self.init(begin: begin, readEnd: absence?.rawValue ?? 0, write: 0, completed: completed)
     }
 
-    /// The absence before a moment, which is stored in `readEnd`; nil for updates.
+    /// The absence that preceded this entry, decoded from `readEnd`; nil if the entry is an update.
     var absence: Absence? { write == 0 ? Absence(rawValue: readEnd) : nil }
 }
 

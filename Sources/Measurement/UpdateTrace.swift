@@ -26,7 +26,8 @@ public import Platform
     /// Room for `capacity` updates. Only used entries take memory.
     public init(capacity: Int) throws(InputError) {
         self.capacity = UInt64(capacity)
-        // The run counts the entries of all its traces together, because each trace has room for far more than it gets.
+        // The entries are not counted here, because most of the capacity stays unused. The run counts the memory of all
+        // its traces together.
         buffer = try PageBuffer(count: capacity + 1, touching: 1)
         unsafe cells = buffer.pointer
     }

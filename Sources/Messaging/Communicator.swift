@@ -16,7 +16,7 @@ internal import SwitchModel
     /// The messages that this rank has received.
     public var received: Traffic { traffic.received }
 
-    /// Counts what `Faults` did to a message from a peer.
+    /// Counts a peer's message as lost or missing, according to `passage`. Does nothing if the message arrived.
     public func count(_ passage: Faults.Passage) {
         switch passage {
         case .arrives: break
@@ -77,7 +77,7 @@ internal import SwitchModel
     /// Whether `Fabric.endWallWaits` has ended all waits for the wall clock. Steps after that take less time than the model prescribes.
     public var hasEndedWallWaits: Bool { signals.endsWallWaits }
 
-    /// The largest delay with which a wait on the wall clock has ended since the last `beginTogether`, in seconds.
+    /// The longest time by which a wait on the wall clock has overrun since the last `beginTogether`, in seconds.
     public var largestLatenessSeconds: Double { transport.largestLatenessSeconds }
 
     /// Runs `body` as this rank's computation.
@@ -132,7 +132,7 @@ internal import SwitchModel
         return (result, factor * (seconds ?? threadSeconds() - start))
     }
 
-    /// Records for `Fabric.timeline` how stale the gradient was that this rank computed last.
+    /// Records the staleness of this rank's latest gradient for `Fabric.timeline`.
     public func note(staleness: UInt64) { fabric.scheduler?.recorder?.note(staleness: staleness, of: rank) }
 
     /// Runs `body` without charging its duration to the modelled clock. On the wall clock the next wait is shorter by that time.
@@ -224,8 +224,8 @@ internal import SwitchModel
     /// model prices the transfer, and `compute` prices what the rank does with the message. On the wall clock `body` therefore runs while the message
     /// is in flight, and the call returns when the message has arrived.
     ///
-    /// Pass false for `releasing` if `release` follows soon. A message that is posted to `peer` in between then leaves at once, and not after the
-    /// notice that this one has been read.
+    /// Pass false for `releasing` if `release` follows soon. A message posted to `peer` in between then leaves at once,
+    /// ahead of the acknowledgement of the received message.
     @inlinable public func receive<Result>(
         byteCount: Int? = nil, from peer: Int, releasing: Bool = true, _ body: (UnsafeRawBufferPointer) -> Result
     ) throws(FabricError) -> Result {
@@ -316,8 +316,9 @@ internal import SwitchModel
 
     /// The first step that this rank will not run, as far as it knows.
     ///
-    /// Every message, window operation, barrier and rendezvous in shared memory carries this value. A rank that receives a lower one adopts it before
-    /// the call returns. So a rank that depends on another one, even through several others, knows what that one knew.
+    /// Every message, window operation, barrier and rendezvous in shared memory carries this value. A rank that
+    /// receives a lower one adopts it before the call returns. The lowest value thus reaches every rank that depends on
+    /// the sender, directly or indirectly.
     public internal(set) var endsBefore: UInt64 {
         get { native?.endsBefore ?? transport.endsBefore }
         set { if let native { native.endsBefore = newValue } else { transport.endsBefore = newValue } }
@@ -333,8 +334,8 @@ internal import SwitchModel
         Window(memory: fabric.windowMemory(name, on: owner), communicator: self)
     }
 
-    /// The highest number of updates of the model that this rank has seen. It sees a number in `countUpdate`, and when
-    /// it pulls from or pushes to a window that was opened with `isCounted`.
+    /// The highest update count of the model that this rank has seen. It is refreshed by `countUpdate`, and by each
+    /// pull from or push to a window that was opened with `isCounted`.
     public private(set) var newestVersion: UInt64 = 0
 
     /// Counts an update that this rank has made to a model in several windows. Returns how many updates all ranks had counted before.
@@ -450,7 +451,8 @@ internal import SwitchModel
         traffic.messages &+= 1
     }
 
-    /// Counts messages that were not sent, because their receivers read shared memory instead: `byteCount` bytes in total each way.
+    /// Counts an exchange through shared memory as traffic: adds `messages` and `byteCount` to both the sent and the
+    /// received totals.
     package func countAsMessages(_ messages: Int, byteCount: Int) {
         traffic.sent.bytes &+= byteCount
         traffic.sent.messages &+= messages

@@ -216,7 +216,7 @@ public final class Fabric: Sendable {
         return memory
     }
 
-    /// The memory that ranks show each other, as seen by `rank`; nil on a modelled clock.
+    /// The shared-memory rendezvous, as seen by `rank`; nil on a modelled clock.
     func sharedMemory(of rank: Int) -> MemoryRendezvous? {
         if clock.isModel { return nil }
         let memory = unsafe UnsafeMutableRawPointer(meetingPlace.pointer) + DisseminationBarrier.byteCount(ranks: count)
@@ -254,8 +254,8 @@ extension Fabric {
     /// - `bytes`: the total size of those messages.
     public static func memoryBytes(ranks: Int, clock: FabricClock, pairs: Int, messages: Int, bytes: Int) -> Int {
         if clock.isVirtual {
-            // For each rank its stack and its state; for each pair a lane, in a hash table that is between a quarter and half full; for each message
-            // its header and a copy of its bytes.
+            // Each rank takes a stack and its state. Each pair takes an entry in a hash table that is a quarter to half
+            // full. Each message takes a header and a copy of its bytes.
             return ranks.multiplied(by: 8 << 10) + pairs.multiplied(by: 72) + messages.multiplied(by: 48) + bytes
         }
         // Peers read posted messages in place, so only the channels take memory. If a receiver has few senders, count the pages that each channel
@@ -264,7 +264,7 @@ extension Fabric {
         return min(all, pairs.multiplied(by: PageBuffer<UInt8>.byteCount(of: channelBytes)))
     }
 
-    /// The approximate number of bytes that the ranks map in addition on the virtual clock, but never touch.
+    /// The approximate bytes of extra address space that the ranks map on the virtual clock but never touch.
     public static func reservedBytes(ranks: Int, clock: FabricClock) -> Int {
         // A stack, and 56 KB that small buffers and the C library map in advance, measured with 16,000 workers.
         clock.isVirtual ? ranks.multiplied(by: LightRanks.bytesPerRank + (56 << 10)) : 0

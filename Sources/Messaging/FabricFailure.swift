@@ -114,7 +114,7 @@ public enum FabricError: Error, Sendable, Equatable, CustomStringConvertible {
     case rankFailed(rank: Int, reason: String)
     /// A message is not as long as its receiver expects: the ranks disagree on the length.
     case lengthMismatch(from: Int, to: Int, foundBytes: Int, expectedBytes: Int)
-    /// The fabric has no such rank, or it is the caller itself.
+    /// The peer does not exist, or is the calling rank itself.
     case noSuchPeer(rank: Int, peer: Int, count: Int)
     /// A rank waits for another one, whose program has ended without answering.
     case rankEnded(rank: Int, waiting: Int)
@@ -155,7 +155,7 @@ public enum FabricError: Error, Sendable, Equatable, CustomStringConvertible {
         "deadlock: " + waits.prefix(8).joined(separator: ", ") + (waits.count > 8 ? " and \(waits.count - 8) more" : "")
     }
 
-    /// Whether the error reads the same in every rank that throws it.
+    /// Whether peers throw this error unchanged, instead of wrapping it in `rankFailed`.
     var namesItsRanks: Bool {
         switch self {
         case .deadlock, .rankEnded, .windowClosed, .cancelled, .needsNativeClock: true

@@ -90,8 +90,9 @@ extension Communicator {
 /// Each rank has two places, which it uses in turn. A place holds a phase number and what the rank shows. A barrier has
 /// log2 N rounds. Here one round is enough, because each rank reads the places of all others anyway.
 ///
-/// A rank enters its next phase when it shows something, and again when it has finished its work on the others' memory. After copies the second phase
-/// is not needed: a place is overwritten two phases later, when all ranks have reached the phase in between and so have read it.
+/// A rank enters its next phase when it shows something, and again when it has finished its work on the others' memory.
+/// Ranks that exchange copies skip the second phase. That is safe because a place is only overwritten two phases later,
+/// and every rank has read it before entering the phase in between.
 ///
 /// While a rank waits for the others, it does not read its own place. The cache lines of that place are on the core
 /// that has read them last, and fetching them back takes as long as waiting for another rank.
@@ -178,14 +179,14 @@ extension Communicator {
         case all
         /// All ranks came, but some showed another number of bytes.
         case differs
-        /// This rank will never come, according to `isLost`.
+        /// The given rank will never arrive, according to `isLost`.
         case misses(Int)
     }
 
     /// Shows `memory`, by its address or as a copy of its bytes, and waits until all other ranks have shown theirs.
     ///
-    /// Lowers `endsBefore` to the smallest value of all ranks. `isLost` says whether a rank will never come. By
-    /// default, the fabric's signals say so. They are read only while a rank is missing.
+    /// Lowers `endsBefore` to the smallest value of all ranks. `isLost` says whether a rank will never come. It
+    /// defaults to the fabric's failure signals, which are read only while a rank is missing.
     @inline(__always) func show(
         _ memory: UnsafeMutableRawBufferPointer, asBytes: Bool, endsBefore: inout UInt64,
         or isLost: ((Int) -> Bool)? = nil
@@ -248,8 +249,8 @@ extension Communicator {
             while awaited < count && (awaited == rank || hasCome(awaited, phase)) { awaited += 1 }
             return awaited == count
         }
-        /// Whether there is nothing left to wait for: all ranks have come, or the awaited one never will. It may have come and then left since the
-        /// last look, so this looks again.
+        /// Whether the wait is over: all ranks have arrived, or the awaited rank never will. That rank may have arrived
+        /// and left since the last check, so its phase is checked again.
         func isOver() -> Bool {
             while !allHaveCome() {
                 if !isLost(awaited) { return false }

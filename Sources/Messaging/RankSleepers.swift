@@ -15,7 +15,7 @@ internal import Synchronization
 
         /// Something that any rank may do.
         static let anything = Awaited(1)
-        /// A point in time, which no peer brings about.
+        /// A deadline. No peer's action ends this wait.
         static let time = Awaited(2)
         /// A message from `peer`, or the arrival of `peer` at a barrier.
         static func message(from peer: Int) -> Awaited { Awaited(2 * UInt32(peer) + 4) }
@@ -64,7 +64,7 @@ internal import Synchronization
         unsafe word(rank).pointee.store(order.idle, ordering: .relaxed)
     }
 
-    /// Wakes `rank` if it sleeps for what the calling thread has just done.
+    /// Wakes `rank` if it is asleep waiting for `awaited`, the event that the calling thread has just caused.
     @inline(__always) func wake(_ rank: Int, from awaited: @autoclosure () -> Awaited) {
         let found = unsafe order.glance(at: word(rank))
         if found != 0 { wake(rank, found, from: awaited()) }

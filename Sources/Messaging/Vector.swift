@@ -68,7 +68,7 @@ public final class Vector: @unchecked Sendable {
     /// Sets all floats to `value`.
     public func fill(with value: Float) { unsafe floats.update(repeating: value) }
 
-    /// Copies the floats in `range`, by default all, from the same places in `other`.
+    /// Copies the floats in `range` from the same indices of `other`. Default: all floats.
     public func copy(_ range: Range<Int>? = nil, from other: Vector) {
         check(other)
         let range = checked(range ?? 0..<count)
@@ -85,7 +85,7 @@ public final class Vector: @unchecked Sendable {
             into: memory.pointer + start, from: other.memory.pointer + start, scaledBy: factor, count: range.count)
     }
 
-    /// Copies all of `other` to the places from `place` on.
+    /// Copies all of `other` into this vector, starting at index `place`.
     public func copy(at place: Int, from other: Vector) {
         let range = checked(place..<place + other.count)
         unsafe Kernels.copy(
@@ -98,14 +98,14 @@ public final class Vector: @unchecked Sendable {
         unsafe Kernels.copy(into: memory.pointer, from: other.memory.pointer + range.lowerBound, count: count)
     }
 
-    /// Adds factor times all of `other` to the floats from `place` on.
+    /// Adds `factor` times `other` to this vector's floats in `place..<place + other.count`.
     public func add(_ factor: Float = 1, times other: Vector, at place: Int) {
         let range = checked(place..<place + other.count)
         unsafe Kernels.add(
             into: memory.pointer + range.lowerBound, from: other.memory.pointer, scaledBy: factor, count: range.count)
     }
 
-    /// Adds factor times the floats of `other` from `place` on to all floats of self.
+    /// Adds `factor` times the floats of `other` in `place..<place + count` to this vector.
     public func add(_ factor: Float = 1, times other: Vector, from place: Int) {
         let range = other.checked(place..<place + count)
         unsafe Kernels.add(
@@ -151,7 +151,7 @@ public final class Vector: @unchecked Sendable {
         }
     }
 
-    /// Calls `body` with the start and number of the floats from `first` on, then with those of the floats before it.
+    /// Calls `body` for the range `first..<count`, then for `0..<first` unless that range is empty.
     private func inTurn(from first: Int, _ body: (_ start: Int, _ count: Int) -> Void) {
         precondition(first >= 0 && first <= count, "float \(first) of \(count)")
         body(first, count - first)
@@ -203,7 +203,7 @@ public final class Vector: @unchecked Sendable {
         }
     }
 
-    /// self = x / period minus the nearest whole number, element by element: from -1/2 to 1/2.
+    /// self = x / period - round(x / period), element by element. The results lie between -1/2 and 1/2.
     public func takePhases(of x: Vector, period: Float) {
         check(x)
         unsafe Kernels.takePhases(into: memory.pointer, of: x.memory.pointer, period: period, count: count)
@@ -224,7 +224,8 @@ public final class Vector: @unchecked Sendable {
     /// x = x - step g: a step of gradient descent.
     public func descend(_ step: Float, along gradient: Vector) { add(-step, times: gradient) }
 
-    /// A step of gradient descent on a chunk x of a model. `gradient` is that of the whole model; the chunk begins at `place`.
+    /// A step of gradient descent on a chunk x of a model. `gradient` covers the whole model; the chunk begins at
+    /// `place`.
     public func descend(_ step: Float, along gradient: Vector, from place: Int) {
         add(-step, times: gradient, from: place)
     }

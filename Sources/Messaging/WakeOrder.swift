@@ -27,18 +27,19 @@ public import Synchronization
     /// Whether the kernel can fence all threads of this process.
     private static let canFenceAll = relaxed_register_fence_all_threads() == 0
 
-    /// The fence between a change and a look at sleepers' words. Pairs with `beforeLastLook`.
+    /// The waker's fence, between changing a condition and checking for sleepers. Pairs with `beforeLastLook`.
     func afterChange() {
         if idle != 0 { atomicMemoryFence(ordering: .sequentiallyConsistent) } else { relaxed_compiler_barrier() }
     }
 
-    /// The fence between the announcement in the sleeper's word and its last look at the condition. Pairs with `afterChange`, and with the fence in
-    /// `sleeper`.
+    /// The sleeper's fence, between announcing its sleep and checking the condition a last time. Pairs with
+    /// `afterChange`, and with the fence in `sleeper`.
     func beforeLastLook() {
         if idle != 0 { atomicMemoryFence(ordering: .sequentiallyConsistent) } else { relaxed_fence_all_threads() }
     }
 
-    /// The first look at a sleeper's word after a change. 0 means that no thread sleeps there; for any other value, ask `sleeper`.
+    /// Reads a sleeper's word after a condition has changed. 0 means that no thread sleeps there; pass any other value
+    /// to `sleeper`.
     @inlinable @inline(__always) package func glance(at word: UnsafeMutablePointer<Atomic<UInt32>>) -> UInt32 {
         relaxed_compiler_barrier()
         // Relaxed: the sleeper's fence orders it, or the one in `sleeper`.

@@ -223,7 +223,8 @@ public struct Window {
         precondition(MemoryLayout<Held>.size <= FairLock.heldByteCount, "\(MemoryLayout<Held>.size) bytes held")
         unsafe held = lock.held.assumingMemoryBound(to: Held.self)
         unsafe held.initialize(to: Held(lastVersion: lastVersion))
-        // Few ranks update the window if each rank has one.
+        // These pages are not counted: if every rank owns a window, few ranks update each one, so most pages stay
+        // untouched.
         updates = try PageBuffer(count: ranks * Self.stride, touching: 0)
     }
 

@@ -61,7 +61,8 @@ public import Platform
         return result
     }
 
-    /// Makes the buffers for `gradient` without touching them. Otherwise `gradient` makes them.
+    /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
+    /// `gradient` allocates them on demand.
     public func layOutGradient() throws(InputError) {
         let (count, blocks) = unsafe (objective.parameterCount, (rows.rowCount + Self.blockRows - 1) / Self.blockRows)
         try gradients.resize(to: min(Self.gradientCount(parameters: count), blocks) * count)

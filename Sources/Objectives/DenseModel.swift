@@ -13,9 +13,9 @@ public struct DenseModel: Sendable, Equatable {
     public var targetStandardisation: Standardisation?
     /// The names of the classes in the order of the outputs; empty for regression.
     public var classNames: [String]
-    /// The columns of a table that become the inputs, one for each; nil if inputs are identified by their position.
+    /// The table column for each input; nil if inputs are identified by their position.
     public var columns: [DenseColumn]?
-    /// The column of that table that had the labels.
+    /// The name of the label column in the training table.
     public var labelName: String?
     /// Additional metadata of the file. Keys of the format itself are left out.
     public var notes: [String: String]
@@ -279,8 +279,9 @@ extension DenseModel {
         }
     }
 
-    /// Returns loss and accuracy, or R2, on `rows`, which must be standardised and have labels: indices of the model's classes, or targets in their
-    /// own unit. The loss of a regression is that of the training, on standardised targets.
+    /// Returns loss and accuracy, or R2, on `rows`, which must be standardised and have labels: indices of the model's
+    /// classes, or targets in their own unit. The loss of a regression is computed on standardised targets, as in
+    /// training.
     public func evaluate(_ rows: DenseDataset, team: WorkerTeam) throws(InputError) -> Evaluation {
         let rows =
             try targetStandardisation.map { targets throws(InputError) in try targets.applied(toLabelsOf: rows) }

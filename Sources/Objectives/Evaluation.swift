@@ -42,8 +42,8 @@ public struct EvaluationFigures: OptionSet, Sendable {
     public static let sample = EvaluationFigures(rawValue: 16)
 }
 
-/// A sample of rows: the first eighth of each part, where an evaluation divides the rows into up to 256 parts. It therefore represents all labels
-/// even if the rows are sorted by label.
+/// A sample of rows. An evaluation divides the rows into up to 256 parts, and the sample takes the first eighth of
+/// each. The sample therefore represents all labels even if the rows are sorted by label.
 public enum SampledRows {
     /// One in this many rows is in the sample.
     public static let of = 8

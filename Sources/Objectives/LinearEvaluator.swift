@@ -62,7 +62,8 @@ public final class LinearEvaluator {
         (0..<parts).map { data.rowCount * $0 / parts..<data.rowCount * ($0 + 1) / parts }
     }
 
-    /// Makes the buffers for `gradient` without touching them. Otherwise `gradient` makes them.
+    /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
+    /// `gradient` allocates them on demand.
     public func layOutGradient() throws(InputError) {
         try gradients.resize(to: slices * objective.parameterCount(features: features))
     }

@@ -177,8 +177,8 @@ struct FeatureCounts: ~Copyable {
         return low
     }
 
-    /// Does the same as `apply`, and returns how much of other workers' updates the update of one nonzero has
-    /// overwritten; nil if nothing.
+    /// Like `apply`, but also detects lost updates at the coordinate of `nonzero`. Returns the change by other workers
+    /// that this step overwrote there; nil if there was none.
     ///
     /// That coordinate is written with an exchange. The replaced value differs from the loaded one exactly if another worker's update came in between
     /// and is now lost. `meanwhile` runs between load and exchange.

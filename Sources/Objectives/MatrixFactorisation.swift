@@ -71,7 +71,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
     /// Where the biases of items begin in x.
     @inlinable public var itemBiases: Int { userBiases &+ users }
 
-    /// Returns biases of 0 and random, uniform factors, whose products are about 1/12 of the deviation of the ratings.
+    /// Returns biases of 0 and random factors that are uniform in +-sqrt(`deviation` / (4 K)).
     public func initialParameters(seed: UInt64) -> [Float] {
         var parameters = [Float](repeating: 0, count: parameterCount)
         var stream = RandomStream(seed: seed, for: .modelStart)

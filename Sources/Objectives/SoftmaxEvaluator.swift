@@ -9,7 +9,7 @@ internal import Synchronization
 public final class SoftmaxEvaluator {
     /// Number of rows per worker whose scores are in memory at once.
     private static let blockRows = 256
-    /// Number of parts into which the features are divided for a gradient, which workers share.
+    /// Number of feature ranges that the workers divide among themselves to compute a gradient.
     private static let shares = 16
 
     public let data: SparseDataset
@@ -18,7 +18,7 @@ public final class SoftmaxEvaluator {
     public let features: Int
     private let team: WorkerTeam
     private let blocks: PageBuffer<Float>
-    /// For a gradient: the derivatives of each row's loss by its scores.
+    /// The derivatives of each row's loss with respect to its scores, used by `gradient`.
     private var derivatives: PageBuffer<Float>
 
     /// Evaluates on rows whose labels are indices of classes.
@@ -62,7 +62,8 @@ public final class SoftmaxEvaluator {
         return unsafe Array(UnsafeBufferPointer(start: found.pointer, count: found.count))
     }
 
-    /// Makes the buffers for `gradient` without touching them. Otherwise `gradient` makes them.
+    /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
+    /// `gradient` allocates them on demand.
     public func layOutGradient() throws(InputError) {
         try derivatives.resize(to: data.rowCount * objective.classes)
     }
@@ -161,7 +162,8 @@ public final class SoftmaxEvaluator {
     }
 }
 
-/// For the features j of a window, adds the rows' derivatives for output k times their values of feature j to sums[j * classes + k].
+/// For each row, feature j in `window` and class k, adds the row's derivative for k times its value of j to sums[j *
+/// classes + k].
 private func addGradients(
     _ rows: CSRRows, of window: Range<Int>, _ derivatives: UnsafePointer<Float>, classes: Int,
     into sums: UnsafeMutablePointer<Double>

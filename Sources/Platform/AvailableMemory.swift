@@ -2,8 +2,8 @@
 
 /// The number of bytes that this process can still use before the kernel refuses more or kills the process.
 ///
-/// This is the smallest of three numbers: the free memory of the machine, the rest of the control groups' limits, and
-/// the rest of the process's own limits. Returns nil if the kernel reports none of them.
+/// This is the smallest of three numbers: the free memory of the machine, the headroom under the control groups'
+/// limits, and the headroom under the process's own limits. Returns nil if the kernel reports none of them.
 ///
 /// - Parameter machineRoot: the folder that has `proc` and the control groups: `/` for this machine, or a folder with
 ///   copies of another machine's files.
@@ -16,8 +16,8 @@ public func availableMemoryBytes(machineRoot: String = "/") -> Int? {
     return free.min().map { max(0, $0) }
 }
 
-/// The number of bytes that this process can still map, whether it touches them or not; nil if there is no limit such
-/// as that of `ulimit -v`.
+/// The number of bytes that this process can still map, whether it touches them or not; nil if no limit such as
+/// `ulimit -v` applies.
 public func availableAddressBytes(machineRoot: String = "/") -> Int? {
     let files = MachineFiles(root: machineRoot)
     // Each limit in /proc/self/limits, with the field of /proc/self/status that counts towards it.

@@ -3,7 +3,8 @@
 
 /// Lists of CPU or memory node numbers as text.
 public enum CPUList {
-    /// The largest accepted number. A list may have one entry more than this. The largest CPU number of Linux is 8191.
+    /// The largest accepted number. A list may have at most `largest + 1` entries. The largest CPU number of Linux is
+    /// 8191.
     static let largest = 65_535
 
     /// The numbers of a list such as `0-3,8`, in the given order and with repetitions. `place` names the text in errors.

@@ -201,7 +201,7 @@ internal import Synchronization
                 return true
             }
         }
-        // Relaxed: the thread draws a new turn and acquires with that.
+        // Relaxed: the thread draws a new turn next, and taking that turn provides the acquire.
         while unsafe place.pointee.value.load(ordering: .relaxed) == word(turn, Self.sleeps) {
             unsafe Futex.wait(on: lowHalf(place), while: UInt32(truncatingIfNeeded: word(turn, Self.sleeps)))
         }

@@ -2,8 +2,8 @@
 
 /// A value that can only be accessed while holding its lock.
 ///
-/// ThreadSanitizer sees this lock, but not that of `Synchronization.Mutex`: the atomics of `Mutex` are in the standard
-/// library, which is not instrumented.
+/// ThreadSanitizer sees this lock, but not `Synchronization.Mutex`: the atomics of `Mutex` are in the standard library,
+/// which is not instrumented.
 @safe public struct Locked<Value: Sendable>: ~Copyable, @unchecked Sendable {
     // Sendable: the storage is only accessed between `lock` and `unlock`.
     @usableFromInline let lock = FutexLock()

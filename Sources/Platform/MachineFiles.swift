@@ -43,7 +43,6 @@ struct MachineFiles {
         return String(decoding: bytes[first..<end], as: UTF8.self)
     }
 
-    /// Whether the file or folder exists.
     func exists(_ path: String) -> Bool { unsafe access(root + path, F_OK) == 0 }
 
     /// The integer in a file.

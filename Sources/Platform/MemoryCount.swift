@@ -1,19 +1,19 @@
-// Counts the memory that a thread lays out for a run. Each thread has a count of its own.
+// Counts the memory that a thread allocates for a run. Each thread has a count of its own.
 
 internal import CPlatformShims
 
-/// Refuses a run that does not fit into memory before it takes any.
+/// Refuses a run that does not fit into memory, before the run uses any of that memory.
 ///
 /// The pages of a `PageBuffer` take no memory until they are touched. So a run first makes all its buffers, which are
 /// counted here, and touches them only if all of them fit.
 package enum MemoryCount {
-    /// The place that errors name if memory is refused outside of `layOut`.
+    /// The `InputError.place` of allocation failures outside `layOut`.
     static let place = "memory"
 
     /// The bytes that the calling thread has counted, less those it has freed.
     package static var bytes: Int { unsafe Int(relaxed_thread_memory().pointee.bytes) }
 
-    /// Runs below this size are not compared with free memory, because reading that takes longer than a short run.
+    /// Runs below this size skip the check of free memory, which takes longer than a short run.
     private static let smallBytes: Int64 = 4 << 20
 
     /// Calls `body`, which makes the buffers of a run without touching them. Also returns how many bytes they have.
@@ -59,7 +59,8 @@ package enum MemoryCount {
         if !take(all) { throw InputError(at: place, found: "a request for \(all) bytes", expected: "less") }
     }
 
-    /// Calls `body`, which allocates memory. Counts `stated` bytes, if that is more than the page buffers among it have.
+    /// Calls `body`, which allocates memory. Counts `stated` bytes or the bytes counted during `body`, whichever is
+    /// larger.
     package static func counting<Made>(
         atLeast stated: Int, _ body: () throws(InputError) -> Made
     ) throws(InputError) -> Made {
@@ -71,7 +72,7 @@ package enum MemoryCount {
 
     /// Counts address space that the run will map but never touch, such as the unused parts of stacks.
     ///
-    /// Throws if a limit such as that of `ulimit -v` leaves no room for it.
+    /// Throws if a limit such as `ulimit -v` leaves no room for it.
     package static func reserve(_ bytes: Int) throws(InputError) {
         guard bytes > 0, let addresses = availableAddressBytes() else { return }
         let count = unsafe relaxed_thread_memory()!
@@ -82,7 +83,8 @@ package enum MemoryCount {
         try add(0)
     }
 
-    /// Adds to the count, unless that makes it larger than the calling thread may lay out.
+    /// Adds `bytes` to the count. Returns false, without adding them, if the count would exceed the calling thread's
+    /// limit.
     static func take(_ bytes: Int) -> Bool {
         let count = unsafe relaxed_thread_memory()!
         if unsafe Int64(bytes) > count.pointee.most - count.pointee.bytes { unsafe readFreeMemory(count) }
@@ -108,6 +110,6 @@ package enum MemoryCount {
         if refused > 0 { unsafe count.pointee.refused = count.pointee.bytes + min(Int64(refused), 1 << 61) }
     }
 
-    /// Counts memory that has been allocated outside of page buffers, or with a negative number that it was freed.
+    /// Counts memory allocated outside page buffers. Pass a negative number when that memory is freed.
     package static func note(_ bytes: Int) { give(back: -bytes) }
 }

@@ -31,7 +31,7 @@ public enum NUMA {
         return (mode & 0xFF, Set(nodes))
     }()
 
-    /// A line for the user that says why the kernel or the user decides where memory lies; nil if this program decides.
+    /// A notice that tells the user why this program cannot choose memory nodes; nil if it can.
     static var notice: String? {
         if !isAvailable { return "NUMA is not available: workers are pinned, but the kernel places their memory" }
         if mayChooseNodes { return nil }

@@ -51,8 +51,8 @@ public struct NodeRanges: Sendable, Equatable {
 
     private init(pieces: [Piece]) { self.pieces = pieces }
 
-    /// The corresponding pieces of another array. `position` returns the index at which the part of an element begins
-    /// in the other array. It must not decrease from one element to the next.
+    /// The corresponding pieces of another array. `position` maps an element's index to the start of that element's
+    /// data in the other array. It must not decrease from one element to the next.
     public func mapped(_ position: (Int) -> Int) -> NodeRanges {
         NodeRanges(
             pieces: pieces.compactMap { piece in

@@ -54,8 +54,8 @@ public import CPlatformShims
 
     /// Whether timestamps from different cores can be compared, given the clocks that the kernel lists as available.
     ///
-    /// Linux removes `tsc` from its list if the cores' counters disagree. The clock that the kernel currently uses is a
-    /// worse sign: a virtual machine may use `kvm-clock` even if its counter is consistent.
+    /// Linux removes `tsc` from its list if the cores' counters disagree. The clock that the kernel currently uses is
+    /// less reliable evidence: a virtual machine may use `kvm-clock` even if its counter is consistent.
     static func isTrusted(kernelClocks: String?) -> Bool {
         relaxed_has_invariant_counter() != 0
             && (kernelClocks ?? "").split(whereSeparator: \.isWhitespace).contains("tsc")

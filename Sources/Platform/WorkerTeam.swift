@@ -17,8 +17,8 @@ public final class WorkerTeam: Sendable {
     private let shared: Shared
     private let threads: [pthread_t]
 
-    /// The approximate number of bytes that a worker's thread takes once it works, in addition to those for starting
-    /// it. They were measured, and hold pages of its stack and the C library's data for the thread.
+    /// The approximate bytes that a running worker thread takes beyond its start-up memory. This measured figure covers
+    /// stack pages and the C library's per-thread data.
     public static let threadBytes = 16 << 10
 
     /// Starts one thread per worker of `placement`, pins it to its CPU and checks that the kernel has done so. Where NUMA is available, the

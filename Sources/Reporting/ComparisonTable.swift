@@ -15,7 +15,7 @@ extension RowTable where Row == RunRecord {
     }
 
     /// Chooses the columns that apply to `first`, which is one of the runs. `names` has the names of all algorithms in
-    /// the table, from which the width of their column follows.
+    /// the table, and determines the width of the algorithm column.
     ///
     /// A short table has only the most important columns. If it is wider than 80 characters, it is split into blocks of
     /// columns.

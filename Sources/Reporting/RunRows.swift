@@ -28,8 +28,8 @@ public struct PointRow: Encodable {
     }
 }
 
-/// A row with the staleness of one worker, or of all workers together. The row for all workers has no rank. Only this
-/// row has the causes of the mean.
+/// A row with the staleness of one worker, or of all workers together. The row for all workers has no rank. It is the
+/// only row that splits the mean staleness by cause.
 public struct StalenessRow: Encodable {
     private enum CodingKeys: String, CodingKey {
         case counts, standardErrorUpdates, concurrencyUpdates, concurrencyStandardErrorUpdates

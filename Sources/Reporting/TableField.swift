@@ -17,7 +17,7 @@ public struct TableField<Row>: Sendable {
         _ header: String, unit: String? = nil, width: Int = 0, _ cell: @escaping @Sendable (Row) -> String
     ) -> Self { Self(column: .number(header, unit: unit, width: width), cell: cell) }
 
-    /// The same column for rows that have a `Row` in them.
+    /// Adapts the column to another row type. `part` extracts the `Row` to format.
     func of<Other>(_ part: @escaping @Sendable (Other) -> Row) -> TableField<Other> {
         TableField<Other>(column: column) { cell(part($0)) }
     }

@@ -76,9 +76,9 @@ public struct TerminalHistogram: Sendable {
         return range.lowerBound == range.upperBound ? lower : "\(lower)-\(Quantity.grouped(range.upperBound))"
     }
 
-    /// A range for each value if there are at most `lines`. Otherwise ranges whose width is 1, 2 or 5 times a power of ten,
-    /// which start at multiples of the width. If the median is small, the ranges go from one power of 2, 4, 8 and so on to
-    /// the next, after a range for zero.
+    /// Chooses at most `lines` bins, one per value if possible. Otherwise the bin width is 1, 2 or 5 times a power of
+    /// ten, and bins start at multiples of the width. If the median is small compared with `most`, bins instead grow by
+    /// a factor of 2, 4, 8 or more, and zero gets its own bin.
     private static func ranges(
         from least: UInt64, to most: UInt64, median: UInt64, lines: UInt64
     ) -> [ClosedRange<UInt64>] {

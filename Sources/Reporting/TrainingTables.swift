@@ -129,7 +129,7 @@ public enum TrainingTables {
             + "; the formula printed in the book gives \(Quantity.number(theory.stepSizeAsPrinted))"
     }
 
-    /// What an algorithm says about a figure of its own.
+    /// Formats the description of an algorithm-specific metric.
     private static func text(_ text: FigureText) -> String {
         text.parts.map { part in
             switch part {

@@ -1,6 +1,6 @@
 /// The latency and the transfer time, fitted to times that were measured for several sizes.
 public struct NetworkFit: Sendable, Equatable, Encodable {
-    /// A measured time, and how often the model counts each of the two constants in it.
+    /// A measured time, with the coefficients of the two network constants in its model.
     public struct Sample: Sendable {
         public let seconds: Double
         /// The coefficient of t_latency in the modelled time.

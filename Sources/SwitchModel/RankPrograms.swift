@@ -35,8 +35,8 @@ public protocol RankPrograms: Sendable {
 /// Every rank sends its vector to its targets, one after the other, and then receives from its sources. It sends a
 /// message as soon as the one before has left the port.
 ///
-/// Where a target is nil, the rank lets the time of a message pass. If no two ranks have the same target in a slot, k slots take k (t_latency +
-/// t_transfer) with `occupied` ports.
+/// Where a target is nil, the rank idles for the duration of one message. If no two ranks have the same target in a
+/// slot, k slots take k (t_latency + t_transfer) with `occupied` ports.
 public struct NeighbourPrograms: RankPrograms {
     private let targets: [[Int?]]
     private let sources: [[Int]]

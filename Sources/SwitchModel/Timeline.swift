@@ -43,7 +43,7 @@ public struct RankWork: Sendable, Equatable {
     /// When the activity began and ended, in seconds.
     public let start: Double
     public let end: Double
-    /// The staleness tau of the gradient, if it went into an update that other workers did not wait for.
+    /// The staleness tau of the gradient, if it went into an asynchronous update.
     public var staleness: UInt64?
 
     public init(rank: Int, isCoding: Bool = false, start: Double, end: Double) {

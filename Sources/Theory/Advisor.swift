@@ -107,8 +107,8 @@ public struct Advisor {
     /// The elements are nil without data.
     ///
     /// Candidates with the cheapest gradients run first. A candidate is given up when its time on the network exceeds
-    /// `slack` times that of the fastest one so far. It does not run at all if that would happen even with an eighth of
-    /// the gradients that synchronous SGD needs.
+    /// `slack` times the shortest time so far. It does not run at all if that would happen even with an eighth of the
+    /// gradients that synchronous SGD needs.
     private mutating func outcomes(
         _ all: [Candidate], _ prices: [IterationCost], workers: Int, _ straggler: Straggler, slack: Double,
         progress: (Int, Candidate, TrainingProgress) -> Void = { _, _, _ in }
@@ -169,7 +169,7 @@ public struct Advisor {
         /// The winner's seconds until the target loss; without data, its seconds per gradient. Infinite if no candidate
         /// reaches the target loss.
         public let seconds: Double
-        /// The same for the fastest synchronous candidate.
+        /// Like `seconds`, for the fastest synchronous candidate.
         public let exactSeconds: Double
     }
 

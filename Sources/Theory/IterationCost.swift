@@ -72,7 +72,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         self.staleness = staleness
     }
 
-    /// The smallest size of the models that replace larger ones in `measured`.
+    /// The minimum number of floats in the small stand-in model that `measured` trains.
     private static let fewestFloats = 64
 
     /// The largest factor by which `measured` multiplies the transfer time of a byte, to make up for the smaller model.

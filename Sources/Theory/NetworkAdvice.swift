@@ -109,7 +109,7 @@ public struct NetworkAdvice {
                 let found = try loss(network(x))
                 if abs(x - last) <= 1e-4 * abs(x) { return x }
                 last = x
-                // The Illinois variant: halving the value at the end that stays makes that end move soon, too.
+                // The Illinois variant: halve the value at the retained endpoint, so that it does not get stuck.
                 if found < 0 { (b, a.loss) = ((x, found), a.loss / 2) } else { (a, b.loss) = ((x, found), b.loss / 2) }
             }
             return last

@@ -150,8 +150,8 @@ public struct TargetRuns {
             if let found { best = found }
             return found != nil ? .better : isSlow ? .slow : .worse
         }
-        // The search evaluates rarely. The loss then falls below a straight line between two evaluations, so that the
-        // target seems to be reached later than it is.
+        // The search evaluates rarely, and linear interpolation then overestimates the time to the target. So repeat
+        // the best run with a finer evaluation schedule.
         if let rough = best {
             best =
                 try self.progress(

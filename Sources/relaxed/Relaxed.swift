@@ -105,8 +105,7 @@ import Reporting
 
     static func say(_ error: any Error) { say("error: \(line(of: error))") }
 
-    /// Errors of `Platform` name a place, because that module does not know the command's options. This is the option
-    /// for each of these places.
+    /// Maps the location in a `Platform` error to the matching option. That module does not know the options.
     private static let optionsByPlace = [
         "the placement": Options.run.placement.facts, "the number of workers": Options.run.workers.facts,
         "the described machine": Options.tools.machineRoot.facts,

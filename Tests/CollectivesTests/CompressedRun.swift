@@ -18,7 +18,7 @@ struct CompressedRun {
     var codecTime = CodecTime.none
     var kinds = CodecKind.builtIn
 
-    /// The results of one rank, the first two by iteration.
+    /// The results of one rank. `vectors` and `residuals` have one entry per iteration.
     struct Outcome: Sendable {
         var vectors: [[Float]] = []
         var residuals: [[Double]] = []

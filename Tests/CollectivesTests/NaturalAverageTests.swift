@@ -48,7 +48,8 @@ import Testing
                 let alone = try CodecConfiguration(parsing: codec).makeCodec(count: length)
                 let outcomes = try run.outcomes()
                 for t in 0..<3 {
-                    // The codec's own result for the mean. A codec with a memory sees every mean.
+                    // The expected result: the codec applied directly to the mean. A stateful codec sees the mean of
+                    // every iteration.
                     let mean = run.mean(t).map { Float($0) }
                     var bytes = [UInt8](repeating: 0, count: alone.maximumEncodedBytes)
                     var elements = bytes.mutableSpan

@@ -17,7 +17,7 @@ struct DeclarationTests {
         for option in Options.all {
             guard let verb = option.facts.verbs.min(by: { $0.rawValue < $1.rawValue }) else { continue }
             for text in option.facts.choices + [option.facts.example] {
-                // Some options need another one. Their values are accepted all the same, so no other error is allowed.
+                // The value is valid, so the only allowed error is that the option needs another option.
                 do { _ = try GivenOptions([option.facts.name: text], for: verb) } catch {
                     #expect(error.description.contains(" needs "), "\(option.facts) \(text): \(error)")
                 }

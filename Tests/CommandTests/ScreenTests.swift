@@ -36,7 +36,7 @@ import Testing
         let lines = short.output.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
         #expect(lines.count <= most, "\(lines.count) lines:\n\(short.output)")
         for line in lines where line.count > 80 { Issue.record("\(line.count) columns: \(line)") }
-        // The same benchmarks and searches would only take their time again.
+        // Skips --details for these verbs, because it would repeat the same slow benchmark or search.
         if line.hasPrefix("advise") || line.hasPrefix("bench") { return }
         let details = try workspace.relaxed(line + " --details")
         #expect(details.code == 0 && !details.output.isEmpty, "\(details.errors)")

@@ -44,7 +44,7 @@ import Testing
                 } catch CodecError.tooLarge {
                     #expect(which < 3)
                 } catch CodecError.notFinite {
-                    // Only codecs that draw elements multiply them, by 1/p.
+                    // Only sampling codecs can overflow here, because they scale the kept elements by 1/p.
                     #expect(which < 3 && !codec.checksEveryElement)
                 }
                 #expect(message.isUnharmed, "\(count) \(which)")
@@ -205,7 +205,7 @@ import Testing
             }
             let n = Double(draws)
             means = zip(sums, input).map { $0 / n + Double($1) }
-            // An outcome so rare that it was never drawn counts like four draws of the largest error. An outcome that
+            // Adds four draws of the largest error, to allow for rare outcomes that were never drawn. An outcome that
             // is expected eight times is missed with a probability of 3e-4, and 8 is then 4 standard errors.
             standardErrors = zip(squares, sums).map { max(0, $0 - $1 * $1 / n) + 4 * largest * largest }
                 .map { $0.squareRoot() / n }
@@ -243,14 +243,15 @@ import Testing
         #expect(showsBias != codec.isUnbiased)
     }
 
-    /// Codecs with buckets of 4, the bound on the error of 0, 1, 4, 4 | 0, 1, 2, and that on the relative error of 3
-    /// floats, calculated by hand.
+    /// Expected bounds for codecs with buckets of 4. `error` bounds the squared error of 0, 1, 4, 4 | 0, 1, 2.
+    /// `relative` bounds the relative error of any 3 floats.
     private static let bucketBounds: [(name: String, error: Double, relative: Double)] = [
         // min(n / s^2, sqrt(n) / s) is 1 for 4 floats and 3/4 for 3: 33 + 3/4 * 5.
         ("qsgd:levels=2,bucket=4", 36.75, 0.75),
-        // |x| (m - |x|), where m is the largest: 3 + 1. (sqrt(3) - 1) / 2.
+        // Error: the sum of |x| (m - |x|) is 3 + 1, where m is the bucket's largest magnitude. Relative: (sqrt(3) - 1)
+        // / 2.
         ("ternary:bucket=4", 4, 0.366_025_403_784_438_6),
-        // (x - min) (max - x): 3 + 1. (3 - 2) / 2.
+        // Error: the sum of (x - min) (max - x) is 3 + 1. Relative: (3 - 2) / 2.
         ("quantize:bits=1,bucket=4", 4, 0.5),
     ]
 

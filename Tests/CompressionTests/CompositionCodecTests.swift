@@ -26,7 +26,7 @@ import Testing
 
     @Test func `the error bounds combine those of both codecs`() throws {
         func bound(_ name: String) throws -> Double? { try CodecSamples.codec(name, count: 100).relativeErrorBound }
-        // Dropped elements and inexact elements are different ones, so their errors add up.
+        // An element is either dropped or approximated, never both, so the two squared errors add up.
         #expect(try bound("top-k:k=25+identity") == 0.75)
         let sign = try #require(try bound("top-k:k=25+sign"))
         #expect(abs(sign - (0.75 + 0.25 * (1 - 1.0 / 25))) < 1e-12)

@@ -102,7 +102,7 @@ import Testing
         }
     }
 
-    /// As text, a NaN equals itself.
+    /// An error stored as text, so that errors that contain NaN can compare equal.
     private struct WrittenError: Error, Equatable { var description: String }
 
     @Test func `a bucket whose smallest floats are zeros of both signs has the same bytes in one pass and in three`()

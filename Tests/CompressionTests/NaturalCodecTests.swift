@@ -45,7 +45,7 @@ import Testing
             for i in 0..<count where input[i] != 0 {
                 let below = input[i].binade
                 let above = below.magnitude == 0x1p127 ? below / 0x1p127 * .greatestFiniteMagnitude : 2 * below
-                // The upper power has the fraction as its probability, decided by 23 random bits.
+                // The probability of rounding up equals the mantissa's fraction. 23 random bits decide.
                 let random = bits.block(UInt64(i / 4))[i % 4] >> 9
                 let isAbove = random >= 1 << 23 - UInt32(input[i].significandBitPattern)
                 #expect(decoded[i] == (isAbove ? above : below), "\(input[i])")

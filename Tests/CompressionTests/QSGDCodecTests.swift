@@ -115,8 +115,8 @@ import Testing
                 }
             }
         }
-        // All floats are about one step, which needs every bit of the bound, except that rounding up the step makes
-        // some of them zero.
+        // Every float is about one step, the worst case for the size bound. The step is rounded up, so some floats can
+        // still become zero.
         let ones = try QSGDCodec(count: 4, levels: 2, layout: .elias)
         let longest = (0..<50).map { step in
             try! ones.encoded([1, -1, 1, 1], draw: CodecDraw(seed: 1, step: UInt64(step))).count

@@ -104,7 +104,7 @@ import Testing
     }
 
     @Test func `the mean is right even if the step is rounded to a float`() throws {
-        // The step is 4 of the smallest floats, although the range is not a multiple of it.
+        // The step is 4 times the smallest positive float, although the range is not exactly 255 such steps.
         let vector = [0, 1_000, 333, 126, 7].map { Float($0) * .leastNonzeroMagnitude }
         let codec = QuantizeCodec(count: 5, bits: 8, bucket: 0)
         var sums = [Double](repeating: 0, count: 5)

@@ -7,7 +7,7 @@ import Testing
         let codec = TernaryCodec(count: 9)
         let vector: [Float] = [-1.5, 1.5, 0, 0, 1.5, -1.5, 0, 1.5, 1.5]
         let bytes = try codec.encoded(vector)
-        // 0, 2, 1, 1; 2, 0, 1, 2; 2, each four with the first in the lowest bits.
+        // The codes are 0, 2, 1, 1; 2, 0, 1, 2; 2. Each byte holds four, starting at its lowest bits.
         #expect(bytes == [1, 7, 0, 0, 9, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0xC0, 0x3F, 0b0101_1000, 0b1001_0010, 0b10])
         #expect(try codec.decoded(bytes) == vector)
         #expect(try codec.added(bytes, scale: 2, to: vector) == vector.map { 3 * $0 })

@@ -136,7 +136,7 @@ import Testing
     }
 
     @Test func `a cache that cannot be written beside the source costs the cache alone`() throws {
-        // With the ending of the cache, this name is longer than a file name may be.
+        // With the cache suffix, this name exceeds the maximum length of a file name.
         let path = try scratch.file(String(repeating: "n", count: 253), text)
         let team = try WorkerTeam(placement: .unpinned(workers: 1))
         let loaded = try DatasetFile(path, cache: .besideSource).load(team: team)

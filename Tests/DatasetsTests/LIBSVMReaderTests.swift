@@ -150,8 +150,7 @@ import Testing
         for k in 2..<whole.count {
             var damaged = whole
             damaged[k] ^= 4
-            // Some changes have no effect: those of the time and the system in a header, and those of the padding in
-            // the last byte.
+            // Damage to the header's timestamp or OS field, or to the padding in the last byte, has no effect.
             do {
                 #expect(contents(try reader().read(scratch.file("data", damaged)).dataset) == rows, "byte \(k)")
                 accepted += 1

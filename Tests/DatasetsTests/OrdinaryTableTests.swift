@@ -36,7 +36,7 @@ import Testing
         of path: String, _ text: String, _ options: DenseReader.Options
     ) throws -> [(name: String, input: DataInput)] {
         let pipe = Pipe()
-        // The kernel keeps this much until it is read.
+        // The text must fit into the pipe's buffer, or the write would block.
         try #require(text.utf8.count < 1 << 16)
         try pipe.fileHandleForWriting.write(contentsOf: Data(text.utf8))
         try pipe.fileHandleForWriting.close()

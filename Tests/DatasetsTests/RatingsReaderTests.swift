@@ -109,7 +109,7 @@ private func line(_ data: RatingsDataset, _ row: Int) -> String {
     }
 
     @Test func `a held-out rating counts as unknown if its user, its item or both are`() throws {
-        // Every second rating is held out. The others are by a alone, of x and y.
+        // Every second rating is held out. The remaining ratings have only user a and items x and y.
         let text = "a,x,1\nb,x,2\na,y,3\na,z,4\na,x,5\nc,w,6\na,y,7\nb,y,8\na,x,9\na,y,10\n"
         let (rest, held) = try read(text).split(holdingOutEvery: 2)
         #expect((0..<5).map { line(held, $0) } == ["- x 2.0", "a - 4.0", "- - 6.0", "- y 8.0", "a y 10.0"])

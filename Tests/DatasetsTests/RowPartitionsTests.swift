@@ -37,8 +37,8 @@ import Testing
             let own = try made("sorted", values, workers: workers).map { $0.map { values[$0] } }
             for (a, b) in zip(own, own.dropFirst()) { #expect(a.max()! <= b.min()!) }
         }
-        // The classes have 48 and 52 percent of the rows. The border between them is so close to the middle that it
-        // separates the workers, too.
+        // The classes have 48 and 52 percent of the rows. That is close enough to half that each worker gets exactly
+        // one class.
         let uneven = try made("sorted", (0..<100).map { $0 < 48 ? 2 : 1 }, workers: 2)
         #expect(uneven == [Array(48..<100), Array(0..<48)])
         // Negative numbers come before positive ones, and two zeros are one value.

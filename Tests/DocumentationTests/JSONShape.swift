@@ -16,9 +16,9 @@ final class JSONShape {
     fileprivate(set) var isNullable = false
     /// The texts that an enumeration can have.
     private(set) var values: [String] = []
-    /// Of a list, or of an object with any keys.
+    /// The shape of a list's elements or a dictionary's values.
     fileprivate(set) var elements: JSONShape?
-    /// Of an object with fixed keys.
+    /// The shape of each property, for an object with fixed keys.
     fileprivate(set) var properties: [String: JSONShape] = [:]
     /// The keys that every such object has.
     fileprivate(set) var required: Set<String> = []
@@ -28,7 +28,7 @@ final class JSONShape {
 
     /// Adds what an example shows.
     func add(_ example: JSONShape) {
-        // A type says more about its numbers than an example.
+        // For numbers, the Swift type takes precedence over an example.
         isNullable = isNullable || example.isNullable && (type.isEmpty || example.type.isEmpty)
         if type.isEmpty { type = example.type }
         let hasAnyKeys = type == "object" && elements != nil

@@ -180,10 +180,10 @@ private struct RecordSchema {
         return ["\"type\": \(type)"] + (elements.isEmpty ? [] : ["\"\(keyword)\": {\(elements)}"])
     }
 
-    /// Objects in examples whose keys are names, such as those of the columns' kinds.
+    /// Objects in the examples that are dictionaries: their keys are data, such as the names of column kinds.
     private static let anyKeys = ["terms", "columnsByKind"]
 
-    /// The description in the section that is named after the innermost key of `path`, or in another one.
+    /// The description of `key`. Prefers the section named after the innermost key of `path`.
     private mutating func description(of key: String, in path: [String]) -> String {
         let own = rows.indices.filter { rows[$0].key == key }
         let holders = path.reversed().map { $0.split(separator: "-")[0].lowercased() }

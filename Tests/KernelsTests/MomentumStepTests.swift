@@ -83,7 +83,7 @@ import Testing
     func `decay far below a float's last place adds up, in every method, as in double precision`(
         count: Int
     ) {
-        // Each step takes a share of 1e-9. With momentum, the share soon becomes ten times as large.
+        // Weight decay shrinks x by a relative 1e-9 per step. With momentum, this soon grows to 1e-8.
         let (gamma, decay, momentum): (Float, Float, Float) = (0.1, 1e-8, 0.9)
         let steps = 20_000
         let gradient = [Float](repeating: 0, count: count)
@@ -124,7 +124,7 @@ import Testing
         let count = 100
         var stream = RandomStream(seed: 31)
         let gradient = (0..<count).map { _ in 2 * stream.nextUnitFloat() - 1 }
-        // From a thousand times as large as the steps to a millionth of them. Sums of these are exact in double precision.
+        // The initial values range from 1e3 to 1e-6 times the size of a step. Their sums are exact in double precision.
         let start = (0..<count).map { (i: Int) -> Float in
             (2 * stream.nextUnitFloat() - 1) * 0x1p10 / Float(1 << (i % 31))
         }

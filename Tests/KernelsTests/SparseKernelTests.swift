@@ -80,8 +80,8 @@ private func row(_ count: Int, dimension: Int) -> (indices: [UInt32], values: [F
 
     @Test(arguments: [1e-9, 3e-8, 1e-7, 3e-6] as [Float])
     func `shares of a weight that a float cannot show are taken on average`(decay: Float) {
-        // Rows without a gradient are added again and again, until the decay has taken a ten-thousandth of each weight,
-        // but at most 20,000 times.
+        // Applies zero-gradient updates until the decay has shrunk each weight by a relative 1e-4, but at most 20,000
+        // times.
         let steps = min(200_000, Int(1e-3 / decay))
         let weights = 64
         let model = Model((0..<weights).map { 1 + Float($0) / 64 })

@@ -4,8 +4,8 @@ import Testing
 
 /// Tests the mean staleness of runs in which only a sample of the updates was stamped.
 @Suite struct StalenessEstimateTests {
-    /// A log of updates that take 10 ticks each, with a look at the clock every 10 updates. If there is an `absence`,
-    /// the worker is away for 4,000 ticks after update 105. The value says whether this interrupted an update; nil if
+    /// A log of updates that take 10 ticks each, with a clock reading every 10 updates. If there is an `absence`, the
+    /// worker is away for 4,000 ticks after update 105. The value says whether this interrupted an update; nil if
     /// unknown.
     private static func log(updates: UInt64, absence: Bool?...) throws -> UpdateProbe {
         let probe = try UpdateProbe(

@@ -2,8 +2,8 @@ import Measurement
 import Testing
 
 @Suite struct UpdateOrderTests {
-    /// Updates of random workers. One in `other` has a random staleness, and its read can lie in an earlier segment. In
-    /// all others, the worker has read right after its own last update.
+    /// Updates by random workers. One update in `other` has a random staleness, so its read may lie in an earlier
+    /// segment. For the remaining updates, the worker reads right after its previous update.
     private func random(_ count: Int, workers: Int, seed: UInt64, other: Int = 1) -> [(worker: Int, tau: Int)] {
         var state = seed
         func next(_ bound: Int) -> Int {

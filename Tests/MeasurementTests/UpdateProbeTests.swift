@@ -76,7 +76,7 @@ import Testing
         var simulated = SimulatedWorkers(workers: 4)
         simulated.sleepEvery = 200
         try simulated.run(every: 7, ticks: 5_000_000, seed: 11)
-        // A few updates make up most of the sum, and the sample can have more or fewer of them.
+        // The tolerance is wide because a few updates dominate the sum, and their number in the sample varies.
         let (mean, exact) = (simulated.summary.all.mean, simulated.exactMean)
         #expect(simulated.summary.all.max > 300)
         #expect(abs(mean / exact - 1) < 0.2, "\(mean) for \(exact)")

@@ -16,7 +16,7 @@ import Testing
 
     private struct Failed: Error {}
 
-    /// Makes rank 0 of two wait once.
+    /// Makes rank 0 wait once, in a run with two ranks.
     private static func sit(_ wait: Wait, _ communicator: Communicator) throws {
         let (rank, peer) = (communicator.rank, 1 - communicator.rank)
         func send() throws { try communicator.send(byteCount: 8, to: peer) { $0.storeBytes(of: 5, as: Int.self) } }

@@ -51,7 +51,7 @@ import Testing
                     let got = try own.withUnsafeBytes { bytes in
                         try communicator.exchange(bytes, with: 1 - communicator.rank) { Array($0) }
                     }
-                    // The peer has read it, so it may change.
+                    // The peer has finished reading `own`, so it can be overwritten.
                     own = got.map { $0 + 1 }
                 }
                 return own

@@ -31,7 +31,7 @@ import Testing
         mutating func pause() {
             switch roll(32) {
             case 0:
-                // Longer than other threads spin.
+                // This delay can outlast the time that other threads spin before they sleep.
                 let end = monotonicNanoseconds() + UInt64(roll(200_000))
                 while monotonicNanoseconds() < end {}
             case 1...8: for _ in 0..<roll(4) { sched_yield() }
@@ -170,7 +170,7 @@ import Testing
         var dice = Dice(seed, 500 + pair)
         let ring = try RingMailbox<UInt64>(capacity: 1 + dice.roll(9), slotCount: 1 + dice.roll(30), threads: 8)
         let count = dice.roll(600)
-        // A value above `count` means never.
+        // With a value above `count`, the receiver never closes the mailbox.
         let closedByReceiver = dice.roll(2) == 0 ? dice.roll(count + 1) : count + 1
         let sender = {
             var dice = Dice(seed, 600 + pair)

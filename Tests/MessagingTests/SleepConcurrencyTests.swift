@@ -4,7 +4,7 @@ import Platform
 import SwitchModel
 import Testing
 
-/// Long waits sleep until another rank has done what they wait for. Only that or the end of the run wakes them.
+/// A rank in a long wait sleeps. It wakes only when the awaited event happens or the run ends.
 @Suite(.timeLimit(.minutes(20))) struct SleepConcurrencyTests {
     /// Every way to wait for a peer.
     enum Wait: CaseIterable {
@@ -26,7 +26,7 @@ import Testing
         }
     }
 
-    /// Does on rank 0 what the other ranks wait for.
+    /// Makes rank 0 perform the action that the other ranks wait for.
     private func answer(_ wait: Wait, _ communicator: Communicator) throws {
         switch wait {
         case .message:

@@ -342,7 +342,7 @@ import Testing
         let (workers, each) = (4, 12)
         let fabric = try Fabric(count: workers + 1, clock: clock)
         let x = try fabric.openWindow(.parameters, on: workers, count: 8, serverState: 3)
-        // Three offers make an update. The server state in `serverState` belongs to the owner, whichever worker offers.
+        // Every third post makes an update. All workers that post share the owner's `serverState`.
         let found = try fabric.run { communicator -> [(t: UInt64, isUpdate: Bool)] in
             guard communicator.rank < workers else { return [] }
             let window = communicator.window(.parameters, on: workers)

@@ -15,7 +15,7 @@ import Testing
     {
         let barrier = Barrier(count: workers)
         let (sum, lost, overwritten) = try run(workers: workers, rounds: 50) { barrier.wait() }
-        // In each round the last store wins. It adds 1 to what all have loaded.
+        // In each round the last store wins. All workers loaded the same value, so the value grows by 1.
         if workers == 2 { #expect(sum == 50 && lost == 50 && overwritten == 50) }
         #expect(lost > 0 && sum < 50 * workers)
         #expect(sum + overwritten == 50 * workers)
@@ -32,7 +32,7 @@ import Testing
     func `a monitored step changes the model like any other, also with a penalty`(
         derivative: Float, nonzero: Int
     ) throws {
-        // Feature 0 is in 1 of 3 rows, 1 in 3, 3 in 2. So the penalty weighs differently on each.
+        // Features 0, 1 and 3 occur in one, three and two rows, so their penalty weights differ.
         let data = try SparseDataset(
             rows: [(1, [(0, 1), (1, 2), (3, -1)]), (-1, [(1, 1)]), (1, [(1, 0.5), (3, 1)])])
         let penalty = try SparsePenalty(data)

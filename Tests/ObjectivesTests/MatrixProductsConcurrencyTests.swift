@@ -5,7 +5,7 @@ import Testing
 @testable import Objectives
 
 @Suite struct MatrixProductsConcurrencyTests {
-    /// Each thread stays in its product until as many others as possible are in theirs.
+    /// Each thread waits inside its matrix product until the maximum number of products run at once.
     @Test func `as many products run at once as OpenBLAS has buffers for, and no more`() throws {
         let most = MatrixProducts.mostAtOnce
         #expect(most >= 1)

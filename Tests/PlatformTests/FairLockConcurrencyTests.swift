@@ -11,7 +11,7 @@ import Testing
         var turns: [Int] = []
     }
 
-    /// With these limits, threads only sleep, or spin, or spin so briefly that some sleep, or pass over each other at
+    /// The limits cover four cases: threads always sleep, spin, spin briefly and then sleep, or skip a late thread at
     /// once.
     @Test(arguments: [1, 2, 3, 16], [(0, 0), (2_000, 64), (3, 1), (200, 0)])
     func `a contended fair lock loses no update`(workers: Int, limits: (spins: Int, patience: Int)) throws {
@@ -81,7 +81,7 @@ import Testing
     @Test func `a thread that is away when its turn comes is passed over, and comes again`() {
         let lock = FairLock(threads: 2, spins: 1_000, patience: 1)
         for _ in 0..<100 {
-            // This thread stands for one that has drawn its turn and then lost its core.
+            // This thread simulates one that took a ticket and was then preempted.
             let away = lock.draw()
             lock.lock()
             lock.unlock()
@@ -89,7 +89,7 @@ import Testing
             #expect(lock.waiting == 0)
             lock.unlock()
         }
-        // The next turns are drawn and taken as if no thread had been away.
+        // Later tickets are served as if no thread had been preempted.
         let turn = lock.draw()
         lock.lock(at: turn)
         lock.unlock()

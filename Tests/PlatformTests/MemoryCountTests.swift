@@ -41,7 +41,7 @@ import Testing
             #expect(error?.place == "data" && error?.found.hasPrefix("a large model, which takes at least ") == true)
             #expect(error?.expected.contains("free memory") == true)
         }
-        // Other tests run meanwhile.
+        // The limit is generous because other tests allocate memory at the same time.
         #expect(residentMemoryBytes() - resident < 4 << 30)
         let (made, counted) = try MemoryCount.layOut(at: "data", "a small model") { () throws(InputError) in
             try Holder(10_000)

@@ -72,8 +72,8 @@ import Testing
     @Test func `cores of equal number are told apart by package and node`() throws {
         let machine = try DescribedMachine()
         for cpu in 0..<8 {
-            // Without lists of siblings, the core numbers must do. Each of the 2 nodes has the cores 0 and 1, with two
-            // threads each.
+            // Without lists of siblings, the core IDs determine which CPUs share a core. Each of the 2 nodes has the
+            // cores 0 and 1, with two threads each.
             let folder = "sys/devices/system/cpu/cpu\(cpu)/topology"
             try machine.write("\(folder)/physical_package_id", "0")
             try machine.write("\(folder)/core_id", "\(cpu / 2 % 2)")

@@ -95,7 +95,8 @@ import Testing
                 team.callBack()
                 while answered.word.pointee.load(ordering: .acquiring) == 0 { answered.wait(while: 0) }
             }
-            // One worker has called back and continues. The others may have finished, but this is not the end.
+            // One worker has called back and is still running, so the team has not finished, even if the other workers
+            // have.
             #expect(!team.awaitEnd())
             #expect(asked.withLock { $0 } == round)
             answered.word.pointee.store(1, ordering: .releasing)
@@ -111,7 +112,7 @@ import Testing
             let team = try WorkerTeam(placement: .unpinned(workers: 40))
             #expect(team.count == 40)
         }
-        // If threads were left over, the process would soon have more than it may.
+        // If teams leaked threads, the process would soon exceed its thread limit.
         let team = try WorkerTeam(placement: .unpinned(workers: 256))
         let ran = Atomic<Int>(0)
         team.run { _ in ran.add(1, ordering: .relaxed) }

@@ -9,7 +9,7 @@ import Testing
         let figure = RunSummary.Figure([2, 4, 4, 4, 5, 5, 7, 9])
         #expect(figure.mean == 5 && abs((figure.standardDeviation ?? 0) - (32.0 / 7).squareRoot()) < 1e-15)
         #expect(abs((figure.standardError ?? 0) - 2 / 7.0.squareRoot()) < 1e-15)
-        // The sum of these numbers is rounded.
+        // The deviation must be exactly 0, although the sum of these numbers has a rounding error.
         #expect(RunSummary.Figure([0.1, 0.1, 0.1]).standardDeviation == 0)
         #expect(RunSummary.Figure([3]) == RunSummary.Figure([3]) && RunSummary.Figure([3]).standardDeviation == nil)
     }

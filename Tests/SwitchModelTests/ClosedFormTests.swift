@@ -74,7 +74,7 @@ import Testing
         let cost = try NetworkCost(latencySeconds: 1.5, secondsPerMegabyte: 5, ports: .pipelined)
         let makespan = PatternPrograms(.multiServer, workers: 3, megabytes: 1).timeline(over: cost).makespan
         #expect(abs(makespan - (3 + 20.0 / 3)) < 1e-12)
-        // Each step of the ring needs what the step before it has brought.
+        // Each step of the ring needs the data received in the previous step.
         let ring = PatternPrograms(.ringAllReduce, workers: 3, megabytes: 1).timeline(over: cost).makespan
         #expect(abs(ring - (6 + 20.0 / 3)) < 1e-12)
     }

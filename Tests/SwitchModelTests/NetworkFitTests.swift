@@ -33,8 +33,8 @@ import Testing
     }
 
     @Test func `the residual is the root of the mean squared relative error`() throws {
-        // Each constant alone explains a time of 1 s and one of 2 s. 1.2 s has the relative errors 0.2 and -0.4, and
-        // makes their squares smallest: the sum is 0.2 for each constant.
+        // Latency and transfer time each have two samples, 1 s and 2 s. The best fit is 1.2 s: its relative errors are
+        // 0.2 and -0.4, so the sum of squares is 0.2 for each constant.
         let samples = [(1.0, 1.0, 0.0), (2, 1, 0), (1, 0, 1), (2, 0, 1)].map {
             NetworkFit.Sample(seconds: $0.0, latencies: $0.1, megabytes: $0.2)
         }

@@ -79,8 +79,8 @@ import Training
         #expect(found.count(where: { $0.measured != nil }) >= 7)
         for row in found {
             guard let free = row.free?.progress, let measured = row.measured else { continue }
-            // The other candidates use gradients of another age. Their runs end before the ports are as busy as they
-            // get.
+            // Only synchronous candidates are compared. For the others, staleness differs between the runs, which end
+            // before the ports reach their full load.
             let isSynchronous = [.none, .compression, .rareAverages].contains(row.candidate.relaxation)
             if isSynchronous {
                 #expect(abs(measured.updates - free.updates) <= 0.02 * free.updates, "\(row.candidate)")
@@ -114,7 +114,7 @@ import Training
         #expect(found.updates == 12 && abs(found.seconds - 3) < 1e-9)
         #expect(abs(found.secondsPerIteration - 0.25) < 1e-9 && found.stepSize == stepSize)
 
-        // With the best step size it is faster, and every update still takes as long.
+        // The best step size needs fewer updates. The time per update stays the same.
         let fastest = try #require(try runs.fastest(candidate, workers: 2, clock: clock, limit: 100))
         #expect(fastest.updates < 12 && abs(fastest.seconds - 0.25 * fastest.updates) < 1e-9)
     }

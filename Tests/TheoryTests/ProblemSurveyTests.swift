@@ -73,7 +73,7 @@ import Training
     }
 
     @Test func `sigma^2 of few rows is the mean over all of them`() throws {
-        // A mean over 4 rows: with 3 as the divisor it would be 12.
+        // The variance divides by all 4 rows, which gives 9. Dividing by 3 would give 12.
         let problem = SampledQuadratic(elements: 8, sigma: 3, gap: 0.5, pairs: 2, rowCount: 4, seed: 1)
         for place in try ProblemSurvey(problem, team: Self.team()).constants().places {
             try expect(place.noiseVariance, 9, "sigma^2 \(place.name)")

@@ -62,7 +62,7 @@ import Training
         // Equally fast workers have no delay above the mean.
         let even = try forecast("asgd")
         #expect(even.meanDelay == 4 && even.constants.delay == 4 && even.byMeanDelay == nil)
-        // One worker decides all delays of `delayed-sgd`, so their mean does not follow from N.
+        // `delayed-sgd` runs on one worker with prescribed delays, so the mean delay does not follow from N.
         let serial = try forecast("delayed-sgd:law=constant:6")
         #expect(serial.meanDelay == nil && serial.constants.delay == 6 && serial.byMeanDelay == nil)
     }

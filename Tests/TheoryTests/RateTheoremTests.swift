@@ -39,7 +39,7 @@ import Training
         var still = Self.constants
         (still.noise, still.spread) = (0, 0)
         #expect(RateTheorem.decentralization.stepSize(still, iterations: 10) == 1 / 64.0)
-        // With one worker and rho 1/4 its other part does: 4 L / (1 - rho) is 32/3.
+        // With one worker and rho = 1/4, the other part of condition 5.11 binds: 4 L / (1 - rho) is 32/3.
         (still.workers, still.rho) = (1, 0.25)
         #expect(abs(RateTheorem.decentralization.stepSize(still, iterations: 10) * 32 / 3 - 1) < 1e-12)
     }
@@ -52,8 +52,8 @@ import Training
         var testDescription: String { theorem.rawValue }
     }
 
-    /// For L 2, D = f(x_1) - f* 3, sigma 4, N 4, sigma' 2, varsigma 16, rho 1/3 and tau 3, from the inequalities in the
-    /// proofs. Each T makes 1 / gamma a whole number.
+    /// The bounds for L = 2, D = f(x_1) - f* = 3, sigma = 4, N = 4, sigma' = 2, varsigma = 16, rho = 1/3 and tau = 3,
+    /// from the inequalities in the proofs. Each T makes 1 / gamma a whole number.
     ///
     /// In D / (gamma T), each part of 1 / gamma counts for its own cause.
     static let bounds: [Bound] = [
@@ -121,7 +121,7 @@ import Training
             sampledRows: nil)
         let found = problem.theorem(batchSize: 16, workers: 4, codec: "sign", rho: 0.5, delay: 6)
         var expected = TheoremConstants(lipschitz: 3, gap: 5)
-        // sqrt(144 / 16), 5 and 8.
+        // The noise of a minibatch is sqrt(144 / 16) = 3.
         (expected.noise, expected.workers, expected.codecNoise, expected.spread) = (3, 4, 5, 8)
         (expected.rho, expected.delay) = (0.5, 6)
         #expect(found == expected)

@@ -11,7 +11,7 @@ import Testing
 
 @testable import Training
 
-/// The memory that runs count before they take it.
+/// Tests the memory estimate that a run makes before it allocates.
 @Suite struct MemoryTests {
     /// Rows with three features each, far apart.
     private func rows(_ count: Int, features: Int) throws -> SparseDataset {
@@ -80,7 +80,7 @@ import Testing
                 try TrainingRun(problem: LargeProblem(parameters), workers: workers, team: team, options: options)
             }
         }
-        // Other tests run meanwhile.
+        // The limit is generous because other tests allocate memory at the same time.
         #expect(residentMemoryBytes() - resident < 4 << 30)
     }
 

@@ -58,7 +58,7 @@ static inline int relaxed_register_fence_all_threads(void) {
 /// Runs a full memory fence on every thread of this process, which takes some microseconds. Needs relaxed_register_fence_all_threads first.
 static inline void relaxed_fence_all_threads(void) { syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0); }
 
-/// What a thread has laid out, in bytes: see MemoryCount.swift.
+/// A thread's memory accounting, in bytes: see MemoryCount.swift.
 struct relaxed_memory_count {
     int64_t bytes;     // counted minus freed; negative if this thread has freed other threads' buffers
     int64_t most;      // more than this is refused

@@ -50,7 +50,8 @@ RELAXED_VECTOR uint64_t relaxed_top_bits32(relaxed_word8 a, relaxed_word8 b, rel
 #define RELAXED_HIGH(v) __builtin_shufflevector(v, v, 8, 9, 10, 11, 12, 13, 14, 15)
 #endif
 
-/// The top bits of all lanes of four vectors, that of the first lane of `a` in bit 0: the signs, or the results of a comparison.
+/// Packs the top bit of every lane of four vectors into a mask; the first lane of `a` goes to bit 0. These bits are the
+/// signs, or the results of a comparison.
 RELAXED_VECTOR uint64_t relaxed_top_bits64(relaxed_word16 a, relaxed_word16 b, relaxed_word16 c, relaxed_word16 d) {
 #if defined(__AVX512DQ__)
     typedef int32_t words __attribute__((vector_size(64)));

@@ -107,10 +107,10 @@ public enum EliasLevels {
 
     /// An upper bound on the encoded bits of a bucket of `count` floats whose norm is `levels` steps. It is at most a few bits too high.
     ///
-    /// Most bits are needed if no level is zero. With all distances and levels 1, that is three bits each. A level l
-    /// above 1 comes from a float of more than l - 1 steps, whose square uses up (l - 1)^2 of the levels^2 that the
-    /// norm allows. Codes get longer only at powers of two. So in the worst case all levels are powers of two, chosen
-    /// to add the most bits for the squares that they use up.
+    /// Most bits are needed if no level is zero. With all distances and levels 1, that is three bits each. The norm
+    /// limits the sum of squares to a budget of levels^2. A level l > 1 needs a float of more than l - 1 steps, so it
+    /// costs at least (l - 1)^2. Codes get longer only at powers of two, so the worst case uses the powers of two that
+    /// add the most bits per unit of cost.
     public static func maximumBits(count: Int, levels: Int) -> Int {
         // Positions on the scale of levels are rounded to float32, which may add up to 2 * levels * 2^-24 steps to every float.
         let norm = Double(levels) * (1 + Double(count).squareRoot() * 0x1p-22)

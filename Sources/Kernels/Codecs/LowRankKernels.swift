@@ -218,7 +218,7 @@ public func orthonormalize(_ vectors: UnsafeMutablePointer<Float>, rank: Int, le
             }
         }
         let after = unsafe dot(vector, vector, length)
-        // Only rounding errors remain of a dependent vector: their square is about 2^-46 of the original one, times the length.
+        // A dependent vector leaves only rounding errors, with a squared norm of about 2^-46 * length * before.
         let isDependent = after <= before * 0x1p-36
         unsafe multiply(vector, by: isDependent ? 0 : 1 / after.squareRoot(), length)
     }

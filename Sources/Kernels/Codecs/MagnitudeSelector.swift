@@ -81,7 +81,7 @@ public import Platform
             let found = unsafe collect(atLeast: guess, x, feedback)
             if found >= k { return unsafe filter(cut(at: k, of: selection.values, count: found)) }
             if found >= 0 && guess == 1 { return unsafe choose(Cut(magnitude: 0, ties: k - found), of: values) }
-            // Too many were found. Perhaps most of them equal a value in the sample.
+            // Too many floats reached the estimated threshold. Most of them may be tied with one value in the sample.
             if found < 0, let cut = unsafe cut(at: k, of: values, amongTiesOf: cut(at: rank, of: sample, count: size)) {
                 return unsafe choose(cut, of: values)
             }
@@ -120,7 +120,7 @@ public import Platform
     @unsafe private struct Feedback {
         let u: UnsafeMutablePointer<Float>
         let factor: Float
-        /// Elements above this magnitude were chosen, and before `boundary` also those that equal it.
+        /// An element was chosen if its magnitude exceeds this value, or equals it at an index below `boundary`.
         private let magnitude: UInt32
         private let boundary: Int
         private let tail: UnsafeMutableRawPointer
@@ -198,7 +198,7 @@ public import Platform
         return low
     }
 
-    /// The k-th largest magnitude, if it equals that of `other`; otherwise nil.
+    /// The k-th largest magnitude if it equals `other.magnitude`; otherwise nil.
     private func cut(at k: Int, of x: UnsafePointer<Float>, amongTiesOf other: Cut) -> Cut? {
         unsafe thresholds[0] = other.magnitude
         for j in 1..<7 { unsafe thresholds[j] = other.magnitude + 1 }

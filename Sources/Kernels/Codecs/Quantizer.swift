@@ -26,7 +26,7 @@ public import Platform
     /// The number of floats in the vector and in a bucket, which has at least one.
     public private(set) var count, bucket: Int
     private let stepBits: Int
-    /// The number of floats in a unit, as a power of 2.
+    /// log2 of the number of floats in a unit.
     private let unitShift: Int
     private let instructions: InstructionSet
     /// The constants low, step, offset, scale and factor of a bucket (see `wideQuantize`).
@@ -116,7 +116,7 @@ public import Platform
         if start == count { return nil }
         unsafe out += done * encodedBytes(ofBucket: bucket)
         var block = UInt64(done) * blocksPerBucket
-        // If that call gave up on a bucket, it has already added the residual there.
+        // If `encodeUnits` stopped early at a bucket, it has already added the residual to that bucket.
         var next = unsafe done < whole ? findRange(values, nil, 0, start) : findRange(x, residual, feedback, start)
         while start < count {
             let size = min(bucket, count &- start)

@@ -62,7 +62,7 @@ extension Quantizer {
         /// The number of significant bits of a step for which every level is exact: levels * (2^bits - 1) is at most 2^24.
         var stepBits: Int { self == .range ? 24 : 63 - (1 << 24 / levels + 1).leadingZeroBitCount }
 
-        /// The smallest float with at most `bits` significant bits that is not less than a positive number; infinite if there is none.
+        /// Rounds a positive number up to a float with at most `bits` significant bits; infinity on overflow.
         private func roundedUp(_ value: Double, bits: Int) -> Float {
             let nearest = Float(value)
             let pattern = nearest.bitPattern + (Double(nearest) < value ? 1 : 0)

@@ -2,7 +2,8 @@
 
 internal import CPlatformShims
 
-/// Whether all codes in `units` units are at most `last`. The layout is that of `wideDequantize`; with 2 bits, `last` must be 2.
+/// Whether all codes in `units` units are at most `last`. The layout is the same as for `wideDequantize`; with 2 bits,
+/// `last` must be 2.
 public func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last: UInt32) -> Bool {
     var largest = Words()
     var from = unsafe codes

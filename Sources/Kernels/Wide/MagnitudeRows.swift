@@ -60,7 +60,8 @@ public func wideCountMagnitudes(
     return sum
 }
 
-/// Appends those of `count` floats whose magnitude is at least `threshold`, which is below 2^31, and their places, counted from `first`.
+/// Appends each of `count` floats whose magnitude is at least `threshold`, along with its index counted from `first`.
+/// `threshold` must be below 2^31.
 ///
 /// Returns their number, or -1 if it would exceed `capacity` - 64. Writes up to 64 elements beyond those that it counts.
 public func wideCollectMagnitudes(
@@ -105,8 +106,8 @@ private func append(
         unsafe places[found] = first &+ UInt16(truncatingIfNeeded: place)
         unsafe values[found] = from[place]
     }
-    // Usually few bits are set. So the first two are handled without a branch, which would be mispredicted: a missing element is written but not
-    // counted.
+    // Usually few bits are set. So the first two are handled without a branch, which would be mispredicted: if no bit
+    // is left, a dummy element is written but not counted.
     take()
     found &+= mask == 0 ? 0 : 1
     mask &= mask &- 1
@@ -192,8 +193,9 @@ public func wideSumSmaller(
     return found
 }
 
-/// Computes v = x + factor * r, stores it in u, and appends elements of v as `wideCollectMagnitudes` does. There must be room for all. r is u,
-/// but 0 where the magnitude of u is at least `chosen`, which is at most 2^31.
+/// Computes v = x + factor * r, stores it in u, and appends elements of v as `wideCollectMagnitudes` does. The outputs
+/// must have room for all elements. The residual r is 0 where |u| >= `chosen`, and u elsewhere. `chosen` is a bit
+/// pattern, at most 2^31.
 ///
 /// - `masks`: room for a word for each 64 floats. Elements are appended eight words later, when their stores and comparisons have
 ///   completed, which makes mispredicted branches cheaper.
@@ -235,7 +237,8 @@ public func wideCollectSums(
     return found
 }
 
-/// Computes v = x + factor * r and stores it in u. r is u, but 0 where the magnitude of u is at least `chosen`, which is at most 2^31.
+/// Computes v = x + factor * r and stores it in u. The residual r is 0 where |u| >= `chosen`, and u elsewhere. `chosen`
+/// is a bit pattern, at most 2^31.
 public func wideAddFeedback(
     _ x: UnsafePointer<Float>, feedback u: UnsafeMutablePointer<Float>, factor: Float, chosen: UInt32, count: Int
 ) {

@@ -99,8 +99,8 @@ var prefetchDistance: Int { @inline(__always) get { 1024 } }
     return range == 0 ? (0, 0) : nil
 }
 
-/// Encodes `buckets` buckets of `units` units each. Returns how many were encoded before the first one that has a float that is not finite or,
-/// without `map`, whose range is too small or too large for simple arithmetic.
+/// Encodes `buckets` buckets of `units` units each, and returns how many it encoded. Stops at a bucket with a
+/// non-finite float. Without `map`, also stops at a bucket whose range is too small or too large for `plainKnobs`.
 ///
 /// A code is round((x * scale + offset) * factor) + dither without its low bits, which are the fraction.
 ///
@@ -419,7 +419,7 @@ private struct Coder {
     let low, step, offset, scale, factor: Lanes
     let bits: UInt32
     let feedback: Bool
-    /// The number of fraction bits below a code. A code of 16 bits leaves no room for 16.
+    /// The number of fraction bits below a code in fixed point. A 16-bit code leaves room for only 15.
     var fraction: UInt32 { @inline(__always) get { bits == 16 ? 15 : 16 } }
     /// Half a step, in both halves of each word: added instead of random bits, it rounds to nearest.
     var half: LaneWords { @inline(__always) get { LaneWords(repeating: 0x8000_0000 | 1 &<< (fraction &- 1)) } }

@@ -211,7 +211,7 @@ struct DrawnWords {
     private var word = LaneWords()
     private var filled: UInt32 = 0
 
-    /// Writes its part of every 64 bytes from `out` on.
+    /// Starts writing at `out`. `part` selects which register-sized slice of every 64 bytes this packer fills.
     @inline(__always) init(_ out: UnsafeMutableRawPointer, part: Int) {
         unsafe to = out + 4 &* part &* LaneWords.scalarCount
     }

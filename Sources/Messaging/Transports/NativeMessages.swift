@@ -140,7 +140,7 @@ internal import Platform
 
     func hasArrived(from peer: Int) throws(FabricError) -> Bool {
         if isThere(from: peer) { return true }
-        // The peer may have sent a message and left since the first look, so this looks again.
+        // Check again: the peer may have sent a message and left since the first check.
         if signals.isLost(peer), !isThere(from: peer) { throw lost(peer) }
         return false
     }

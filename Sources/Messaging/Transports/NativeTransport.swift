@@ -143,7 +143,8 @@ internal import Synchronization
         var isHopeless = false
         sleepers.wait(rank, for: .anything) { [signals] in
             if signals.isOver { return true }
-            // Read before the condition, which then sees the last change of the last rank to leave.
+            // Read this before checking the condition, so that the check sees the final update of the last rank to
+            // leave.
             isHopeless = signals.isAlone(rank, of: context.count)
             if window.withLock({ condition(window.state) }) { isHopeless = false } else { return isHopeless }
             return true

@@ -3,8 +3,8 @@ internal import Glibc
 internal import Platform
 internal import Synchronization
 
-/// Ranks of which one runs at a time. A rank sees everything that was done before another one handed over to it. `LightRanks` runs all ranks on one
-/// thread, `ThreadRanks` each on its own.
+/// Runs ranks one at a time. A rank that receives control sees all writes made before the handover. `LightRanks` runs
+/// all ranks on one thread, `ThreadRanks` each on its own.
 protocol RankTurns: AnyObject, Sendable {
     /// The number of threads that the ranks need.
     var threadCount: Int { get }
@@ -38,7 +38,7 @@ protocol RankTurns: AnyObject, Sendable {
 
     private let count: Int
     private let stacks: UnsafeMutableRawPointer
-    /// The saved stack pointer of each rank; nil before the rank begins. The last entry is that of the thread itself.
+    /// The saved stack pointer of each rank; nil before the rank begins. The last entry is for the thread's own stack.
     /// The entries are only accessed through pointers, because no access to a Swift property may be open while stacks
     /// are switched.
     private let left: UnsafeMutablePointer<UnsafeMutableRawPointer?>
@@ -90,7 +90,7 @@ protocol RankTurns: AnyObject, Sendable {
         }
     }
 
-    /// Switches from the running stack, whose position it saves in `slot`, to that of `next`.
+    /// Saves the current stack pointer in `slot` and switches to the stack of rank `next`.
     @inline(__always) private static func jump(
         from slot: UnsafeMutablePointer<UnsafeMutableRawPointer?>, to next: Int,
         _ left: UnsafeMutablePointer<UnsafeMutableRawPointer?>, _ starts: UnsafeMutablePointer<Start>,

@@ -6,7 +6,7 @@ internal import Platform
 protocol Transport: AnyObject {
     /// Seconds of this rank's clock; see `Communicator.now`.
     var now: Double { get }
-    /// The largest delay with which a wait has ended since the last `beginTogether`, in seconds.
+    /// The longest time by which a wait has overrun since the last `beginTogether`, in seconds.
     var largestLatenessSeconds: Double { get }
 
     /// See `Communicator.endsBefore`. Everything that this rank sends carries it, and everything that it receives may lower it.
@@ -56,8 +56,8 @@ protocol Transport: AnyObject {
 
     // MARK: Windows
 
-    /// Waits until `condition` holds, then moves `byteCount` bytes from the window's owner to this rank. Calls `read` at the beginning of the
-    /// transfer, or with `beforePorts` before it waits for the ports, if the clock has any.
+    /// Waits until `condition` holds, then moves `byteCount` bytes from the window's owner to this rank. Calls `read`
+    /// when the transfer begins. With `beforePorts`, calls `read` before waiting for the ports of a modelled clock.
     func pull(
         _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
         _ read: () -> Void
@@ -82,7 +82,7 @@ protocol Transport: AnyObject {
     ) throws(FabricError)
 }
 
-/// What clocks do that measure no computation.
+/// Defaults for clocks that do not measure computation.
 extension Transport {
     var largestLatenessSeconds: Double { 0 }
     var appliesPostedInTurn: Bool { true }

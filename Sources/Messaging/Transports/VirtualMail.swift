@@ -12,7 +12,6 @@ internal import Glibc
 }
 
 extension UnsafeMutablePointer<VirtualMessage> {
-    /// The content of the message.
     var bytes: UnsafeMutableRawBufferPointer {
         unsafe UnsafeMutableRawBufferPointer(
             start: UnsafeMutableRawPointer(self) + VirtualMessage.headBytes, count: pointee.byteCount)

@@ -129,7 +129,7 @@ public import SwitchModel
 
     func seconds(of rank: Int) -> Double { unsafe states[rank].seconds }
 
-    /// Moves the rank's clock to `time`. Returns once all ranks whose turns come before (`time`, `rank`) have had them.
+    /// Moves the rank's clock to `time`. Returns after all turns ordered before (`time`, `rank`) have run.
     func advance(_ rank: Int, to time: Double) {
         // While no time passes the rank continues, even if others could.
         if unsafe failure.isOver || time == states[rank].seconds { return }
@@ -153,7 +153,7 @@ public import SwitchModel
         }
         if unsafe time == state.pointee.seconds { return true }
         unsafe state.pointee.interrupter = peer
-        // If `peer` sends a message meanwhile, it sets this rank's clock back to the arrival.
+        // A message that `peer` sends meanwhile moves this rank's clock back to the message's arrival time.
         advance(rank, to: time)
         unsafe state.pointee.interrupter = State.nobody
         return unsafe state.pointee.seconds == time
@@ -253,7 +253,7 @@ public import SwitchModel
         leave(rank)
     }
 
-    /// Lets the waiting ranks whose conditions hold now continue at the time of `rank`. `rank` checks the conditions
+    /// Wakes every waiting rank whose condition now holds, at the current time of `rank`. `rank` checks the conditions
     /// for all waiting ranks, because usually only few of them can continue.
     func announceChange(of window: WindowMemory, by rank: Int) {
         if failure.isOver || window.waiting.isEmpty { return }

@@ -36,7 +36,8 @@ final class WallClock: Sendable {
     func transferSeconds(bytes: Int) -> Double { cost.transferSeconds(megabytes: Double(bytes) / 1e6) }
     func holdSeconds(bytes: Int) -> Double { cost.holdSeconds(megabytes: Double(bytes) / 1e6) }
 
-    /// Announces, before barrier number `barrier`, when this rank should reach it. The barrier orders this before the others' reads.
+    /// Records when this rank is due at barrier number `barrier`. Call this before that barrier, which makes the value
+    /// visible to the other ranks.
     func announce(dueSeconds: Double, barrier: Int, rank: Int) {
         unsafe dues.pointer[barrier % 2 * count + rank] = dueSeconds
     }

@@ -7,7 +7,7 @@ final class WallTransport: Transport {
     private let context: RankContext
     private let rank: Int
     private let wall: WallClock
-    /// When this rank's last call should have ended, and the processor time of its thread when it left that call.
+    /// When this rank's last call should have ended, and the thread's processor time when that call returned.
     private var dueSeconds = 0.0
     private var leftSeconds = 0.0
     /// The due time at which the current computation began.
@@ -61,7 +61,7 @@ final class WallTransport: Transport {
     /// Whether waiting for the clock is over, because the run has ended or is about to.
     private func endsWaits() -> Bool { context.signals.isOver || context.signals.endsWallWaits }
 
-    /// Whether something that happens at `time` has happened, for a rank whose due time is `due`.
+    /// Whether an event at `time` has already happened for a rank whose due time is `due`.
     private func hasCome(_ time: Double, due: Double) -> Bool { time <= max(due, wall.seconds) }
 
     // Once waits have been ended, the next two functions no longer use the reservation book, which is slow while many messages are in flight. A
@@ -169,8 +169,8 @@ final class WallTransport: Transport {
         leave(at: try arrive(from: peer, at: dueSeconds, arrival(from: peer)))
     }
 
-    /// Waits until the oldest message between the two ranks is accepted, and returns when that was. `arrival` is when it arrives, as far as was
-    /// known.
+    /// Waits until the oldest message between the two ranks is accepted, and returns the time of acceptance. `arrival`
+    /// is the latest estimate of its arrival time.
     private func arrive(
         from sender: Int, to receiver: Int? = nil, at due: Double, _ arrival: Double
     ) throws(FabricError) -> Double {
@@ -272,7 +272,7 @@ final class WallTransport: Transport {
         }
     }
 
-    /// Waits until the condition holds, and returns when that was, at least `due`.
+    /// Waits until the condition holds. Returns the time at which it became true, or `due` if that is later.
     private func hold(
         _ condition: (WindowState) -> Bool, of window: WindowMemory, from due: Double
     ) throws(FabricError) -> Double {

@@ -1,7 +1,7 @@
 // Makes the figures of benchmarks, which show time and bandwidth against the size of a vector. Any thread may use it.
 
 extension ReportFigures {
-    /// The figures for the records of `bench collectives`, `codecs` and `mailboxes` that have data.
+    /// The non-empty figures for `bench collectives`, `bench codecs` and `bench mailboxes`.
     var benches: [Figure] {
         let rows = records.flatMap { $0.content.rows ?? [] }
         func rate(

@@ -8,8 +8,7 @@ enum ProgressAxis: String, CaseIterable {
     case virtualSeconds = "virtual-seconds"
     case bytes
 
-    /// The label of the axis and of the button on the page that selects it, and the name in the headers of the page's
-    /// table.
+    /// `label` appears on the axis and on the button that selects it. `column` appears in table headers.
     var names: (label: String, column: String) {
         switch self {
         case .epochs: ("epochs", "epochs")

@@ -4,7 +4,7 @@ import Measurement
 import Platform
 
 extension ReportFigures {
-    /// The groups with their runs that have values of tau.
+    /// The groups, reduced to the runs that recorded tau.
     private var tauGroups: [RunGroup] { groups.compactMap { $0.filter(\.staleness.countsTau) } }
 
     /// Mean tau against N, with a curve for each algorithm. Empty if no run had more than one worker.

@@ -64,7 +64,8 @@ public struct StoredRecord: Decodable, Sendable {
 
     private enum CodingKeys: CodingKey { case schema, settings, runs }
 
-    /// The copies of a run's model. Older records do not say what staleness counts, but replicas have no tau.
+    /// The number of model replicas in a run. Older records do not say whether their staleness is tau or merge delay;
+    /// with replicas it is merge delay.
     public struct Layout: Decodable, Sendable { let replicas: Int? }
 
     private struct Copies: Decodable { let layout: Layout? }
@@ -91,7 +92,7 @@ public struct StoredRecord: Decodable, Sendable {
         }
     }
 
-    /// What is wrong with a record; nil in `expected` for the general description of a record.
+    /// Why a record cannot be used. If `expected` is nil, the error gives a general description of a valid record.
     private struct Unusable: Error {
         let found: String
         var expected: String?

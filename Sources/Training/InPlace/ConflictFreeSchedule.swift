@@ -106,7 +106,7 @@ internal import Platform
 
 /// The number of rows per batch, and the expected speedup.
 struct BatchLength {
-    /// The number of nonzeros that take as long as a barrier.
+    /// The cost of a barrier, as the number of nonzeros that a worker processes in the same time.
     private static let barrierWeight = 1_000
     /// Batch lengths are compared on the first `trialRows` rows of the order. A batch has at least `fewest` rows.
     private static let trialRows = 1 << 18
@@ -166,8 +166,8 @@ struct BatchLength {
     /// Rows in earlier batches.
     private var rowsBefore: UInt32 = 0
 
-    /// The cost of a row in addition to its nonzeros, as the number of nonzeros that take as long. It covers computing
-    /// the loss, and reading the label and the offsets.
+    /// The fixed cost of a row, in units of the time per nonzero. It covers computing the loss, and reading the label
+    /// and the offsets.
     static let rowWeight = 10
 
     init(features: Int) throws(InputError) { lastRow = try PageBuffer(count: features, hugePages: true) }

@@ -58,7 +58,7 @@ class Engine: SharedTrainer, @unchecked Sendable {
         step = try problem.makeSteps(spreadsPenalty: algorithm.spreadsPenalty)
     }
 
-    /// The memory nodes on which to place the rows: those of each worker go to its own node.
+    /// Assigns each worker's rows to that worker's memory node.
     static func places(
         ofRows count: Int, _ order: RowOrder, _ workers: some Collection<Placement.Worker>
     ) -> NodeRanges {

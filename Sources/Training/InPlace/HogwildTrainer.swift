@@ -85,7 +85,8 @@ final class HogwildTrainer: Engine, @unchecked Sendable {
 
     // MARK: The trial
 
-    /// Replicas must be this many times as fast as the shared model to justify their memory, and gradients that miss thousands of updates.
+    /// The speedup over the shared model that replicas must reach. They cost memory, and their gradients miss thousands
+    /// of updates.
     private static let worthwhile = 1.5
     private static let secondsPerPass = 0.001_5
     /// The maximum number of rounds; a clear result takes fewer.
@@ -170,9 +171,9 @@ struct LayoutChoice {
 extension LayoutChoice {
     /// `auto` only tries replicas that take at most this much memory, or as much as the rows.
     private static let mostBytes = 256 << 20
-    /// Runs that are shorter than this, by an estimate, would end before a trial does.
+    /// Runs with an estimated duration below this many seconds would end before a trial does.
     private static let shortestSeconds = 0.004
-    /// `auto` tries no replicas if merging would take more than this multiple of the training time, by an estimate.
+    /// `auto` tries no replicas if the estimated merge time exceeds this multiple of the training time.
     static let mostMerging = 3.0
     /// If two rows have fewer cache lines in common on average, workers rarely conflict, and replicas gain nothing.
     private static let fewestMeetings = 0.05

@@ -15,11 +15,13 @@ enum LowPrecisionRounding: String, CaseIterable {
     case carried
 }
 
-/// The workers of hogwild on a linear model with 8-bit or 16-bit parameters. The run's own model gets a copy after each segment.
+/// The workers of hogwild on a linear model with 8-bit or 16-bit parameters. The run's own model gets a copy after each
+/// segment.
 ///
-/// The range of the parameters is not known in advance. The first unit has room for the steps along a first small part of the rows, whatever their
-/// signs. Each further part of the first segment is as long as everything before it, and after each the unit is chosen anew, with room for the
-/// parameters to grow in proportion to the rows. Later the unit is adjusted after each segment.
+/// The range of the parameters is not known in advance. The initial unit (the quantization step) is large enough for
+/// the updates from a small first part of the rows, whatever their signs. Each further part of the first segment is as
+/// long as everything before it, and after each the unit is chosen anew, with room for the parameters to grow in
+/// proportion to the rows. Later the unit is adjusted after each segment.
 final class LowPrecisionTrainer: Engine, @unchecked Sendable {
     // Sendable: only the coordinator changes what this class adds, while no worker runs. Each worker has its own state.
 
@@ -31,14 +33,14 @@ final class LowPrecisionTrainer: Engine, @unchecked Sendable {
 
     /// The first part is at least 1 / 2^10 of the first segment.
     private static let mostHalvings = 10
-    /// How many times the largest parameter fits into the range, at least.
+    /// Minimum headroom: the representable range divided by the largest parameter.
     private static let leastRoom: Float = 1.25
 
     private let loop: Hogwild
     private let bits: Int
     private let rounding: LowPrecisionRounding
     private let codes: Codes
-    /// The largest change of a parameter by a row's first step of size 1.
+    /// The most that one row can change a parameter in the first step, at step size 1.
     private let largestStep: Float
     private var segmentsDone = 0
     private var states: [WorkerState] = []
@@ -54,7 +56,7 @@ final class LowPrecisionTrainer: Engine, @unchecked Sendable {
             bits == 8
             ? .bits8(try LowPrecisionParameters(count: count, seed: seed))
             : .bits16(try LowPrecisionParameters(count: count, seed: seed))
-        // What the workers carry, which their own threads allocate.
+        // Counts the rounding remainders, which each worker allocates later on its own thread.
         if rounding == .carried { try MemoryCount.add(MemoryLayout<UInt16>.stride * count, times: run.team.count) }
         try super.init(loop, run)
     }

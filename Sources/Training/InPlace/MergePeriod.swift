@@ -130,8 +130,8 @@ final class MergePeriod: Sendable {
         replicas > 2 ? sparseDrift / (Double(replicas * replicas) * rowCurvature) : .infinity
     }
 
-    /// How much the other coordinates of a row add to a coordinate's curvature: nothing with 2 replicas, everything from 62 on. The result is then an
-    /// upper bound on the curvature in any direction.
+    /// The weight with which a row's other coordinates add to a coordinate's curvature: 0 with 2 replicas, rising to 1
+    /// with 62 or more. At weight 1, the sum bounds the curvature in any direction.
     private static func together(replicas: Int) -> Float { min(1, Float(replicas - 2) / 60) }
 
     /// The most rows between two merges of a replica, with steps of `stepSize` per row. After fewer than `costlyRows`, a merge costs more than it

@@ -100,8 +100,8 @@ struct ReplicaPlan: Equatable, Sendable {
     /// All copies except the model, each after the copy that it is merged into.
     var upwards: Range<Int> { 1..<max(1, copies.count) }
 
-    /// The approximate memory of the copies in addition to the model, in bytes: for each parameter, the current value in
-    /// each copy and the one at its last merge, and a curvature.
+    /// The approximate extra memory for the copies, in bytes. Each copy stores every parameter twice: its current value
+    /// and its value at the last merge. All copies share one curvature per parameter.
     func memoryBytes(parameters: Int) -> Int {
         copies.isEmpty ? 0 : parameters.multiplied(by: 8 * upwards.count + 2)
     }

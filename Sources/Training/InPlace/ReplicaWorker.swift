@@ -9,9 +9,9 @@ internal import Platform
 final class ReplicaWorker {
     /// The share of a worker's time that merging may take, unless drift requires more. Refilling the caches afterwards costs about as much again.
     private static let mostTime = 0.0125
-    /// If merging takes a larger share than this, replicas learn from each other less often.
+    /// If merging takes more than this share of the time, replicas are merged less often.
     private static let mostTimeForLearning = 0.05
-    /// The share that merging only the common coordinates may take.
+    /// The share of a worker's time allowed for the separate merges of the common coordinates.
     private static let mostTimeForCommon = 0.04
 
     let replicas: Replicas

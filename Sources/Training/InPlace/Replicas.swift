@@ -16,8 +16,8 @@ internal import Synchronization
 /// One copy of the model.
 final class ReplicaCopy: @unchecked Sendable {
     // Sendable: `values` and `pending` are atomic. Only the first member sets `stepsUnmerged`, at the end of a segment.
-    // While workers train, everything else is accessed only under the lock of a chunk, and the counts under that of the
-    // first chunk.
+    // While workers train, everything else is accessed only under the lock of a chunk, and the counts under the first
+    // chunk's lock.
 
     /// The number of floats that share a lock.
     static let chunkFloats = 4_096
@@ -275,7 +275,7 @@ final class Replicas: Sendable {
         }
     }
 
-    /// Merges one chunk of a copy with that of its parent. Both are equal afterwards.
+    /// Merges one chunk of a copy with the same chunk of its parent. Both are equal afterwards.
     private func merge(_ index: Int, _ chunk: Int, _ shares: MergeShares) {
         let copy = copies[index]
         let parent = copies[copy.plan.parent]

@@ -61,7 +61,7 @@ extension RunRecord {
 }
 
 extension RunRecord.Layout {
-    /// The figure in the record. Tables describe it unless the workers shared one model as requested.
+    /// The layout's entry in the record. Tables omit it if the workers shared one model as requested.
     var figure: AlgorithmFigure {
         guard replicas > 1 || reason != nil else { return AlgorithmFigure("layout", self) }
         var text: FigureText = replicas > 1 ? "\(replicas) replicas of the model (\(name))" : "one shared model"

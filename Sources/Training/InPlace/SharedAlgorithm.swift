@@ -12,7 +12,7 @@ internal import Platform
 protocol SharedAlgorithm: TrainingAlgorithm {
     /// Whether the result depends on the order of the rows that the run's options request. Default: true.
     static var usesRowOrder: Bool { get }
-    /// Creates what trains the model of `run`.
+    /// Creates the trainer for the model of `run`.
     func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer
 }
 
@@ -28,7 +28,7 @@ protocol SharedTrainer: AnyObject {
     var mostSegments: Int { get }
     /// Updates so far; while workers run, this may lag slightly behind.
     var updates: UInt64 { get }
-    /// Rows whose gradients were computed; as `updates`.
+    /// The number of rows whose gradients were computed. Like `updates`, it may lag while workers run.
     var rowsDone: UInt64 { get }
 
     /// Prepares an epoch that begins with steps of size `stepSize`. Returns the seconds that count as training. Default: does nothing.

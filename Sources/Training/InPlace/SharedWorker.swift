@@ -40,9 +40,10 @@ final class SharedWorker: @unchecked Sendable {
     var sampledCoordinates: UInt64 = 0
     var lostCoordinates: UInt64 = 0
     var overwritten = 0.0
-    /// If every update is stamped, one in this many is also checked for lost updates. Nil if separate windows do this.
+    /// If every update is stamped, one in this many is also checked for lost updates. Nil if the checks run in separate
+    /// time windows.
     var watchPeriod: Int? { didSet { updatesUntilWatched = watchPeriod ?? 0 } }
-    /// When it is 1, the next stamped update is also checked for lost updates; 0 for none.
+    /// Counts down the stamped updates. At 1, the next one is also checked for lost updates. 0 disables the check.
     private(set) var updatesUntilWatched = 0
     /// Whether a derivative was NaN or infinite.
     var sawNonFinite = false

@@ -56,7 +56,7 @@ public final class DenseProblem: MinibatchProblem {
             test: onTest.map { test in { x, _ in test.evaluate(x) } },
             gradient: { x, sum throws(InputError) in try onTrain.gradient(at: x, into: &sum) },
             layOutGradient: { () throws(InputError) in try onTrain.layOutGradient() },
-            // Capturing the problem keeps the rows alive that the evaluators read.
+            // The evaluators read the problem's rows. Capturing `self` keeps those rows alive.
             penalty: { self.network.penalty(at: $0) })
     }
 
@@ -167,7 +167,7 @@ extension DenseProblem: InPlaceProblem {
 
     private var biases: ParameterPointer { unsafe model + outputs &* inputs }
 
-    /// The row's values as floats. If the data have none, `predict` has stored them after the outputs.
+    /// The row's values as floats. For byte or packed data, `predict` has stored the floats after the outputs.
     private func features(_ row: Int, _ outputs: UnsafePointer<Float>) -> UnsafePointer<Float> {
         if case .floats(let values) = unsafe rows?.values { return unsafe values + row &* inputs }
         return unsafe outputs + self.outputs

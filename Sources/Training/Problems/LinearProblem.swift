@@ -41,8 +41,8 @@ public final class LinearProblem: MinibatchProblem {
         max(train.meanRowNormSquared(intercept: objective.intercept), 1e-30)
     }
 
-    /// The largest change of a parameter by a row's first step of size 1: the largest derivative at a prediction of 0 times the largest value. Looks at
-    /// up to 1,024 rows.
+    /// The most that one row can change a parameter in the first step, at step size 1. This is the largest derivative
+    /// at a prediction of 0 times the largest feature value, over up to 1,024 rows.
     var largestFirstStep: Float {
         let (rows, stride) = unsafe (train.rows, max(1, rowCount / 1_024))
         var (derivative, value): (Float, Float) = (0, objective.intercept ? 1 : 0)
@@ -207,7 +207,7 @@ extension CSRRows {
 }
 
 private final class LinearGradients: MinibatchGradients {
-    /// Gradients of more rows are summed in double precision.
+    /// Minibatches with more rows than this are summed in double precision.
     static let mostRowsInFloat = 1_024
 
     private let problem: LinearProblem

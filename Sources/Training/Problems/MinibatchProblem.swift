@@ -105,9 +105,11 @@ public protocol ProblemEvaluator: AnyObject {
     /// makes them.
     func layOutGradient() throws(InputError)
 
-    /// The squared norm of that gradient, computed in less memory than the gradient takes. Default: nil, which means that there is no such way.
+    /// The squared norm of the gradient over all rows, computed in less memory than the gradient takes. Returns nil
+    /// (the default) if the evaluator cannot do so.
     func gradientNormSquared(at parameters: Span<Float>) throws(InputError) -> Double?
-    /// Makes or counts the buffers for the norm of a gradient with d elements, without touching them. Default: those for the gradient.
+    /// Makes or counts the buffers for the norm of a gradient with d elements, without touching them. Default: the
+    /// buffers for the gradient itself.
     func layOutNorm(parameterCount: Int) throws(InputError)
 }
 
@@ -136,7 +138,7 @@ extension ProblemEvaluator {
 
 /// Evaluates the training rows and the test rows of a problem with these functions.
 final class RowFigures: ProblemEvaluator {
-    /// Of the figures, it reads only `auc` and `sample`.
+    /// Evaluates one data set. Only `auc` and `sample` in `figures` affect it.
     typealias Evaluate = (_ parameters: Span<Float>, _ figures: EvaluationFigures) -> Evaluation
     /// Computes the squared norm of the gradient in less memory than the gradient takes.
     typealias Norm = (
@@ -183,7 +185,7 @@ final class RowFigures: ProblemEvaluator {
     ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
         if figures.contains(.gradient) { try self.gradient(parameters, &gradient) }
         if !figures.isDisjoint(with: [.training, .heldOut]) { evaluations += 1 }
-        // With test rows, only these get an AUC. Only training rows are sampled.
+        // If there are test rows, the AUC is computed only on them. Only training rows are sampled.
         let onTrain = test == nil ? figures : figures.subtracting(.auc)
         return (
             figures.contains(.training) ? train(parameters, onTrain) : nil,

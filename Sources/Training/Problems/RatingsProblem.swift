@@ -44,8 +44,8 @@ public final class RatingsProblem: MinibatchProblem {
     /// loss is 2 along the biases. Along the factors, it is their squared norms, each of which is about sigma.
     public var automaticRowStepSize: Double { 1 / (5 * (1 + Double(shape.deviation) + shape.l2)) }
 
-    /// 32 times the step size for a row. In a minibatch few ratings share a user or an item, so a coordinate's gradient is that of one rating divided
-    /// by B.
+    /// 32 times the step size for a row. In a minibatch few ratings share a user or an item, so a coordinate's gradient
+    /// is one rating's gradient divided by B.
     public var automaticStepSize: Double { 32 * automaticRowStepSize }
 
     public func initialParameters(seed: UInt64) -> [Float] { shape.initialParameters(seed: seed) }

@@ -7,7 +7,7 @@ internal import Messaging
 internal import Objectives
 internal import Platform
 
-/// Parameters next to each other, which a row's gradient changes together.
+/// A range of adjacent parameters that a row's gradient changes together.
 struct ParameterRun: BitwiseCopyable {
     var first: Int
     var count: Int
@@ -28,19 +28,19 @@ protocol SparseRowProblem: InPlaceProblem {
 }
 
 /// The minibatches of one worker whose gradients are not applied yet. Only the coordinates of their rows are read,
-/// computed and changed. The results are bit for bit those of whole vectors.
+/// computed and changed. The results are bit-identical to computing with dense vectors.
 @safe final class SparseGradients: PendingGradients {
     private let problem: any SparseRowProblem
     /// B.
     private let batch: Int
     private let weight: Float
     private let outputs: PageBuffer<Float>
-    /// The rows of each minibatch, their parameters, and the gradient at these.
+    /// The rows of each minibatch, the parameters that they use, and the gradient values for those parameters.
     private let chosen: PageBuffer<Int>
     private let runs: PageBuffer<ParameterRun>
     private let values: PageBuffer<Float>
     private let runCounts: PageBuffer<Int>
-    /// The room for a minibatch.
+    /// The buffer capacity per minibatch.
     private let most: (runs: Int, parameters: Int)
 
     /// The problem of a run if this class can compute its gradients and takes less memory than vectors; otherwise nil.
@@ -52,7 +52,7 @@ protocol SparseRowProblem: InPlaceProblem {
         guard let problem = plan.problem as? any SparseRowProblem, problem.hasSparseGradients,
             options.stepRule.clipNorm == nil, !options.keepsComputeTrace, !options.clock.kind.isModel,
             !FabricRunner.keepsLost(plan),
-            // Gradients of more rows are summed in double precision.
+            // Larger minibatches are summed in double precision.
             options.batchSize <= 1_024,
             options.batchSize * problem.largestRow.parameters <= problem.parameterCount
         else { return nil }
@@ -86,8 +86,8 @@ protocol SparseRowProblem: InPlaceProblem {
         return (0..<found).reduce(0) { unsafe $0 + own[$1].count }
     }
 
-    /// Calls `body` for each parameter of minibatch `slot`, with its place in the gradient. A parameter of several rows
-    /// comes several times.
+    /// Calls `body` for each parameter of minibatch `slot`, with its place in the gradient. A parameter that several
+    /// rows share is visited once per row.
     @inline(__always) private func forEachParameter(
         _ slot: Int, _ body: (_ j: Int, _ value: UnsafeMutablePointer<Float>) -> Void
     ) {
@@ -114,7 +114,7 @@ protocol SparseRowProblem: InPlaceProblem {
         let isFinite = unsafe problem.addGradient(of: rows, at: x.floats.baseAddress!, to: sums, outputs.pointer)
         unsafe forEachParameter(slot) { j, value in
             unsafe value.pointee = weight * sums[j]
-            // If this parameter comes again, its gradient has been taken.
+            // Clear the sum, so that a parameter shared by several rows gets its gradient only once.
             unsafe sums[j] = 0
         }
         if !isFinite { unsafe forEachParameter(slot) { _, value in unsafe value.pointee = 0 } }
@@ -131,12 +131,12 @@ protocol SparseRowProblem: InPlaceProblem {
 }
 
 extension SparseDataset {
-    /// The most runs and parameters of a row if each feature has `width` parameters, and the intercept, too.
+    /// Upper bounds on a row's runs and parameters. Each feature and the intercept have `width` parameters.
     fileprivate func largestRow(width: Int) -> (runs: Int, parameters: Int) {
         (longestRow + 1, (longestRow + 1) * width)
     }
 
-    /// Writes the parameters of a row. Those of the intercept, if there is one, follow those of the last feature.
+    /// Writes a row's parameter ranges to `runs`. The intercept's parameters, if any, follow the last feature's.
     fileprivate func findParameters(
         of row: Int, _ runs: UnsafeMutablePointer<ParameterRun>, width: Int, intercept: Bool
     ) -> Int {

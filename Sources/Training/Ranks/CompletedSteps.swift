@@ -3,11 +3,11 @@
 internal import Messaging
 internal import Platform
 
-/// On the wall clock, if the model is not in a window: x after the last step that took its full modelled time. When a
-/// run is interrupted, waits are cut short, and the steps that they belong to are discarded.
+/// A copy of x after the last step that took its full modelled time. Interrupting a run cuts waits short, and the
+/// affected steps are discarded. Used only on the wall clock, and only if the model is not in a window.
 struct CompletedSteps {
     private let x: Vector
-    /// The number of these steps, and in how many of them a fault stopped the rank.
+    /// The number of completed steps, and the number of steps in which a fault stopped the rank.
     private var counts: (ended: UInt64, stopped: UInt64) = (0, 0)
 
     init(parameters: Int) throws(InputError) { x = try Vector(count: parameters) }

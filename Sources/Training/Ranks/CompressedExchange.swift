@@ -109,7 +109,7 @@ extension RunPlan {
         try named(options.exchange.collective, among: choices, default: standard)
     }
 
-    /// The collective, named by `--collective`, that gives the sum of all workers' vectors to all of them.
+    /// The AllReduce algorithm that `--collective` names.
     ///
     /// Default: the one in shared memory or, on a modelled clock, the ring. Throws if there is no collective with that
     /// name, and for the one in shared memory on a modelled clock.

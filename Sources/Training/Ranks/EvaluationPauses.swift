@@ -2,7 +2,7 @@
 
 internal import Messaging
 
-/// One rank's way through the segments of the run, which may be evaluated at the end of each.
+/// Tracks one rank's progress through the run's segments. An evaluation may follow each segment.
 final class EvaluationPauses: @unchecked Sendable {
     // Sendable: it belongs to a `RankWorker`, and the same threads use it in turn.
 
@@ -12,8 +12,8 @@ final class EvaluationPauses: @unchecked Sendable {
     private var segment = 0
     /// The first step after the current segment.
     private(set) var next: UInt64 = 0
-    /// Under the virtual clock, if the mean of all models is evaluated: x at the ends of segments that some workers
-    /// have not reached yet.
+    /// Copies of x at the ends of segments that some workers have not finished yet. Used under the virtual clock if the
+    /// mean of all models is evaluated.
     private var models: [Int: [Float]] = [:]
 
     init(rank: Int, isServer: Bool, x: Vector) {
@@ -25,7 +25,7 @@ final class EvaluationPauses: @unchecked Sendable {
     func begin(_ schedule: RankSchedule) { next = schedule.end(ofSegment: 0) }
 
     /// Pauses at the end of each segment that step `t` has reached. Returns false if the last segment has ended.
-    /// `seconds` is the current time if this rank's clock shows another one.
+    /// `seconds`, if given, overrides the time on this rank's clock.
     func pass(_ t: UInt64, in run: RankRun, now seconds: Double? = nil) throws -> Bool {
         let schedule = run.schedule
         while t >= next {

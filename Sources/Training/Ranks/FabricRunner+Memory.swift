@@ -1,4 +1,4 @@
-// Counts the memory that a run takes only after it has begun, and that is therefore not laid out before. The coordinator's thread.
+// Counts the memory that a run allocates only after it has begun. The coordinator's thread runs this code.
 
 internal import CommandOptions
 internal import Measurement
@@ -70,7 +70,7 @@ extension FabricRunner {
             let gradients =
                 isWindow ? algorithm.gradientsPerUpdate : options.algorithm.facts.isSerial ? 1 : plan.workers
             let all = updates.multiplied(by: gradients)
-            // The numbers in a growing array, and lines of text.
+            // The computation times in a growing array, and their lines of text.
             logs.add(
                 MemoryLayout<Double>.stride * 3 / 2 + 48,
                 times: min(all, ComputeTrace.mostPerRank(of: plan.workers).multiplied(by: plan.workers)))

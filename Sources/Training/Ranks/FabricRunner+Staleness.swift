@@ -38,7 +38,7 @@ extension FabricRunner {
         }
         let secondsUnderWay = computing.flatMap(\.observers).reduce(0) { $0 + $1.secondsUnderWay }
         let meanSecondsUnderWay = secondsUnderWay / Double(recorders.reduce(0) { $0 + $1.count })
-        // Without gradients that were collected for an update that was not made.
+        // Exclude gradients that were collected for an unfinished update.
         for (worker, recorder) in zip(computing, recorders) { recorder.forget(worker.recorder.collected(at: updates)) }
         var summary = StalenessSummary(method: .exact, every: 1, recorders: recorders)
         // Each entry is one gradient, but all gradients of an update are in flight until it is applied.
@@ -55,7 +55,7 @@ extension FabricRunner {
         if !neighbours.isEmpty { summary.perNeighbour = neighbours }
         let chunks = workers[0].chunks
         if !orders.isEmpty {
-            // One at a time: all matrices together, of many windows and workers, would take hundreds of megabytes.
+            // Sum the matrices one at a time: with many windows and workers, they take hundreds of megabytes in all.
             var sum = orders[0].delayedBy
             for order in orders.dropFirst() {
                 for (i, row) in order.delayedBy.enumerated() {

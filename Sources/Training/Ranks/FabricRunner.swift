@@ -72,7 +72,7 @@ final class FabricRunner: Runner {
         let places = options.clock.kind.isVirtual ? nil : (ranks ?? evaluators).placement
         let placement = places?.workers.count == count ? places : nil
         try Self.countLater(algorithm, exchange, plan, evaluators: evaluators.count)
-        // Before the workers are allocated: with very many ranks the kernel refuses the stacks.
+        // Create the fabric before allocating the workers: with very many ranks, the kernel refuses the stacks.
         fabric = try Fabric(
             count: rankCount, clock: options.clock.kind, straggler: options.clock.straggler,
             placement: placement, keptEvents: options.keptEvents)
@@ -91,7 +91,7 @@ final class FabricRunner: Runner {
                     .parameters(chunk: index), on: workers[0].owner(of: chunk), count: chunk.range.count,
                     serverState: index == 0 ? algorithm.serverStateCount : 0, isCounted: index == chunks.count - 1,
                     lastVersion: UInt64(options.epochs.multiplied(by: stepsPerEpoch)))
-                // All workers read and write it equally often.
+                // All workers read and write this window equally often.
                 vector.place(onNodes: placement?.replicaNodes ?? [])
                 windows.append((chunk, vector))
             }
@@ -440,7 +440,7 @@ final class FabricRunner: Runner {
         let options = plan.options
         let facts = options.algorithm.facts
         let isVirtual = options.clock.kind.isVirtual
-        // Virtual time that was measured does not follow from the seed.
+        // If virtual time uses measured durations, the seed does not determine it.
         let figures = exchangeFigures(of: state)
         let evaluation = monotonicNanoseconds()
         let (partition, losses) = (try partitionFigures(), try workerLosses(status))
@@ -460,7 +460,7 @@ final class FabricRunner: Runner {
             hasExactTime: isVirtual && !wasMeasured, staleness: staleness(updates: state.updates), exchange: figures,
             evaluationSeconds: evaluationSeconds, workerLosses: losses,
             partition: partition, figures: algorithm.figures(of: workers),
-            // Without gradients that were collected for an update that the run did not reach.
+            // Exclude gradients that were collected for an unfinished update.
             updateLog: options.keepsUpdateLog
                 ? workers.flatMap { worker in worker.log.dropLast(Int(worker.recorder.collected(at: state.updates))) }
                 : [],

@@ -62,8 +62,8 @@ struct FastestWorkers {
                 }
             }
             take(step)
-            // This comes before the workers get the new model. Few messages of a worker are then ever unread, so it
-            // need not wait to send.
+            // Discard late gradients before sending the new model. Each worker then has few unread messages at the
+            // server, so its sends do not block.
             try communicator.discard(from: workers)
             let slot = Int(step.t % UInt64(Self.modelCount))
             for message in lent[slot] { try communicator.complete(message) }

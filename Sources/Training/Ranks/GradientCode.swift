@@ -135,7 +135,8 @@ final class GradientCode: @unchecked Sendable {
 
     // MARK: Decoding
 
-    /// The numbers a for `received`, which are c - k workers of the cyclic code in ascending order. Nil if there are none.
+    /// The decoding coefficients a for `received`, which lists c - k workers of the cyclic code in ascending order. Nil
+    /// if no such coefficients exist.
     func decoding(of received: [Int]) -> [Double]? {
         if let known = decodings[received] { return known }
         guard let found = Self.decoded(received.map { $0 - repeated }, rows) else { return nil }

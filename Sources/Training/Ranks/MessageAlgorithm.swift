@@ -190,8 +190,8 @@ public struct ExchangeShape: Sendable {
     /// What all ranks do in a step after computing their gradients, for the switch model to price. Nil if the model has
     /// no program for it.
     ///
-    /// `worker` has made such steps, so it knows the lengths of messages that vary. It is nil before a run and in
-    /// forecasts without one.
+    /// `worker` is a worker from the run, and supplies the sizes of variable-length messages. It is nil if no run has
+    /// taken place.
     public var programs: (@Sendable (_ worker: RankWorker?, _ coding: CodingPrice) -> [any RankPrograms])?
 
     public init(name: String? = nil, pattern: Pattern? = nil, bytes: Int = 0) {

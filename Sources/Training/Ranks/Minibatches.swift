@@ -26,7 +26,7 @@ final class Minibatches {
         self.source = source
         sum = try Vector(count: samplers.count > 1 ? plan.problem.parameterCount : 0)
         clipNorm = plan.options.stepRule.clipNorm
-        // Longer traces are refused when they are read. A replay of this one starts again at its end.
+        // The reader refuses longer traces. A replay wraps around when it reaches the end of the trace.
         mostTimed = plan.options.keepsComputeTrace ? ComputeTrace.mostPerRank(of: plan.workers) : 0
     }
 
@@ -49,7 +49,7 @@ final class Minibatches {
         for (i, sampler) in samplers.enumerated() {
             isFinite = nextGradient(of: sampler, at: x, into: g) && isFinite
             clip(g)
-            // Otherwise, with partitions of different sizes, the mean over the workers would not be the mean over the rows.
+            // Weight by partition size, so that the mean over the workers equals the mean over the rows.
             let weight = Float(sampler.weight) * (factors.isEmpty ? 1 : factors[i])
             if weight != 1 { g.scale(by: weight) }
             if samplers.count == 1 { return isFinite }

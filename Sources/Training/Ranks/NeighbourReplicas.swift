@@ -19,7 +19,7 @@ final class NeighbourReplicas {
     private let neighbours: Neighbourhood
     private let messages: CompressedGossip
 
-    /// Sets the copies to x_0 = `x`. `copies` are as many vectors as there are neighbours, and one more.
+    /// Sets the copies to x_0 = `x`. `copies` must have one vector for this worker and one per neighbour.
     init(
         of x: Vector, _ neighbours: Neighbourhood, _ messages: CompressedGossip, in copies: some Collection<Vector>
     ) {

@@ -160,7 +160,7 @@ public struct Neighbourhood: Sendable {
             _ x: Vector, into mixed: Vector, from first: Int, step t: UInt64, under faults: Faults,
             over communicator: Communicator
         ) throws(FabricError) {
-            // x is scaled only when the first neighbours' vectors are there, to add them in the same pass.
+            // Defer scaling x until the first neighbours' vectors arrive, so that one pass can scale and add.
             var isEmpty = true
             func begin() {
                 if !isEmpty { return }
@@ -197,8 +197,8 @@ public struct Neighbourhood: Sendable {
 
     private let rounds: [Round]
     private let faults: Faults
-    /// Every other rank begins to mix in the middle of the vectors, because neighbours read each other's vectors at the
-    /// same time. See `Vector.mix`.
+    /// Every second rank begins to mix in the middle of the vectors, because neighbours read each other's vectors at
+    /// the same time. See `Vector.mix`.
     private let isOdd: Bool
 
     public init(_ mixing: Mixing, rank: Int, under faults: Faults = .none) {

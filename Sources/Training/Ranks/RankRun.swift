@@ -7,7 +7,8 @@ internal import Synchronization
 /// The run as one rank's loop sees it. All ranks end before the same step: a rank that has a reason to end tells the
 /// others through the messages that it sends anyway. See `MessageAlgorithm.stopLatency`.
 ///
-/// This counts no references, which would take longer than a step on a sparse row. The runner keeps the objects alive.
+/// This type avoids reference counting, which would take longer than a step on a sparse row. The runner keeps the
+/// objects alive.
 @safe struct RankRun {
     private let unmanagedSchedule: Unmanaged<RankSchedule>
     private let unmanagedCommunicator: Unmanaged<Communicator>

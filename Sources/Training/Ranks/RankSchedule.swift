@@ -17,7 +17,7 @@ final class RankSchedule: Sendable {
     let countsOwnSteps: Bool
     /// The number of steps per epoch that the step size follows.
     private let scheduledSteps: Int
-    /// The number of steps in which the step size grows to that of its schedule.
+    /// The number of warm-up steps, during which the step size grows to its scheduled value.
     private let warmUp: Double
     /// Modelled seconds for one minibatch.
     let computeSeconds: Double?
@@ -156,7 +156,7 @@ final class RankSchedule: Sendable {
 
     /// gamma of update t, whichever epoch it belongs to.
     @inline(__always) func size(ofUpdate t: UInt64) -> Float {
-        // Other workers wait for the window's lock meanwhile.
+        // Fast path: other workers wait for the window's lock during this call.
         if let constant, steps.contains(t) { return constant }
         return unsafe schedule!._withUnsafeGuaranteedRef { $0.stepSize(ofUpdate: t) }
     }

@@ -1,4 +1,4 @@
-// The members with which the loops of algorithms use the parts of their rank. The rank's thread calls them.
+// Gives algorithm loops access to their rank's sampler and recorder. The rank's thread calls these members.
 
 internal import Messaging
 
@@ -25,7 +25,8 @@ extension RankWorker {
         recorder.record(staleness: steps, of: neighbour)
     }
 
-    /// Records a gradient at version `t` that was collected for update `t`, which takes several. `part` is its number, from 0.
+    /// Records one of several gradients that make up update `t`. The gradient was computed at version `t`, and `part`
+    /// is its index within the update, from 0.
     public func recordPart(_ part: Int, of t: UInt64) {
         recorder.recordPart(of: t)
         recordUpdate(read: t, t: t, part: part)

@@ -209,8 +209,8 @@ public final class RankWorker: @unchecked Sendable {
     /// so tau = t - `read`.
     public func recordUpdate(read: UInt64, t: UInt64) { recordUpdate(read: read, t: t, part: 0) }
 
-    /// The same for gradient number `part` of several in an update, and for an algorithm that keeps old models itself:
-    /// version `read` was new at `readSeconds`.
+    /// Records an update. `part` is the gradient's index if the update takes several gradients. An algorithm that
+    /// stores old models itself passes `readSeconds`, the time at which the model reached version `read`.
     func recordUpdate(read: UInt64, t: UInt64, part: Int = 0, readSeconds: Double? = nil) {
         recorder.recordUpdate(read: read, t: t)
         if !recorder.notesTimes { return }

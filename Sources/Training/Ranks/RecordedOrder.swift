@@ -45,7 +45,8 @@ public struct RecordedOrder: Sendable, Equatable {
     private static let magic = "relaxed order 2\n"
     private static let updateBytes = 20
     private static let evaluationsKey = "evaluations"
-    /// The largest file to read, with some hundred million updates. The log of such a run takes ten times as much memory.
+    /// The size limit for reading a file, enough for about 200 million updates. The log of such a run takes ten times
+    /// as much memory.
     private static let mostBytes = 1 << 32
     /// Far more workers than a run can have.
     private static let mostWorkers = 1 << 24
@@ -159,8 +160,8 @@ public struct RecordedOrder: Sendable, Equatable {
             return "evaluations out of order"
         }
         var minibatches = [UInt64](repeating: 0, count: workers)
-        /// For each worker, the versions after its last updates: as many as gradients can be in flight. A read cannot
-        /// be older than the first of them.
+        /// For each worker, the versions that its latest updates produced, one per gradient that can be in flight. The
+        /// worker cannot have read a version older than the first entry.
         var made = [Int: [Int]]()
         for (place, update) in updates.enumerated() {
             let (worker, t) = (Int(update.worker), place / group)

@@ -14,7 +14,7 @@ protocol ReplayableAlgorithm: ServerAlgorithm {
     /// Whether the server needs all coordinates of a gradient, even if most are 0. Default: false.
     var needsVectors: Bool { get }
 
-    /// The server's part of an update: applies g, which was computed at `read`, to x. `serverState` is the server state.
+    /// The server's part of an update: applies g, which was computed at `read`, to x.
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64)
 }
 
@@ -33,7 +33,8 @@ extension ReplayableAlgorithm {
         isNative && !needsVectors && plan.options.stepRule.clipNorm == nil ? plan.problem as? LinearProblem : nil
     }
 
-    /// The problem if only the coordinates of a minibatch's rows are sent, although gradients are vectors.
+    /// The problem, if the link uses `SparseGradients` to send only the coordinates of a minibatch's rows; otherwise
+    /// nil.
     private var rowProblem: (any SparseRowProblem)? {
         needsVectors || !layout.isPlain || linearProblem != nil ? nil : SparseGradients.problem(plan)
     }

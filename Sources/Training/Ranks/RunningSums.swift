@@ -64,14 +64,15 @@ struct RunningSums {
         let reached = targets.indices.filter { faults.passage(from: rank, to: targets[$0], round: t) != .missing }
         let kept = 1 / Float(1 + reached.count)
         for place in reached {
-            // Moved out of its array meanwhile: finding it there for each element takes ten times as long as the sums.
+            // Move the array out of `rounds` for the loop: a nested lookup per element takes ten times as long as the
+            // sums.
             var given: [Double] = []
             swap(&given, &rounds[index].given[place])
             sum.withSpan { sum in
                 messages[place].withMutableSpan { message in
                     var given = given.mutableSpan
                     for i in 0..<count {
-                        // What is left after the part that stays here, which is rounded to a float.
+                        // The targets split what remains after this worker keeps its part, rounded to a float.
                         let share = (Double(sum[i]) - Double(kept * sum[i])) / Double(reached.count)
                         given[i] += share
                         let upper = Float(given[i])

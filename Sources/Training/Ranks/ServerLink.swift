@@ -45,8 +45,8 @@ class ServerLink {
         try worker.compute { rows.compute(at: worker.x, worker.gradient) }
     }
 
-    /// Makes the gradient update t of the model, and records its staleness tau = t - D(t). The server drops the gradient
-    /// if tau is `bound` or more.
+    /// Applies the gradient as update t of the model, and records its staleness tau = t - D(t). The server drops the
+    /// gradient if tau is `bound` or more.
     func push(below bound: UInt64 = .max) throws {
         let (t, isUpdate) = try server.post(byteCount: 4 * count) { x, t in
             let (size, tau) = (worker.stepSize(ofUpdate: t), t - read)
@@ -152,7 +152,7 @@ final class SparseLink: ServerLink {
     private var readsAhead = false
     /// The versions at which the next gradient is computed, by window.
     private var reads: [UInt64]
-    /// The same for the minibatches in flight: a ring of `pipelined` lists.
+    /// The versions that the minibatches in flight have read: a ring buffer of `pipelined` lists.
     private var oldReads: [UInt64]
     /// The number of gradients computed so far.
     private var computed = 0
@@ -212,7 +212,7 @@ final class SparseLink: ServerLink {
         reads[0] = isUpdate ? t + 1 : t
     }
 
-    /// Pushes the oldest of the gradients in flight, if no more may be in flight.
+    /// Pushes the oldest gradient in flight once the pipeline is full.
     private func pushParts() throws {
         let count = windows.count
         for chunk in 0..<count { oldReads[computed % pipelined * count + chunk] = reads[chunk] }

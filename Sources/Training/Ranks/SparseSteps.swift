@@ -25,8 +25,7 @@ internal import Synchronization
     /// Where the nonzeros of each row in `rows` pass from one chunk to the next. Empty with a single chunk.
     private let cuts: PageBuffer<Int>
     private let slots: Int
-    /// The slot of the next minibatch. The slot after it has the oldest one in flight, if as many are in flight as
-    /// allowed.
+    /// The slot of the next minibatch. When the pipeline is full, the following slot holds the oldest one in flight.
     private var next = 0
     private let coordinates: PageBuffer<Float>
     /// B.

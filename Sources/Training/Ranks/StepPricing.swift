@@ -16,7 +16,7 @@ struct StepPricing {
     let computeSeconds: Double
     let straggler: Straggler
     let codecSecondsPerMegabyte: Double
-    /// A worker that has made such steps, if there was a run.
+    /// A worker from the run that is being priced; nil without a run.
     var worker: RankWorker?
 
     /// The slowdown factor of each worker at step 0. It applies to all steps unless factors are random.

@@ -11,7 +11,7 @@ final class UpdateRecorder: @unchecked Sendable {
 
     /// One observer for each window of the model, or a single one without windows.
     let observers: [WindowObserver]
-    /// The parts of the first observer, which most updates need.
+    /// The first observer's recorder and trace, cached because most updates need them.
     private let staleness: StalenessRecorder
     private let trace: UpdateTrace?
     /// With several windows: by how many updates the versions within one read differ.
@@ -22,7 +22,7 @@ final class UpdateRecorder: @unchecked Sendable {
     private(set) var lockWaits = LockWaits()
     /// Updates during whose computation the operating system took this rank off its core.
     private(set) var interrupted = InterruptedUpdates()
-    /// Gradients that went into no update, except those that were collected for an update when the run ended.
+    /// The number of dropped gradients. Excludes gradients that were still waiting for an update when the run ended.
     private(set) var dropped: UInt64 = 0
     /// The latest update to which this rank has contributed one of several gradients, and how many it has contributed.
     private var collected: (t: UInt64, count: UInt64) = (0, 0)

@@ -54,7 +54,7 @@ public struct RunPlan: Sendable {
         let usesOrder = (options.algorithm.type as? any SharedAlgorithm.Type)?.usesRowOrder ?? true
         guard options.order == .shuffleOnce, !hasOwnRows, usesOrder, let bytes = problem.shuffledBytes
         else { return 0 }
-        // To ask for the free memory takes longer than to move a few rows.
+        // Querying the free memory takes longer than moving a few rows.
         return bytes < 1 << 26 || bytes < (availableMemoryBytes() ?? .max) / 2 ? bytes : 0
     }
 

@@ -121,7 +121,7 @@ extension TrainingOptions {
         set { former.synchronous = newValue }
     }
 
-    /// The same with every figure at every evaluation, as in the first release.
+    /// These options, set to compute every figure at every evaluation, as in the first release.
     fileprivate var withAllFigures: TrainingOptions {
         var options = self
         (options.trainLoss, options.gradientNorm) = (.every, .every)
@@ -131,7 +131,7 @@ extension TrainingOptions {
     fileprivate var withSynchronousOptions: TrainingOptions {
         var options = self
         let former = former.synchronous
-        // The serial reference had the name of minibatch SGD.
+        // In the first release, the serial reference was called minibatch SGD.
         if algorithm == Algorithm(MinibatchSGD.self) { options.algorithm = Algorithm(SerialReference.self) }
         let compresses = algorithm.facts.options.contains(.codec)
         options.exchange.collective = compresses ? former.layout.rawValue : former.collective.rawValue

@@ -59,7 +59,7 @@ struct RunnerResult {
     /// Why runs with the same seed differ; nil if they are identical. A signal or a real-time limit that ended this run
     /// does not count here.
     var variesBy: RunRecord.Variation?
-    /// Whether the seed determines the run's seconds, and so when a limit of seconds ends it.
+    /// Whether the seed determines the run's timing, and therefore the step at which a time limit ends it.
     var hasExactTime: Bool
     var staleness: StalenessSummary
     var exchange: RunRecord.Exchange?

@@ -36,9 +36,10 @@ public struct StepForecast: Sendable {
 extension TrainingRun {
     /// The forecast for a run, made without reading its data.
     ///
-    /// The time comes from communication patterns, programs or server loads on the switch. It requires a modelled clock with a computation time. It
-    /// assumes chunks of equal length, which can differ by one float, and messages of varying length as long as those for normally distributed
-    /// numbers. Throws the errors that the run would throw.
+    /// The time comes from communication patterns, programs or server loads on the switch. It requires a modelled clock
+    /// with a computation time. It treats all chunks as equally long, although they can differ by one float. It
+    /// estimates the sizes of variable-length messages from normally distributed numbers. Throws the errors that the
+    /// run would throw.
     public static func forecast(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> StepForecast {
@@ -86,7 +87,7 @@ extension TrainingRun {
         }
     }
 
-    /// The same, but empty if `options.partitioning` does not suit the data.
+    /// Like `workerRows`, but returns an empty array if `options.partitioning` does not suit the data.
     @available(*, deprecated, renamed: "workerRows(problem:workers:options:)")
     public static func partitions(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions

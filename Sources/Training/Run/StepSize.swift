@@ -64,7 +64,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         let cut = compact.firstIndex { $0 == "*" || $0 == "/" } ?? compact.endIndex
         let head = compact[..<cut]
         let tail = compact[cut...]
-        // gamma is a Float, so the number must be positive and finite as one, too.
+        // gamma is a Float, so the number must still be positive and finite after conversion to Float.
         func positive(_ text: some StringProtocol) throws(InputError) -> Double {
             guard let number = Double(text), number > 0, Float(number).isFinite, Float(number) > 0 else {
                 throw refuse()

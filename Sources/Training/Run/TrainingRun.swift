@@ -66,7 +66,7 @@ public final class TrainingRun {
         let asked = try RunPlan.checked(problem, workers: workers, options)
         self.stop = stop
         stepSize = try asked.checkAlgorithm()
-        // To move many rows takes long, so a run that does not fit is refused before.
+        // Moving many rows is slow, so check first that the run fits into memory.
         if asked.movedBytes >= 1 << 26 { _ = try asked.layOut(stepSize, team: team, ranks: ranks, stop: stop) }
         let start = monotonicNanoseconds()
         plan = try asked.movingRows(team: team)
@@ -75,7 +75,7 @@ public final class TrainingRun {
         try runner.fill()
     }
 
-    /// The same with threads that the run starts itself, placed on physical cores first.
+    /// Prepares a run that starts its own threads, placed on physical cores first.
     public convenience init(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions, stop: StopRequest = StopRequest()
     ) throws(InputError) {

@@ -152,8 +152,8 @@ struct TrainingState {
         return figures
     }
 
-    /// Adds the figures that are only computed at the end of a run to the kept point. When this point was evaluated,
-    /// nobody knew that the run would end with its model.
+    /// Adds the end-of-run figures to the kept point. They may be missing because the point was evaluated before its
+    /// model was known to be the final one.
     private mutating func complete(_ evaluate: Evaluate) throws(InputError) {
         var missing = figures(isEnd: true)
         if points[0].auc == nil || points[keptPoint].auc != nil { missing.subtract([.auc, .heldOut]) }

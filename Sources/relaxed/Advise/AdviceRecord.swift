@@ -15,10 +15,10 @@ protocol AdviceText: Encodable {
     var lines: [Line] { get }
 }
 
-/// The question: the model, the data and the times that the advice is based on.
+/// The inputs of the advice: the model, the data and the times.
 struct AdviceHeader: Encodable {
     let data: String?
-    /// d, the number of parameters for which messages are priced.
+    /// d, the parameter count used to compute message times.
     let parameters: Int
     let batchSize: Int?
     let computeSeconds: Double
@@ -52,7 +52,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
 
     struct Line: JSONRecord {
         let row: Advisor.Row
-        /// `secondsPerGradient` of the fastest synchronous candidate, divided by that of this candidate.
+        /// The speed-up in `secondsPerGradient` over the fastest synchronous candidate.
         let speedUp: Double
 
         var algorithm: String { row.candidate.algorithm.description }
@@ -93,7 +93,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
             ]
         }
 
-        /// The networks on which the candidate pays. The time for compression is taken into account.
+        /// The bandwidths or latencies at which the candidate saves time, including its compression time.
         var paysText: String {
             switch row.breakEven {
             case .belowBytesPerSecond(let rate): "below " + Quantity.bitRate(8 * rate)

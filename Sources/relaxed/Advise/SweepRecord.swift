@@ -35,7 +35,7 @@ struct SweepRecord: AdviceText {
 
     var lines: [Place] { places }
 
-    /// The places, in one array for each number of workers.
+    /// The results, grouped by worker count.
     private var byWorkers: [[Place]] {
         places.reduce(into: []) { lines, place in
             if lines.last?[0].place.workers == place.place.workers {
@@ -88,8 +88,8 @@ struct SweepRecord: AdviceText {
             ])
     }
 
-    /// The best candidates of a line, from the slowest network to the fastest. Neighbouring networks with the same best
-    /// candidate are combined.
+    /// The best candidates for one worker count, from the slowest network to the fastest. Neighbouring networks with
+    /// the same best candidate are combined.
     private static func regions(_ line: [Place]) -> String {
         var text = ""
         for (i, place) in line.enumerated() {

@@ -50,7 +50,7 @@ struct CodecSweep {
         let draws: Int
         let speed: Speed
         let accuracy: Accuracy
-        /// The number of contradictions that `check` found; nil if it did not run.
+        /// The number of inconsistent results that `check` found; nil if it did not run.
         let wrong: Int?
     }
 

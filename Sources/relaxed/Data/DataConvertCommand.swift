@@ -57,7 +57,7 @@ struct DataConvertCommand: VerbCommand {
         try file.commit()
     }
 
-    /// The rows to write. The names of the columns and the text of a label are fields of CSV.
+    /// The rows to write. Column names and labels are formatted as CSV fields.
     private struct Rows {
         let count: Int
         let columns: [String]

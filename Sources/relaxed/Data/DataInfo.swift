@@ -109,7 +109,7 @@ struct DataInfo {
     init(_ loaded: DenseReader.Loaded, name: String, format: DataFormat, workers: Int, top: Int) {
         let dataset = loaded.dataset
         let columns = Array(zip(dataset.columns, dataset.columnStatistics()))
-        // A missing value of a text column is missing in all its indicators, which are adjacent. It counts once.
+        // A missing text value appears in all one-hot columns of its source, which are adjacent. Count it once.
         var missing = 0
         var lastSource: String?
         for (column, statistics) in columns {
@@ -258,7 +258,7 @@ struct DataInfo {
         var range: String?
         var table: String?
 
-        /// `name` returns a label as it is in the JSON and in the text.
+        /// `name` formats a label twice: for the JSON and for the text output.
         init(_ summary: LabelSummary?, rows: Int, name: (Label) -> (any Encodable, String)) {
             switch summary {
             case .distinct(let counts):

@@ -43,7 +43,8 @@ private struct MachineRecord: Encodable {
     func encode(to encoder: any Encoder) throws {
         try topology.encode(to: encoder)
         try placement.encode(to: encoder)
-        // The CPU of a rank is null if the rank is not pinned. Both parts above have notices, so this replaces them.
+        // The CPU of a rank is null if the rank is not pinned. This `notices` key overwrites the one that the topology
+        // and the placement wrote.
         let own: JSONObject = [
             "placement": placement.workers.map(\.cpu), "verified": evidence, "notices": notices,
         ]

@@ -84,7 +84,7 @@ struct DataPlan {
 
     // MARK: Formats
 
-    /// Opens `path`, by default the training rows. The format is that of --format or `kind`. By default it is detected
+    /// Opens `path`, by default the training rows. --format or `kind` sets the format. Otherwise the format is detected
     /// from the first bytes.
     ///
     /// Throws if an option is given that this format cannot use.
@@ -194,7 +194,7 @@ struct DataPlan {
         }
     }
 
-    /// The widths of the hidden layers, and their activation function. By default both are those of `network`.
+    /// The widths of the hidden layers, and their activation function. Both default to the values in `network`.
     func layers(like network: MultilayerPerceptron? = nil) throws(InputError) -> (hidden: [Int], activation: Activation)
     {
         let widths = hidden ?? network?.hidden ?? []
@@ -206,7 +206,7 @@ struct DataPlan {
 
     // MARK: Reading
 
-    /// The sparse rows of `input`. The labels of a sparse matrix are in a file of their own, by default that of --label.
+    /// The sparse rows of `input`. A sparse matrix has its labels in the separate file `labels`. Default: --label.
     func file(_ input: DataInput, labels: String? = nil) -> DatasetFile {
         DatasetFile(
             input.path, cache: given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource),
@@ -225,8 +225,8 @@ struct DataPlan {
         return (try read(input, team: team, output: output), team)
     }
 
-    /// Reads the training rows from `input`, and the test rows. With a starting model, classes, columns and scales are
-    /// those of that model.
+    /// Reads the training rows from `input`, and the test rows. If there is a starting model, the rows use its classes,
+    /// columns and scales.
     func read(
         _ input: DataInput, like start: StartingModel? = nil, team: WorkerTeam, output: OutputPlan
     ) throws -> any TrainingRows {

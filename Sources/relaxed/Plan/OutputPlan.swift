@@ -100,8 +100,7 @@ struct OutputPlan {
     func note(_ line: String) { given.note(line) }
     func note(_ lines: [String]) { for line in lines { note(line) } }
 
-    /// Returns the places of `workers` workers on this machine, by default one on each usable core, after printing
-    /// notes on them.
+    /// Places the workers on this machine and prints any notes on the placement. Default: one worker per usable core.
     func placement(workers: Int?) throws(InputError) -> Placement {
         let (placement, notices) = try given.place(workers: workers)
         note(notices)

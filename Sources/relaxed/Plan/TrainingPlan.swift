@@ -56,7 +56,7 @@ struct TrainingPlan {
             throw InputError(
                 at: "\(Options.files.modelIn) -", "needs data from a file, because standard input has the model")
         }
-        // Throws the errors that do not depend on the data. The format makes no difference to them.
+        // Checks the options before any data are read. These checks are the same for every format.
         for algorithm in named ?? Array(standard.prefix(1)) { _ = try options(of: algorithm, on: .libsvm) }
     }
 

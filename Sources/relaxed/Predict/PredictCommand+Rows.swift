@@ -8,8 +8,8 @@ import Objectives
 import Platform
 
 extension PredictCommand {
-    /// Returns the rows with their labels as targets, which `convert` makes. If the labels do not suit the model, this
-    /// throws, except with `--out`: then the rows are returned unchanged, to be scored without targets.
+    /// Turns the rows' labels into targets with `convert`. If the labels do not suit the model, this throws, except
+    /// with `--out`: then the rows are returned unchanged, to be scored without targets.
     private func targets<Rows>(
         of rows: Rows, for figure: String = "accuracy", _ convert: (Rows) throws(InputError) -> Rows
     ) throws(InputError) -> (rows: Rows, hasTargets: Bool) {
@@ -163,7 +163,8 @@ extension PredictCommand {
         return powers.map { "\($0 / sum)" }.joined(separator: " ")
     }
 
-    /// The shortest texts of the scores. If a 32-bit float holds a score, its text identifies it among 32-bit floats.
+    /// Formats each score with the fewest digits that round-trip: as a `Float` if that is exact, otherwise as a
+    /// `Double`.
     private static func text(_ scores: ArraySlice<Double>) -> String {
         scores.map { Double(Float($0)) == $0 ? "\(Float($0))" : "\($0)" }.joined(separator: " ")
     }

@@ -31,8 +31,8 @@ struct DenseTrainingData: TrainingRows {
 
     /// Reads the training rows from `input`, and the test rows if the plan has any.
     ///
-    /// The loss is that of the plan or of `model`. If neither has one, the labels decide: softmax if
-    /// `DenseDataset.hasClassLabels`, otherwise squared. If there is a `model`, the rows get its columns and scales.
+    /// The plan or `model` sets the loss. If neither does, the labels decide: softmax if `DenseDataset.hasClassLabels`,
+    /// otherwise squared. If there is a `model`, the rows get its columns and scales.
     static func read(
         _ input: DataInput, _ plan: DataPlan, like model: DenseModel? = nil, team: WorkerTeam
     ) throws(InputError) -> DenseTrainingData {
@@ -109,7 +109,7 @@ struct DenseTrainingData: TrainingRows {
 
     /// Returns the model with these parameters, ready to be saved.
     func model(parameters: [Float]) -> DenseModel {
-        // With the names of the columns, other tables may have them in another order.
+        // Saving the column names lets the model read tables whose columns are in another order.
         let isTable = format == .csv
         return DenseModel(
             network: network, parameters: parameters, standardisation: inputs, targetStandardisation: targets,

@@ -19,7 +19,7 @@ struct RatingsTrainingData: TrainingRows {
     var problem: any MinibatchProblem { ratingsProblem }
 
     /// Reads the training ratings from `input`. The test ratings come from a file of their own or are held out of
-    /// `input`. Without `--factors`, the number of factors is that of `model`, or 16.
+    /// `input`. Without `--factors`, the number of factors comes from `model`, or is 16 if there is no model.
     init(_ input: DataInput, _ plan: DataPlan, like model: RatingsModel?, team: WorkerTeam) throws(InputError) {
         if let objective = plan.given.objective, objective != "squared" {
             throw InputError(

@@ -23,8 +23,8 @@ struct SparseTrainingData: TrainingRows {
     let notes: [String] = []
     var lossName: String? { loss.rawValue }
 
-    /// Reads the training rows from `input`, and the test rows. The loss is that of --objective or of the model `start`.
-    /// If neither is given, the labels decide.
+    /// Reads the training rows from `input`, and the test rows. --objective or the model `start` sets the loss. If
+    /// neither is given, the labels decide.
     init(_ input: DataInput, _ plan: DataPlan, like start: StartingModel?, team: WorkerTeam, output: OutputPlan) throws
     {
         let rule: PositiveRule =

@@ -33,7 +33,7 @@ struct StartingModel {
     var dense: DenseModel? { if case .dense(let model) = model { model } else { nil } }
     var ratings: RatingsModel? { if case .ratings(let model) = model { model } else { nil } }
 
-    /// Returns the initial parameters, in the order of the training problem. `seed` determines those of users and items
+    /// Returns the initial parameters, in the order of the training problem. `seed` initialises the users and items
     /// that the model does not have.
     func parameters(for rows: any TrainingRows, seed: UInt64) -> [Float] {
         switch model {

@@ -38,7 +38,7 @@ struct TrainingJob {
     ) throws -> TrainedModel {
         let (rows, problem, given) = (session.rows, session.rows.problem, options.given)
         var options = options
-        // Compared runs with the same batch size compute equally fast.
+        // Reuses an earlier run's measured compute time for this batch size, so that the comparison is fair.
         let alike = earlier.first {
             $0.settings.batchSize == options.batchSize && $0.exchange?.computeWasMeasured == true
         }

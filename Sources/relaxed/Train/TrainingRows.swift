@@ -15,8 +15,8 @@ protocol TrainingRows {
     /// The name of the loss; nil for ratings, which have only one.
     var lossName: String? { get }
     var readSeconds: Double { get }
-    /// A line for each data set and one for the model, unless it has no more parameters than the data have features.
-    /// Each ends with a newline.
+    /// Returns a line for each data set. The model gets a line too if it has more parameters than the data have
+    /// features. Each line ends with a newline.
     func describe() -> String
     /// What the user should know about the data before the runs.
     var notes: [String] { get }
@@ -64,8 +64,8 @@ extension TrainingRows {
             zip(labels, labels[distance...]).count { $0 == $1 }
                 + zip(labels[(labels.count - distance)...], labels).count { $0 == $1 }
         }
-        // Rows that are half the data apart have equal labels by chance, or less often than that if the rows are
-        // sorted.
+        // Estimates the matches expected by chance from rows half the data set apart. Sorted rows give a lower
+        // estimate.
         let chance = alike(labels.count / 2)
         return chance < labels.count && 2 * alike(1) > labels.count + chance
     }

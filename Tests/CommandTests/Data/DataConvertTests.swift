@@ -47,8 +47,8 @@ import Testing
         try expectDone("data convert test.csv test --label animal --like train.csv")
         let train = try workspace.text("train").split(separator: "\n").map { $0.split(separator: " ") }
         let test = try workspace.text("test").split(separator: "\n").map { $0.split(separator: " ") }
-        // The animals of the test rows are those of the training rows 1 and 0. The kind of the first test row is that
-        // of training row 1.
+        // Test rows 0 and 1 have the same animals as training rows 1 and 0. Test row 0 has the same kind as training
+        // row 1.
         #expect(test[0][0] == train[1][0] && test[1][0] == train[0][0] && test[0][1] == train[1][1])
     }
 

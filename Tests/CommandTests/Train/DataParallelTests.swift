@@ -209,7 +209,7 @@ struct DataParallelTests {
             "train data --algorithm gradient-aggregation,asgd,dsgd,asgd --order shuffled --workers 2 --epochs 1 "
                 + "--clock virtual --json -")
         let seconds = try decode(Runs.self, outcome.output).runs.map(\.exchange.computeSeconds)
-        // Next to a data-parallel algorithm, asgd also has minibatches of 64 rows by default.
+        // When compared with a data-parallel algorithm, asgd also defaults to minibatches of 64 rows.
         #expect(seconds.count == 4 && seconds.allSatisfy { $0 == seconds[0] })
     }
 

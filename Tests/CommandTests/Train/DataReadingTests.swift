@@ -196,7 +196,7 @@ struct DataReadingTests {
     }
 
     @Test func `a cache that cannot be written is a note, and the rows are trained on`() throws {
-        // With the ending of the cache, this name is longer than a file name may be.
+        // With the cache suffix, this name exceeds the maximum length of a file name.
         let name = String(repeating: "n", count: 253)
         try workspace.write(name, sampleRows(50))
         let outcome = try workspace.relaxed("train \(name) --cache --epochs 1")

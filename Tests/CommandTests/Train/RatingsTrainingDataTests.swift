@@ -59,7 +59,7 @@ struct RatingsTrainingDataTests {
         let values = try workspace.text("values").split(separator: "\n").compactMap { Double($0) }
         #expect(values.count == 4 && abs(values[0] - 5) < 0.5 && abs(values[1] - 1) < 0.5)
 
-        // There are two items that u0 has not rated. The better one is that with the even number.
+        // There are two items that u0 has not rated. The even-numbered item should rank higher.
         let best = try workspace.relaxed("predict model ratings.dat --top 1 --user u0 --out -")
         #expect(best.output.hasPrefix("u0\ti0\t"))
         let all = try workspace.relaxed("predict model ratings.dat --top 2 --out lists")

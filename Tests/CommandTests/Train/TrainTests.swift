@@ -179,7 +179,7 @@ struct TrainTests {
         #expect(usual.points.map { $0.trainLoss != nil } == [true, false, false, true])
         #expect(usual.points.allSatisfy { $0.gradientNormSquared == nil })
         #expect(usual.points.map { $0.auc != nil } == [true, false, false, true])
-        // The key is present nevertheless.
+        // The JSON still has the key, with the value null.
         #expect(text.components(separatedBy: "\"gradientNormSquared\" : null").count == 5)
         let all = try points("--train-loss every --gradient-norm ends").record
         #expect(all.points.allSatisfy { $0.trainLoss != nil && $0.auc != nil })

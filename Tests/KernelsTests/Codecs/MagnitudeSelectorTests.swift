@@ -69,7 +69,7 @@ import Testing
         for i in stride(from: 3, to: count, by: 1_000) { x[i] = Float(i) }
         x[SparseSelection.block - 1] = -7
         x[SparseSelection.block] = 8
-        // These are some of the larger elements, all of them, and all of them with the first of the others.
+        // These k select some of the large elements, all of them, and all of them plus the first few small ones.
         for k in [5, 72, 100] {
             var selector = try MagnitudeSelector(count: count, largest: k)
             x.withUnsafeBufferPointer { selector.chooseLargest(k, of: $0.baseAddress!, feedback: nil, factor: 0) }

@@ -130,8 +130,8 @@ import Testing
         #expect(try [8, 32].map { try period($0).rows(stepSize: 0.01) } == [1_736, 108])
     }
 
-    /// The first of two workers with replicas of a model of two zeros, whose curvatures are 0.25 and 0.5. Steps have the
-    /// size 1/128.
+    /// The first of two workers, each with a replica. The model has two parameters, initially 0, with curvatures 0.25
+    /// and 0.5. The step size is 1/128.
     ///
     /// All rows have coordinate 0, so it is also merged between two merges of the whole replica: first after 384 rows,
     /// while the whole replica is first merged after 500.

@@ -50,7 +50,7 @@ extension LinearRun {
 
     @Test(arguments: [1, 2], [1, 7, 100, 1_000_000, nil])
     func `replicas with one worker each lose no update`(nodes: Int, merge: Int?) throws {
-        // Without a merge period, features that one row in 4 has are merged more often than the others.
+        // Without a merge period, features that occur in a quarter of the rows are merged more often than the others.
         let (rows, features) = (8_000, merge == nil ? 4 : 40)
         let plan = ReplicaPlan(.perCore, workers: Self.places(8, nodes: nodes), caches: [])
         #expect(plan.copies.count == 9 + (nodes > 1 ? nodes : 0))
@@ -79,7 +79,7 @@ extension LinearRun {
             let result = try train(data, plan, merge: merge)
             #expect(result.model.weights == expected)
         }
-        // Workers that share a replica can overwrite each other's updates, but no others.
+        // Workers that share a replica can overwrite each other's updates, but not updates to other replicas.
         let shared = ReplicaPlan(.perNode, workers: Self.places(4, nodes: 2), caches: [])
         let result = try train(data, shared, merge: 3)
         #expect(zip(result.model.weights, expected).allSatisfy { $0 <= $1 })
@@ -151,7 +151,7 @@ extension LinearRun {
         }.record.points.last!.objective!
     }
 
-    /// So small that the order in which workers run hardly matters. If all 8 workers start from the same model, their
-    /// changes of 16 rows each add up.
+    /// A step size so small that the order in which workers run hardly matters. If all 8 workers start from the same
+    /// model, their changes of 16 rows each add up.
     private static let smallStep = StepSize(0.02)
 }

@@ -164,7 +164,7 @@ import Testing
                 $0.order = order
                 $0.batchSize = 1
                 $0.stepSize = StepSize(1e-9)
-                // As many iterations as whole passes of all workers need.
+                // The fewest iterations after which every worker has made a whole number of passes over its rows.
                 let iterations = sizes.reduce(1) { $0 / gcd($0, $1) * $1 }
                 $0.epochs = iterations / gcd(iterations, Int((Double(rows) / Double(workers)).rounded()))
                 if algorithm == .csgd { $0.exchange.codec = try? .init(parsing: "identity") }
@@ -193,7 +193,7 @@ import Testing
                 $0.stepSize = StepSize(1e-9)
                 $0.clock.kind = .virtual(try! NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
                 $0.clock.computeSeconds = 1
-                // As many rounds of all workers as whole passes of each worker need.
+                // The fewest rounds after which every worker has made a whole number of passes over its rows.
                 let rounds = sizes.reduce(1) { $0 / gcd($0, $1) * $1 }
                 $0.epochs = workers * rounds / gcd(workers * rounds, rows)
             }

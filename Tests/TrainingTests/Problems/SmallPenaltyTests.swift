@@ -66,8 +66,7 @@ import Testing
             }
             let result = try training.run()
             guard momentum == 0 else {
-                // With momentum, the first gradient continues to push, to ten times its step. The penalty then takes
-                // ten times its share.
+                // Momentum amplifies both the first gradient's step and the penalty by 1 / (1 - momentum).
                 let start = 2 / (1 - momentum)
                 let taken = 1 - Double(result.parameters[0]) / start
                 let expected = Self.l2 / (1 - momentum) * Double(result.record.updates)

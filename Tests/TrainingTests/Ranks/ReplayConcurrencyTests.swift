@@ -24,8 +24,8 @@ import Testing
         return try trainingRun(problem, workers: workers, options).run()
     }
 
-    /// Sparse rows with a penalty whose rounding is random, where steps change single coordinates; a problem whose
-    /// steps change whole vectors; and a network.
+    /// Three problems: one with sparse updates and a randomly rounded penalty, one with dense updates, and a neural
+    /// network.
     private func problems() throws -> [any MinibatchProblem] {
         let rows = try classificationRows(500)
         var labelled: [(label: Float, values: [Float])] = []

@@ -71,7 +71,7 @@ import Testing
         #expect(result.record.status == .stoppedEarly)
         #expect(losses[result.record.keptPoint] == losses.min())
         #expect(result.record.points.count - 1 == result.record.keptPoint + 3)
-        // The kept model is the model of that point.
+        // The returned model must be the one evaluated at `keptPoint`.
         let evaluator = try LinearEvaluator(
             data: heldOut, objective: LinearObjective(), features: data.featureCount)
         let model = try SharedParameters(result.model)

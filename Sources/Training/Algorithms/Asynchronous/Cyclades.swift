@@ -170,8 +170,8 @@ extension RunRecord {
 }
 
 extension RunRecord.Batches {
-    /// The figure in the record of a run on `team` threads. Rows that share features, directly or through other rows,
-    /// must be processed by one worker.
+    /// Describes the batches for the record of a run on `team` threads. Rows that share features, directly or through
+    /// other rows, must be processed by one worker.
     func figure(team: Int, intercept: Bool) -> AlgorithmFigure {
         var text: FigureText = """
             batches of \(.count(rows)) rows; the largest group of rows that share features has \

@@ -6,9 +6,9 @@ public import Platform
 /// The server collects B gradients that were computed at its current x, from any workers, and steps along their mean.
 /// It drops gradients of an older x, whose workers then read again. tau is 0.
 ///
-/// An update takes B gradients, and an epoch has as many updates as use up all rows. Gradients that are dropped, or
-/// were collected for an update that the run does not reach, belong to no update and no sample, and are counted as
-/// dropped. Gradients are sent and summed as whole vectors, also for sparse rows.
+/// An update takes B gradients, and an epoch has enough updates to use all rows. Gradients that are dropped, or were
+/// collected for an update that the run does not reach, belong to no update and no sample, and are counted as dropped.
+/// Gradients are sent and summed as whole vectors, also for sparse rows.
 public struct RennalaSGD: ReplayableAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "rennala-sgd",

@@ -3,10 +3,11 @@
 public import Messaging
 public import Platform
 
-/// asgd whose server drops gradients with tau >= R; the worker then reads again. Every update has tau < R, however slow a worker is.
+/// asgd whose server drops gradients with tau >= R; the worker then reads again. Every update has tau < R, however slow
+/// a worker is.
 ///
-/// A dropped gradient is neither an update nor a sample; the record has their number. Epochs count only rows whose
-/// gradients were applied.
+/// A dropped gradient is neither an update nor a sample; the record counts dropped gradients separately. Epochs count
+/// only rows whose gradients were applied.
 public struct RingmasterASGD: ReplayableAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "ringmaster-asgd", summary: "asgd that drops gradients which are too stale",

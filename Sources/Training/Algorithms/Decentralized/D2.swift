@@ -5,14 +5,14 @@ public import Graphs
 public import Messaging
 public import Platform
 
-/// X_(t+1) = (2 X_t - X_(t-1) - gamma_t G_t + gamma_(t-1) G_(t-1)) W; the first step is that of dsgd (Tang et al.
-/// 2018b, Algorithm 1). The model that this converges to does not depend on varsigma, by which the workers' data
+/// X_(t+1) = (2 X_t - X_(t-1) - gamma_t G_t + gamma_(t-1) G_(t-1)) W; the first step is a dsgd step (Tang et al. 2018b,
+/// Algorithm 1). The model that d2 converges to does not depend on varsigma, which measures how much the workers' data
 /// differ.
 ///
 /// W must be symmetric with lambda_min(W) > -1/3; otherwise some differences between workers grow. The book's ring with
-/// even N just misses this: its mode of alternating signs has lambda = -1/3 and radius 1 exactly, so noise in it adds
-/// up. If the standard weights miss it, d2 takes the lazy ones, (W + I)/2, and says so below tables and in the record.
-/// Other weights that miss it are refused.
+/// even N just fails this condition: its mode of alternating signs has lambda = -1/3 and radius 1 exactly, so noise in
+/// it adds up. If the standard weights fail the condition, d2 takes the lazy ones, (W + I)/2, and says so below tables
+/// and in the record. Other weights that fail it are refused.
 public struct D2: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "d2", summary: "dsgd corrected for differences between the workers' data",
@@ -44,7 +44,7 @@ public struct D2: MessageAlgorithm {
         }
     }
 
-    /// -1/3, with a margin for the rounding of eigenvalues, so that the even ring is found to miss it.
+    /// -1/3 plus a margin for rounding errors, so that a ring with even N always fails the eigenvalue check.
     private static let least = -1.0 / 3 + 1e-9
 
     public var stopLatency: UInt64? { UInt64(graph.diameter) }

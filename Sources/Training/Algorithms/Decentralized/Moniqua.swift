@@ -63,7 +63,7 @@ public struct Moniqua: MessageAlgorithm {
         let neighbours = Neighbourhood(compressed.graph.mixing, rank: communicator.rank)
         let messages = compressed.messages(of: worker)
         let x = worker.x
-        // x / B mod 1, the q of a message, and the change of x.
+        // `phases` is x / B mod 1, `heard` is the decoded q of a message, and `change` is the update to x.
         let (phases, heard, change) = (worker.buffers[0], worker.buffers[1], worker.buffers[2])
         while let step = try worker.nextStep() {
             try worker.computeGradient()

@@ -68,7 +68,7 @@ public struct PushSum: MessageAlgorithm {
             graph, rank: communicator.rank, own: { share(communicator.rank, $0) },
             weights: { round in graph.sources(of: communicator.rank, round: round).map { share($0, round) } })
         let d = worker.x.count
-        // Each with its weight.
+        // The last element of each vector is the weight w.
         let (sum, mixed) = (worker.buffers[0], worker.buffers[1])
         sum.copy(at: 0, from: worker.x)
         sum[d] = 1

@@ -5,8 +5,9 @@ internal import Graphs
 public import Messaging
 public import Platform
 
-/// Every worker relays the models that it receives along the links of a tree. Each model reaches each worker once, later
-/// the longer its path is (Vogels et al. 2021, Algorithm 1). With y_n = x_n - gamma g_n(x_n) and the neighbours N_n:
+/// Every worker relays the models that it receives along the links of a tree. Each model reaches each worker once, with
+/// a delay that grows with the length of its path (Vogels et al. 2021, Algorithm 1). With y_n = x_n - gamma g_n(x_n)
+/// and the neighbours N_n:
 ///
 /// m_(n->j) = y_n + sum over k in N_n except j of m_(k->n) from the previous step, and x_n = (y_n + sum over j in N_n
 /// of m_(j->n)) / c_n.

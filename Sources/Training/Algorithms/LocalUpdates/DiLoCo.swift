@@ -7,8 +7,8 @@ public import Platform
 /// is a step with Nesterov momentum (DiLoCo, Douillard et al. 2023, Algorithm 1). x_0 is the model after the previous
 /// outer step, and x_H is the mean of the workers' models now.
 ///
-/// The workers' own steps are those of the run, with or without momentum; the paper has AdamW. With eta = 1 and mu = 0
-/// this is local-sgd, bit for bit.
+/// The inner optimizer is SGD with the run's momentum, if any; the paper uses AdamW. With eta = 1 and mu = 0 this is
+/// local-sgd, bit for bit.
 public struct DiLoCo: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "diloco", summary: "local-sgd with a Nesterov momentum step at each average",

@@ -28,7 +28,7 @@ public struct DelayedSGD: MessageAlgorithm {
         plan = run
     }
 
-    /// Nothing is sent. This counts as asynchronous, because staleness is otherwise reported as 0 if it is not recorded.
+    /// Nothing is sent. The exchange is marked asynchronous so that unrecorded staleness is not reported as 0.
     public var exchange: ExchangeShape {
         var shape = ExchangeShape()
         shape.isAsynchronous = true
@@ -65,7 +65,7 @@ public struct DelayedSGD: MessageAlgorithm {
         if let rows = worker.rows { return try run(worker, rows, over: communicator) }
         let models = worker.buffers
         func place(_ t: UInt64) -> Int { Int(t % UInt64(models.count)) }
-        /// When each of the models was new.
+        /// The time at which each model was saved.
         var seconds = [Double](repeating: 0, count: models.count)
         while let step = try worker.nextStep() {
             let t = step.t
@@ -80,20 +80,21 @@ public struct DelayedSGD: MessageAlgorithm {
         }
     }
 
-    /// The same for gradients with few coordinates. These are kept instead of models: when the model has version t, this
-    /// computes the gradients of all steps that read this version.
+    /// The loop for sparse gradients. It stores gradients instead of past models: at model version t, it computes the
+    /// gradients of all steps that read version t.
     private func run(_ worker: RankWorker, _ rows: some PendingGradients, over communicator: Communicator) throws {
         /// A step whose gradient is not applied yet.
         struct Pending {
             var delay = 0
             var isFinite = true
-            /// When the version with this step's number was new, if the run keeps a log.
+            /// For step t: the time at which the model reached version t, if the run keeps a log.
             var seconds = 0.0
-            /// The first step that reads the version with this step's number, and the next step that reads the same
-            /// version as this one; -1 for none.
+            /// A linked list of the steps that read each version. For step t, `firstReader` is the first step that
+            /// reads version t, and `nextReader` is the next step that reads the same version as step t. -1 means none.
             var (firstReader, nextReader) = (-1, -1)
         }
-        // Both are rings: `now` is the place of step t, and `last` that of the next step whose rows will be chosen.
+        // `pending` and `rows` are ring buffers. `now` is the slot of step t, and `last` is the slot of the next step
+        // whose rows will be chosen.
         var pending = [Pending](repeating: Pending(), count: history)
         var (now, last) = (0, 0)
         func next(_ place: Int) -> Int { place + 1 == pending.count ? 0 : place + 1 }

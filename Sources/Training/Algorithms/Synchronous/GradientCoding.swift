@@ -60,7 +60,7 @@ public struct GradientCoding: MessageAlgorithm {
         let sum = worker.gradient
         let share = 1 / Float(plan.workers)
         let sums = worker.buffers.suffix(waiting)
-        /// The groups of which one worker has sent its sum, and the workers whose sums wait to be decoded.
+        /// `groups` are the groups that have delivered a sum. `owners` are the workers whose sums await decoding.
         var (groups, owners): (Set<Int>, [Int]) = ([], [])
         try fastest.run(worker, over: communicator) { n, gradient in
             if groups.isEmpty && owners.isEmpty { sum.fill(with: 0) }

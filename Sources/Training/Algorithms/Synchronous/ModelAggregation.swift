@@ -4,9 +4,11 @@ internal import Collectives
 public import Messaging
 public import Platform
 
-/// x_(t+1/2) = x_t - gamma g_n(x_t) on worker n, then x_(t+1) = (1/N) sum_n x_(t+1/2) on every worker, with the sum by any collective.
+/// x_(t+1/2) = x_t - gamma g_n(x_t) on worker n, then x_(t+1) = (1/N) sum_n x_(t+1/2) on every worker, with the sum by
+/// any collective.
 ///
-/// With momentum, each worker keeps the velocity of its own gradients. The mean of these velocities is that of the mean gradient.
+/// With momentum, each worker keeps the velocity of its own gradients. The mean of these velocities equals the velocity
+/// of the mean gradient.
 public struct ModelAggregation: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "model-aggregation", summary: "every worker makes its own step, then models are averaged",

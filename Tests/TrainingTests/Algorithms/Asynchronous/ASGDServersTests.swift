@@ -182,7 +182,7 @@ import Testing
         #expect(
             staleness.delayedByCount == UInt64(result.updateLog.count)
                 && staleness.all.count == UInt64(result.updateLog.count))
-        // The same numbers, counted update by update. For each window: which worker made which update.
+        // Recomputes the delay matrix from the log. `makers` maps a window and a version to the worker that wrote it.
         var makers = [Int: [UInt64: Int]]()
         for entry in result.updateLog { makers[entry.chunk, default: [:]][entry.writeVersion] = entry.worker }
         var counted = [[UInt64]](repeating: Array(repeating: 0, count: workers), count: workers)

@@ -252,7 +252,8 @@ import Testing
         for t in 0..<40 { #expect(result.updateLog.filter { $0.writeVersion == t }.count == batch) }
         let counts = (0..<workers).map { worker in result.updateLog.filter { $0.worker == worker }.count }
         #expect(counts[1] < counts.enumerated().filter { $0.offset != 1 }.map(\.element).min()!)
-        // Gradients that are collected when the run ends are dropped, too. Here these are 2 of 3 for the third model.
+        // Gradients of an incomplete batch are dropped when the run ends. Here the third batch has 2 of its 3
+        // gradients.
         let cut = try run("rennala-sgd:batch=\(batch)", workers: 1, rows: rows) { $0.maxSeconds = 7.5e-3 }
         #expect(cut.record.updates == 2 && cut.record.exchange?.droppedGradients == 2)
         #expect(cut.updateLog.map(\.writeVersion) == [0, 0, 0, 1, 1, 1])

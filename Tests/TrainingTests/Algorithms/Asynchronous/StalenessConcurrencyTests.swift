@@ -73,8 +73,8 @@ import Testing
         #expect(log.map(\.writeVersion) == Array(0..<UInt64(log.count)))
         #expect(log.count == rounds * workers)
 
-        // In its round, an update has 0, 1, … updates before it. Of the previous round, only those after this worker's
-        // own update count. In the last round, one more update may come between.
+        // An update misses the 0, 1, … earlier updates of its round, and the updates of the previous round that
+        // followed its worker's own. In the last round it may miss one more.
         let whole = rounds - 1
         let taus = log.prefix(whole * workers).map { Int($0.writeVersion - $0.readVersion) }
         let each = workers * (workers - 1)

@@ -198,7 +198,7 @@ import Testing
             // vectors.
             let whole = Double(4 * features * (collective == .parameterServer ? 2 * workers : 2 * (workers - 1)))
             #expect(bytes[1] == whole)
-            // The model of a global replica is sent with its zeros.
+            // With a global replica, the model is sent densely, zeros included.
             #expect(bytes[0] < (algorithm == .globalReplica ? 0.65 : 0.3) * whole)
             if algorithm == .globalReplica { #expect(bytes[0] > 0.5 * whole) }
         }

@@ -112,7 +112,7 @@ import Testing
             $0.clock.straggler = .exponential(mean: mean, seed: 9)
         }.run().record
         #expect(record.updates == UInt64(iterations))
-        // Exact, from the random draws of each iteration.
+        // Computes the exact time of each iteration from its random draws.
         let straggler = Straggler.exponential(mean: mean, seed: 9)
         let times = (0..<iterations).map { t in
             1e-3 * (0..<workers).map { straggler.factor(rank: $0, step: UInt64(t)) }.sorted()[take - 1]
@@ -287,7 +287,7 @@ import Testing
             #expect(code.partitions(of: workers - 1).count == workers - (groups - 1) * (tolerated + 1))
             #expect(code.partitions(of: 0).count == (groups == 1 ? workers : tolerated + 1))
         }
-        // As one cycle of all workers, this code had an error of 1.9e-5.
+        // With a single cycle over all workers, the decoding error was 1.9e-5.
         let code = GradientCode(workers: 40, tolerated: 5)
         #expect(try #require(GradientCode.worstCondition(cyclic: code.cyclic, tolerated: 5)) < 20)
     }
