@@ -64,7 +64,9 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
     public internal(set) var all: [AlgorithmFigure] = []
 
     public init() {}
-    public init(from decoder: any Decoder) throws { try self.init(decoder.container(keyedBy: FigureKey.self), except: []) }
+    public init(from decoder: any Decoder) throws {
+        try self.init(decoder.container(keyedBy: FigureKey.self), except: [])
+    }
 
     /// Only the algorithm knows the types of its figures, so they stay untyped until the subscript reads them.
     init(_ object: KeyedDecodingContainer<FigureKey>, except known: Set<String>) throws {

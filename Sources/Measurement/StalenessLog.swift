@@ -33,7 +33,9 @@ extension StalenessSummary {
         var updates = try UpdateLogReader.updates(in: bytes, name: name)
         let ids = Set(updates.lazy.map(\.worker)).sorted()
         let workers = ids.count
-        if workers == 0 { throw InputError(at: name, found: "no update", expected: "a line \(Self.form) for each update") }
+        if workers == 0 {
+            throw InputError(at: name, found: "no update", expected: "a line \(Self.form) for each update")
+        }
         guard workers <= Self.mostWorkers else {
             throw InputError(at: name, found: "\(workers) workers", expected: "at most \(Self.mostWorkers)")
         }

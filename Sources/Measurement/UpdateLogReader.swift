@@ -57,7 +57,8 @@ struct UpdateLogReader {
             throw refusal("\(Self.columns[bad]) \(Self.shown(fields[places[bad]]))", "a whole number from 0")
         }
         guard write >= read else {
-            throw refusal("readVersion \(read) and writeVersion \(write)", "a writeVersion that is not below readVersion")
+            throw refusal(
+                "readVersion \(read) and writeVersion \(write)", "a writeVersion that is not below readVersion")
         }
         separator = mark
         return LoggedUpdate(worker: worker, read: UInt64(read), write: UInt64(write))

@@ -274,7 +274,8 @@ public struct Window {
         if shown.updates.isEmpty {
             // Allocated on first use: with a window on every rank, these arrays would take N^2 entries.
             let ranks = updates.count / Self.stride
-            shown = WindowState(updates: Array(repeating: 0, count: ranks), ended: Array(repeating: false, count: ranks))
+            shown = WindowState(
+                updates: Array(repeating: 0, count: ranks), ended: Array(repeating: false, count: ranks))
         }
         shown.version = version
         shown.slowest = nil

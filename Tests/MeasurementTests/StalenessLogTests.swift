@@ -75,7 +75,8 @@ import Testing
         for _ in 0..<300 {
             var text = Array("worker,readVersion,writeVersion\n0,0,0\n1,0,1\n")
             for _ in 0..<2 {
-                text[text.indices.randomElement(using: &random)!] = "019,;\t \"#.e-\n\r\0é".randomElement(using: &random)!
+                text[text.indices.randomElement(using: &random)!] = "019,;\t \"#.e-\n\r\0é".randomElement(
+                    using: &random)!
             }
             do throws(InputError) {
                 let count = try StalenessSummary(log: String(text), name: "log.csv").all.count

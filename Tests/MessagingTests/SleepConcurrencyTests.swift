@@ -77,8 +77,7 @@ import Testing
         #expect(sleeps.max()! <= 4 * count, "\(sleeps)")
     }
 
-    @Test func `a thread that waits at a mailbox sleeps once, however long it waits`() throws
-    {
+    @Test func `a thread that waits at a mailbox sleeps once, however long it waits`() throws {
         let ring = try RingMailbox<Int>(capacity: 2)
         let slot = try OneSlotMailbox<Int>()
         let sleeps = Locked<[Int]>([])

@@ -85,7 +85,7 @@ struct BenchCollectivesCommand: VerbCommand {
     private func pingPongSeconds() throws -> Double {
         let (team, count) = (try WorkerTeam(placement: given.place(workers: 2).placement), 500)
         let times = try (0..<40).map { _ in
-            try MailboxContest(name: "round-trip", kind: .roundTrip).exchange(bytes: 8, count: count, team: team)
+            try MailboxContest.roundTrip.exchange(bytes: 8, count: count, capacity: 1, team: team)
                 .seconds
         }
         // The first batch warms up.
