@@ -40,6 +40,7 @@ struct BlankRuns: ~Copyable {
         // Whether blanks have followed a field of this line.
         var isWaiting = false
         var isAtStart = true
+        var lastQuote: Int?
         for k in text.indices {
             let byte = unsafe text[k]
             // Leaves out a carriage return at the end of a line.
@@ -56,7 +57,9 @@ struct BlankRuns: ~Copyable {
                 isWaiting = !isAtStart
                 continue
             }
-            if byte == UInt8(ascii: "\"") && (isAtStart || isWaiting || isQuoted) { isQuoted.toggle() }
+            // A doubled quote closes the quoted text and opens it again.
+            let toggles = byte == UInt8(ascii: "\"") && (isAtStart || isWaiting || isQuoted || lastQuote == k - 1)
+            if toggles { (isQuoted, lastQuote) = (!isQuoted, k) }
             if isWaiting {
                 unsafe target[count] = 9
                 count += 1

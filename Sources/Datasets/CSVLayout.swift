@@ -20,6 +20,8 @@ struct CSVLayout {
     private(set) var categories: [[String]?]
     /// Columns that may be row numbers: those without a name, or with a name such as `id`.
     let possibleRowNumbers: Set<Int>
+    /// Whether the header leaves the first column unnamed, as pandas and R do for the index of a data frame.
+    let hasIndexColumn: Bool
     /// Columns that the user wants as categories, even if their fields are numbers.
     let named: Set<Int>
     /// A hint for error messages if the first line was read as data but may be a header; nil otherwise.
@@ -49,8 +51,12 @@ struct CSVLayout {
         var notes = head.notes + [endNote].compactMap(\.self)
         dataStart = head.dataStart
         let fields = head.firstFields
-        var names = (head.names ?? fields).enumerated().map { head.names != nil && !$1.isEmpty ? $1 : "\($0 + 1)" }
-        // A column without a name gets its number, which may be the name of another column.
+        let written = Set(head.names ?? [])
+        var names = (head.names ?? fields).enumerated().map { k, name in
+            if head.names != nil && !name.isEmpty { return name }
+            // A column without a name gets its number, unless another column has that name.
+            return written.contains("\(k + 1)") ? "Unnamed: \(k)" : "\(k + 1)"
+        }
         var seen: Set<String> = []
         if let twice = names.first(where: { !seen.insert($0).inserted }) {
             throw InputError(at: "\(name):1", found: "two columns \"\(twice)\"", expected: "distinct column names")
@@ -97,12 +103,13 @@ struct CSVLayout {
         self.named = Set(options.like == nil ? categoryColumns : categoryColumns.filter { [label] in $0 == label })
         if let like = options.like {
             let groups = Self.groups(like)
+            let remedy = head.names == nil ? "; add a first line with the names of the columns" : ""
             features = try groups.map { group throws(InputError) in
                 if let k = column(group.source) { return k }
                 throw InputError(
                     at: name, found: "the columns \(known)",
                     expected: "a column \"\(group.source)\", as in the training data"
-                        + (fields.contains(group.source) ? headerHint ?? "" : ""))
+                        + (fields.contains(group.source) ? headerHint ?? "" : remedy))
             }
             categories = groups.map(\.categories)
             guard Set(features).count == features.count,
@@ -131,15 +138,18 @@ struct CSVLayout {
         }
         self.notes = notes
         let isUnnamed = { (k: Int) in head.names.map { $0[k].isEmpty } ?? (k == 0) }
-        let called = names.indices.filter { isUnnamed($0) || Self.rowNumberNames.contains(names[$0].lowercased()) }
+        let called = names.indices.filter { k in
+            let name = names[k].lowercased()
+            return isUnnamed(k) || name.hasSuffix("id") || Self.rowNumberNames.contains(name)
+        }
+        hasIndexColumn = ["", "Unnamed: 0"].contains(head.names?.first)
         possibleRowNumbers = options.like == nil ? Set(called) : []
     }
 
     /// Common names of columns that number the rows.
     private static let rowNumberNames: Set = [
-        "id", "index", "idx", "row", "rows", "rowid", "row_id", "row id", "rownum", "row_number", "row number",
-        "rownames", "rownumber",
-        "unnamed: 0", "#", "no", "no.", "nr", "nr.", "record", "record_id",
+        "index", "idx", "row", "rows", "rownum", "row_number", "row number", "rownames", "rownumber", "unnamed: 0", "#",
+        "no", "no.", "nr", "nr.", "record",
     ]
 
     /// Removes the feature at index `k` of `features`.

@@ -83,6 +83,9 @@ struct CSVReader {
         if options.like == nil {
             for (column, texts) in categories.sorted(by: { $0.key < $1.key }) {
                 if let note = Self.note(onSimilar: texts, in: layout.names[column]) { notes.append(note) }
+                if !layout.named.contains(column), let note = Self.note(onQuantities: texts, in: layout.names[column]) {
+                    notes.append(note)
+                }
             }
         }
         var classNames: [String]?
@@ -262,8 +265,14 @@ struct CSVReader {
             let column = layout.features[k]
             guard layout.possibleRowNumbers.contains(column), !textColumns[column] else { return false }
             let first = unsafe values[k]
-            return (first == 0 || first == 1)
-                && (0..<rowCount).allSatisfy { unsafe values[$0 * width + k] == first + Double($0) }
+            let isCounting = (0..<rowCount).allSatisfy { unsafe values[$0 * width + k] == first + Double($0) }
+            guard column == 0 && layout.hasIndexColumn else { return isCounting && (first == 0 || first == 1) }
+            // The index of a shuffled or filtered data frame has other numbers, but each of them only once.
+            var seen: Set<Int> = []
+            return isCounting
+                || (0..<rowCount).allSatisfy { row in
+                    Int(exactly: unsafe values[row * width + k]).map { seen.insert($0).inserted } ?? false
+                }
         }
     }
 

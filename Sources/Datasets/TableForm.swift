@@ -45,6 +45,22 @@ struct TableForm {
             notes.append(
                 "numbers are read with decimal commas; \(Options.data.decimal) . reads commas as thousands separators")
         }
+        if !isDecimalKnown, separator == UInt8(ascii: ";"), let field = unsafe Self.possibleThousands(in: text, sample) {
+            notes.append("\(field) is read with a decimal point; \(Options.data.decimal) , reads points as thousands separators")
+        }
+    }
+
+    /// An example such as `1.036` if every point in the first numbers could separate thousands; otherwise nil.
+    private static func possibleThousands(in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample) -> String? {
+        var example: String?
+        for line in sample.lines.prefix(200) where unsafe text[line.range].contains(UInt8(ascii: ".")) {
+            let fields = unsafe String(decoding: text[line.range], as: UTF8.self).split { ";\"\r".contains($0) }
+            for field in fields.map(String.init) where field.contains(".") && Double(field) != nil {
+                guard WrittenNumber.isOne(field, .comma) else { return nil }
+                example = example ?? field
+            }
+        }
+        return example
     }
 
     private init(_ form: TableForm, syntax: CSVSyntax) {

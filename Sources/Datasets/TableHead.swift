@@ -1,5 +1,6 @@
 // Finds the rows of a table and the names of its columns. The reading thread uses it.
 
+internal import CommandOptions
 internal import Platform
 
 /// The lines above and below the rows of a table.
@@ -34,7 +35,7 @@ internal import Platform
         guard let first = lines.first else { return }
         dataStart = first.range.lowerBound
         var comment: [String]?
-        var k = 0
+        var k = header == .absent ? 0 : skipTitles(lines, fieldCount)
         // Skip lines that are not rows: comments, titles and other lines with fewer fields.
         while k < min(lines.count - 1, TextSample.mostLinesAbove) {
             if unsafe lines[k].isRemark(in: text) {
@@ -57,11 +58,10 @@ internal import Platform
             notes.append("line \(line(lines[k])) is left out: \(TextLines.shown(fields[0])) is not a row")
             k += 1
         }
-        if header != .present { k = try firstNames(lines, from: k, fieldCount) }
         firstFields = try fields(of: lines[k])
         dataStart = lines[k].range.lowerBound
         number = firstFields.first(where: isNumber)
-        if header == .present || header == .automatic && number == nil {
+        if header == .present || header == .automatic && areNames(above: lines[(k + 1)...]) {
             names = firstFields
             dataStart = lines[k].range.upperBound + 1
             if k + 2 < lines.count, try hasUnits(lines[k + 1], above: lines[k + 2]) {
@@ -122,28 +122,59 @@ internal import Platform
         return [fields, words].first { $0.count == fieldCount && !$0.contains(where: isNumber) }
     }
 
-    /// The index of the header line, after skipping titles of the table or of column groups; `start` if there are no
-    /// titles.
-    private mutating func firstNames(
-        _ lines: [TextSample.Line], from start: Int, _ fieldCount: Int
-    ) throws(CSVFault) -> Int {
-        guard fieldCount > 2 else { return start }
-        var k = start
-        while k + 2 < lines.count, k < start + TextSample.mostLinesAbove {
-            let fields = try self.fields(of: lines[k])
-            if fields.contains(where: isNumber) { return start }
-            if fields.allSatisfy({ !$0.isEmpty }) {
-                guard k > start, try self.fields(of: lines[k + 1]).contains(where: isNumber) else { return start }
-                for line in lines[start..<k] {
-                    let title = try self.fields(of: line).filter { !$0.isEmpty }.joined(separator: " ")
-                    notes.append("line \(self.line(line)) is left out: \(TextLines.shown(title)) is a title")
-                }
-                return k
+    /// Returns the index of the header line if titles of the table or of column groups precede it; otherwise 0.
+    ///
+    /// Titles do not fill all columns. The header does, and has no numbers.
+    private mutating func skipTitles(_ lines: [TextSample.Line], _ fieldCount: Int) -> Int {
+        var titles: [(line: Int, words: [String])] = []
+        for k in lines.indices.dropLast(2).prefix(TextSample.mostLinesAbove) where unsafe !lines[k].isRemark(in: text) {
+            guard let fields = try? self.fields(of: lines[k]) else { return 0 }
+            let words = fields.filter { !$0.isEmpty }
+            if fields.count != fieldCount || fields.last == "" || 2 * words.count <= fieldCount {
+                // A first line that begins with a number is a row.
+                if titles.isEmpty && isNumber(fields[0]) { return 0 }
+                titles.append((line(lines[k]), words))
+                continue
             }
-            if 2 * fields.count(where: \.isEmpty) < fields.count { return start }
-            k += 1
+            if titles.isEmpty || words.contains(where: { isNumber($0) || isMissing($0) }) { return 0 }
+            let isAboveNumbers = (try? self.fields(of: lines[k + 1]))?.contains(where: isNumber) ?? false
+            let areSingle = fieldCount > 2 && titles.allSatisfy { $0.words.count == 1 }
+            guard isAboveNumbers && !fields.dropFirst().contains("") || areSingle else { return 0 }
+            notes += titles.map {
+                "line \($0.line) is left out: \(TextLines.shown($0.words.joined(separator: " "))) is a title"
+            }
+            return k
         }
-        return start
+        return 0
+    }
+
+    /// Whether `firstFields` are column names. Usually they are if none is a number. Doubtful cases get a note.
+    private mutating func areNames(above lines: ArraySlice<TextSample.Line>) -> Bool {
+        let (first, option) = (firstFields, Options.data.header)
+        func row(_ line: TextSample.Line) -> [String]? {
+            (try? fields(of: line)).flatMap { $0.count == first.count && $0 != first ? $0 : nil }
+        }
+        guard let next = lines.first.flatMap(row) else { return number == nil }
+        if number == nil {
+            if next.contains(where: isNumber) { return true }
+            let rows = lines.prefix(200).compactMap(row)
+            let recurring = first.indices.count { k in !first[k].isEmpty && rows.contains { $0[k] == first[k] } }
+            if 2 * recurring <= first.count { return true }
+            notes.append("the first line is read as data, because other rows have the same texts; \(option) yes changes that")
+            return false
+        }
+        let numbered = first.indices.filter { isNumber(first[$0]) }
+        let counts = numbered.compactMap { Int32(first[$0]).map(Int.init) }
+        guard counts.count > 1, counts.elementsEqual(counts[0]..<counts[0] + numbered.count) else { return false }
+        // pandas numbers unnamed columns from 0, after an empty field for the index.
+        if first[0].isEmpty && first[1] == "0" && Int(next[0]) != nil {
+            notes.append("the first line is read as column names, as pandas writes them; \(option) no changes that")
+            return true
+        }
+        if counts[0] > 1_000 || counts[0] == 0 && (counts.count > 3 || numbered.contains { Int(next[$0]) == nil }) {
+            notes.append("the first line is read as data; if it numbers the columns, add \(option) yes")
+        }
+        return false
     }
 
     /// Whether a line below the column names has units, such as `[kg]`. Each field must be empty, a dash, or a short
@@ -194,12 +225,18 @@ extension TableHead {
                 continue
             }
             let name = first.lowercased().trimmed
-            if unsafe fields.count > 1 && ["total", "totals", "grand total", "sum"].contains(name) {
+            if unsafe fields.count > 1 && ["total", "totals", "grand total", "sum"].contains(name) && !beginsRow(first, before: start) {
                 return (start, "the last line is left out: \"\(name)\" means that it sums up the rows above it")
             }
             return (end == text.count ? end : unsafe endOfLine(in: text, from: end), nil)
         }
         return (text.count, nil)
+    }
+
+    /// Whether an earlier row has the first field `word`. A word such as `sum` is then a category.
+    private func beginsRow(_ word: String, before end: Int) -> Bool {
+        let pattern = Array(word.utf8) + [syntax.separator]
+        return (dataStart..<end).contains { unsafe ($0 == dataStart || text[$0 - 1] == 10) && text[$0...].starts(with: pattern) }
     }
 }
 

@@ -33,7 +33,7 @@ struct WrittenNumber {
     ///
     /// Thousands may be separated by commas (points if the decimal mark is a comma), apostrophes or blanks of any kind.
     init?(_ text: UnsafeBufferPointer<UInt8>, decimal: DecimalMark) {
-        guard text.count <= Self.mostBytes, !text.isEmpty, unsafe text.contains(where: { $0 &- 48 < 10 || $0 >= 0xEF })
+        guard text.count <= Self.mostBytes, !text.isEmpty, unsafe text.contains(where: { $0 &- 48 < 10 || $0 >= 0xEF || $0 == UInt8(ascii: "-") })
         else { return nil }
         var rest = unsafe Rest(text)
         unsafe rest.skipBlanks()
@@ -48,6 +48,11 @@ struct WrittenNumber {
             unsafe rest.skipBlanks()
         }
         if isInBrackets && isSigned { return nil }
+        if unsafe isNegative && unit != .none && rest.isEmpty {
+            // The accounting format of spreadsheets writes 0 as `$ -`.
+            (self.value, self.unit, self.remainder) = (0, unit, 0)
+            return
+        }
         var plain = Plain(repeating: 0)
         var count = 0
         if isNegative || isInBrackets {
@@ -106,10 +111,10 @@ struct WrittenNumber {
     mutating func takeCurrency() -> WrittenNumber.Unit? {
         let before = unsafe text
         // Most fields have no currency.
-        guard let first = unsafe text.first, first >= 0xC2 || "$USEGCJANDPIB".utf8.contains(first) else { return nil }
+        guard let first = unsafe text.first, first >= 0xC2 || "$USEGCJANDPIBRKkz".utf8.contains(first) else { return nil }
         let isOne =
             unsafe take("US$") || take("$") || take("€") || take("£") || take("¥") || take("₹") || take("₩")
-            || take("₽")
+            || take("₽") || take("R$") || take("kr") || take("Kč") || take("zł")
             || take("USD") || take("EUR") || take("GBP") || take("CHF") || take("JPY") || take("CAD") || take("AUD")
             || take("SEK") || take("NOK") || take("DKK") || take("PLN") || take("INR") || take("CNY") || take("BRL")
         if !isOne { return nil }

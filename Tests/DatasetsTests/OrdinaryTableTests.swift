@@ -115,6 +115,7 @@ import Testing
         (["1\u{A0}036", "1\u{202F}000\u{202F}000", "7"], [1036, 1e6, 7]),
         (["\"1,23,456\"", "5", "6"], [123_456, 5, 6]), (["\u{FF11}\u{FF0E}\u{FF15}", "5", "6"], [1.5, 5, 6]),
         (["1.5E+00", "2.5", "+6"], [1.5, 2.5, 6]), (["EUR 3", "EUR 4.5", "EUR 1"], [3, 4.5, 1]),
+        (["5 kr", "6 kr", "7 kr"], [5, 6, 7]), (["R$ 5", "R$ 6", "R$ 7"], [5, 6, 7]), (["$5", "$ -", "$7"], [5, 0, 7]),
     ]) func `numbers are numbers however they are written`(fields: [String], values: [Double]) throws {
         let text = "x,n,y\n" + fields.map { "a,\($0),1\n" }.joined()
         let loaded = try read(text, name: "data.csv")
@@ -190,7 +191,8 @@ import Testing
         "Sizes,,\nn,m,k\n1,2,x\n3,4,y\n", "n,m,k\n[kg],m,\n1,2,x\n3,4,y\n", "n,m,k,\n1,2,x,\n3,4,y,\n",
         "N ,M ,K \n1,2,x\n3,4,y\n", "n,m,k\n1,2,x\n3,4,y\nTotal,6,\n",
         "\"n\",\"m\",\"k\"\n\"1\",\"2\",\"x\"\n\"3\",\"4\",\"y\"\n",
-        "n, m, k\n1, 2, x\n3, 4, y\n",
+        "n, m, k\n1, 2, x\n3, 4, y\n", "Sales,May 2023\nn,m,k\n1,2,x\n3,4,y\n", "My data\nn m k\n1 2 x\n3 4 y\n",
+        "Report,,\nExported,2023,\nn,m,k\n1,2,x\n3,4,y\n",
     ]) func `what is no row is left out`(text: String) throws {
         let data = try read(text, name: "data.csv").dataset
         #expect(data.columnNames.map { $0.lowercased() } == ["n", "m", "k=x", "k=y"])
@@ -212,7 +214,7 @@ import Testing
 
     @Test(arguments: [
         (",n,k\n", "%,", 0), ("\"\",\"n\",\"k\"\n", "\"%\",", 1), ("Id,n,k\n", "%,", 1), ("n,k\n", "\"%\",", 1),
-        ("", "%,", 1),
+        ("", "%,", 1), (",n,k\n", "%,", 500),
     ]) func `a column that counts the rows is left out`(header: String, start: String, first: Int) throws {
         let rows = (0..<20).map { start.replacing("%", with: "\($0 + first)") + "\($0 * $0 % 7),\($0 / 10)\n" }.joined()
         let loaded = try read(header + rows, name: "data.csv")
@@ -252,5 +254,35 @@ import Testing
         let test = try read("town,n\nX,1\nZ,2\nW,2\nZ,3\n") { $0.like = train.columns }
         #expect(test.dataset.allValues == [[1, 0, 1], [0, 0, 2], [0, 0, 2], [0, 0, 3]])
         #expect(test.notes.count == 1 && test.notes[0].hasPrefix("column \"town\": 3 rows have texts"))
+    }
+
+    @Test(arguments: [
+        ("Report,\nx,y\n5,0\n3,1\n", "x y", 2, "is a title"),
+        ("Report,,\na,b,c\nu,v,p\nu,v,p\n", "a=u b=v c=p", 2, "is a title"),
+        (",0,1\n0,5.5,0\n1,3.5,1\n", "Unnamed: 0 0 1", 2, "pandas"),
+        ("0,1,2\n5.5,2,1\n3.5,1,0\n", "1 2 3", 3, "--header yes"),
+        ("p,x\ne,x\np,b\n", "1=e 1=p 2=b 2=x", 3, "same texts"),
+        ("op,x\nsum,2\nmax,1\nsum,3\n", "op=max op=sum x", 3, ""),
+        ("a;y\n999;0\n1.036;1\n", "a y", 2, "1.036 is read with a decimal point"),
+        ("m,y\n5kg,0\n6kg,1\n7kg,1\n", "m=5kg m=6kg m=7kg y", 3, "quantities"),
+        ("t;x\n2023-05-04 10:00;5\n2023-05-04 10:00;6\n", "t=2023-05-04 10:00 x", 2, ""),
+    ]) func `doubtful tables keep their rows and columns, and a note says how they were read`(
+        text: String, columns: String, rows: Int, note: String
+    ) throws {
+        let loaded = try read(text)
+        #expect(loaded.dataset.columnNames.joined(separator: " ") == columns && loaded.dataset.rowCount == rows)
+        #expect(note.isEmpty ? loaded.notes.isEmpty : loaded.notes.contains { $0.contains(note) }, "\(loaded.notes)")
+    }
+
+    @Test func `a shuffled index and a counting id are left out`() throws {
+        for (name, factor) in [("", 7), ("PassengerId", 1)] {
+            let text = "\(name),n,k\n" + (0..<20).map { "\($0 * factor % 23),\($0 % 3),1\n" }.joined()
+            #expect(try read(text).dataset.columnNames == ["n", "k"])
+        }
+    }
+
+    @Test func `blanks after a doubled quote stay in their field`() throws {
+        let data = try read("k n\n\"a\"\"b c\" 1\nd 2\n", name: "data.csv") { $0.separator = UInt8(ascii: " ") }.dataset
+        #expect(data.columnNames == ["k=a\"b c", "k=d", "n"])
     }
 }

@@ -120,14 +120,20 @@ struct DataConvertCommand: VerbCommand {
         return model.classNames == nil || rows.labelName == nil ? rows : try rows.classified(as: model.classNames)
     }
 
-    /// Prints which number each class has, and how to get the same numbers for another file. CSV needs neither, because
+    /// Prints the numbers of classes and categories, and how to get the same numbers for another file. CSV needs neither, because
     /// it contains the names of the classes.
     private func sayNumbers(of rows: DenseDataset, _ target: Target) {
         let names = target == .csv ? [] : rows.classNames ?? []
         let shown = names.prefix(10).enumerated().map { "\($0) = \($1)" } + (names.count > 10 ? ["..."] : [])
         if !names.isEmpty { given.note("\(data): labels are numbered \(shown.joined(separator: ", "))") }
-        let hasCategories = rows.columns.contains { if case .indicator = $0.kind { true } else { false } }
-        if !names.isEmpty || hasCategories {
+        let categories = rows.columns.enumerated().compactMap { k, column -> String? in
+            if case .indicator = column.kind { "\(k + 1) for \(column.name)" } else { nil }
+        }
+        if target == .libsvm && !categories.isEmpty {
+            let more = categories.count > 20 ? ", ...; the header of \(Options.tools.to) csv lists all" : ""
+            given.note("\(data): features are numbered \(categories.prefix(20).joined(separator: ", "))\(more)")
+        }
+        if !names.isEmpty || !categories.isEmpty {
             given.note("\(data): to number another file the same way, give this one as \(Options.tools.like)")
         }
     }
