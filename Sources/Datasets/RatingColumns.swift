@@ -10,6 +10,10 @@ struct RatingColumns {
     private var rating: Int?
     /// Other columns that may have the users, the items or the ratings.
     private var others: [Int] = []
+    /// Columns whose names suit the same role equally well.
+    private var ambiguous: [Int] = []
+
+    var hasUserAndItem: Bool { user != nil && item != nil }
 
     private static let ratings = [
         "rating", "stars", "score", "grade", "overall", "rate", "vote", "preference", "points",
@@ -29,18 +33,24 @@ struct RatingColumns {
 
     init(_ fields: [String]) {
         let names = fields.map { $0.lowercased() }
+        var rivals: [Int] = []
         func first(_ words: [String]) -> Int? {
-            // A column with exactly such a name is a better match than one whose name contains it.
-            names.indices.first { k in !isTaken(k) && words.contains(names[k]) }
-                ?? names.indices.first { k in
-                    !isTaken(k) && !Self.never.contains { names[k].contains($0) && !names[k].hasPrefix("review") }
-                        && words.contains { names[k].contains($0) }
-                }
+            if let exact = names.indices.first(where: { !isTaken($0) && words.contains(names[$0]) }) { return exact }
+            let matches = names.indices.filter { k in
+                !isTaken(k) && !Self.never.contains { names[k].contains($0) && !names[k].hasPrefix("review") }
+                    && words.contains { names[k].contains($0) }
+            }
+            // `user_id` is a better match than `user_age`.
+            let ids = matches.filter { names[$0].hasSuffix("id") }
+            let best = ids.isEmpty ? matches : ids
+            if best.count > 1 { rivals = best }
+            return best.first
         }
         func isTaken(_ k: Int) -> Bool { k == rating || k == user || k == item }
         rating = first(Self.ratings)
         user = first(Self.users)
         item = first(Self.items)
+        ambiguous = rivals
         others = names.indices.filter { k in
             !isTaken(k) && !["", "id", "#"].contains(names[k]) && !Self.never.contains { names[k].contains($0) }
         }
@@ -61,6 +71,11 @@ struct RatingColumns {
     /// The columns of the user, the item and, if there is one, the rating.
     func columns(_ fields: [String], needsRatings: Bool, name: String) throws(InputError) -> [Int] {
         if user == nil && item == nil && fields.count <= 3 && (rating ?? 2) == 2 { return Array(fields.indices) }
+        let remedy = "\(Options.data.columns) with the columns of the user, the item and the rating"
+        guard ambiguous.isEmpty else {
+            throw InputError(
+                at: "\(name):1", found: "the similar columns \(ambiguous.map { fields[$0] }.listed("and"))", expected: remedy)
+        }
         var (user, item, rating) = (user, item, rating)
         // If one column is missing and one is left over, take that one.
         if others.count == 1 {
@@ -76,7 +91,7 @@ struct RatingColumns {
         let missing = user == nil ? "users" : item == nil ? "items" : "ratings"
         throw InputError(
             at: "\(name):1", found: "columns \(fields.joined(separator: ", ")), none of them named like \(missing)",
-            expected: "\(Options.data.columns) with the columns of the user, the item and the rating")
+            expected: remedy)
     }
 }
 

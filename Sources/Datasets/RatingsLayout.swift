@@ -33,6 +33,16 @@ struct RatingsLayout {
         return false
     }
 
+    /// Whether the text has a colon that is not part of `::`, as in `Alien: Resurrection` or `12:30:00`.
+    static func hasSingleColon(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
+        guard let bytes = text.baseAddress, text.count > 2 else { return false }
+        // Without branches, so that the compiler vectorises the loop.
+        func colon(_ k: Int) -> UInt8 { unsafe bytes[k] == UInt8(ascii: ":") ? 1 : 0 }
+        var found: UInt8 = 0
+        for k in 0..<text.count - 2 { found |= ~colon(k) & colon(k &+ 1) & ~colon(k &+ 2) }
+        return found != 0
+    }
+
     /// The separator of a file; a blank for runs of blanks and tabs.
     static func separator(in text: UnsafeBufferPointer<UInt8>) -> UInt8 {
         let sample = unsafe TextSample(text)
@@ -60,7 +70,11 @@ struct RatingsLayout {
         // R writes no name for the column of row numbers. Other programs leave out the last name.
         let others = lines.rows.dropFirst()
         let lacksName = others.first?.fields.count == fields.count + 1 && fields.allSatisfy { Double($0) == nil }
-        let hasRowNumbers = others.enumerated().allSatisfy { $1.fields.first == "\($0 + 1)" }
+        // Row numbers have gaps after filtering, but never repeat. R quotes them, unlike other numbers.
+        let hasRowNumbers =
+            others.enumerated().allSatisfy { $1.fields.first == "\($0 + 1)" }
+            || Set(others.map(\.fields.first)).count == others.count
+                && others.allSatisfy { unsafe text[$0.start] == UInt8(ascii: "\"") && Int($0.fields[0]) != nil }
         let hasEmptyEnd = others.allSatisfy { $0.fields.last?.isEmpty ?? true }
         if lacksName { fields.insert("", at: hasRowNumbers && !hasEmptyEnd ? 0 : fields.count) }
 
@@ -131,6 +145,7 @@ private struct FirstLines {
         var cursor = unsafe CSVCursor(base: base, end: base + text.count, separator: separator, p: base + start)
         // A Matrix Market file has its size on a line that looks like a row.
         var skipsSize = false
+        var comment: Row?
         while unsafe rows.count < Self.mostRows && cursor.startRecord() {
             let begin = unsafe cursor.p - base
             let first = unsafe String(decoding: text[begin...].prefix(4), as: UTF8.self).lowercased()
@@ -138,7 +153,12 @@ private struct FirstLines {
                 if unsafe String(decoding: text[begin...].prefix(14), as: UTF8.self) == "%%MatrixMarket" {
                     skipsSize = true
                 }
-                unsafe cursor.p = unsafe base + endOfLine(in: text, from: begin)
+                let end = unsafe endOfLine(in: text, from: begin)
+                let words = unsafe String(decoding: text[begin + 1..<end], as: UTF8.self).split {
+                    $0.isWhitespace || ",;|:".contains($0)
+                }
+                comment = Row(start: begin, end: end, fields: words.map(String.init))
+                unsafe cursor.p = unsafe base + end
                 continue
             }
             var fields: [String] = []
@@ -150,13 +170,19 @@ private struct FirstLines {
                 return
             }
             if skipsSize {
-                skipsSize = false
+                (skipsSize, comment) = (false, nil)
                 continue
             }
             if step > 1 { fields = stride(from: 0, to: fields.count, by: step).map { fields[$0] } }
             rows.append(Row(start: begin, end: unsafe cursor.p - base, fields: fields))
         }
         skipTitles()
+        // NumPy writes the header as a comment.
+        if let comment, let first = rows.first, comment.fields.count == first.fields.count,
+            RatingColumns(comment.fields).hasUserAndItem, !RatingColumns(first.fields).isLikely(first.fields, rating: nil)
+        {
+            rows.insert(Row(start: first.start, end: first.start, fields: comment.fields), at: 0)
+        }
     }
 
     /// Leaves out titles above the column names. A title is a line with a single text, or a line that has empty fields

@@ -66,14 +66,10 @@ public struct RatingsReader: Sendable {
             let tabbed = unsafe try BlankRuns(text)
             return unsafe try read(tabbed.text, separator: 9, name: name)
         }
-        if separator == UInt8(ascii: ":") {
-            do throws(InputError) {
-                return unsafe try read(text, separator: separator, name: name)
-            } catch {
-                // A name with a single colon, such as `Alien: Resurrection`, shifts the fields after it.
-                let tabbed = unsafe try BlankRuns(doubleColonsIn: text)
-                return unsafe try read(tabbed.text, separator: 9, name: name)
-            }
+        if separator == UInt8(ascii: ":"), unsafe RatingsLayout.hasSingleColon(text) {
+            // The parser splits at every colon, so a single one would shift the fields after it.
+            let tabbed = unsafe try BlankRuns(doubleColonsIn: text)
+            return unsafe try read(tabbed.text, separator: 9, name: name)
         }
         return unsafe try read(text, separator: separator, name: name)
     }

@@ -33,6 +33,24 @@ private func line(_ data: RatingsDataset, _ row: Int) -> String {
         return (0..<data.rowCount).map { line(data, $0) }
     }
 
+    @Test(arguments: [
+        "\"user\",\"item\",\"rating\"\n\"7\",1,10,4\n\"3\",2,20,5\n", "# item,user,rating\n10,1,4\n20,2,5\n",
+        "user_age,user_id,movie_id,rating\n30,1,10,4\n40,2,20,5\n",
+    ]) func `columns are found next to row names and similar names, and in comments`(text: String) throws {
+        #expect(try lines(text) == ["1 10 4.0", "2 20 5.0"])
+    }
+
+    @Test func `two columns that could hold the ratings are refused until one is named`() throws {
+        let text = "user,item,avg_rating,own_rating\n1,10,3.2,4\n"
+        let error = #expect(throws: InputError.self) { try lines(text) }
+        #expect(error?.found.hasSuffix("avg_rating and own_rating") == true)
+        #expect(try lines(text) { $0.columns = ["user", "item", "own_rating"] } == ["1 10 4.0"])
+    }
+
+    @Test func `single colons in a name do not separate fields`() throws {
+        #expect(try lines("1::10::4\n2::12:30:01::5\n") == ["1 10 4.0", "2 12:30:01 5.0"])
+    }
+
     @Test(arguments: ["\t", ",", ";", " ", "::"]) func `the fields of other people's files`(separator: String) throws {
         let rows = [["196", "242", "3", "881250949"], ["22", "242", "4.5", "1"], ["196", "1193", "-0.5", ""]]
         let text = rows.map { $0.joined(separator: separator) + "\n" }.joined()
