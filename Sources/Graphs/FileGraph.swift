@@ -43,12 +43,13 @@ public struct FileGraph: Graph {
     init(_ text: TextLines, workers: Int) throws(InputError) {
         var edges = [[Int: Double?]](repeating: [:], count: workers)
         var isWeighted: Bool?
-        for row in text.rows {
+        for row in text.rows(columns: [["from", "source"], ["to", "target"], ["weight"]]) {
             let line = text.lines[row.line]
             let isOneWay = line.prefix { $0 != "#" }.contains(">")
+            // NetworkX writes `{}` for an edge without attributes.
             let words =
                 isOneWay
-                ? row.fields.joined(separator: " ").split { $0 == ">" || $0 == " " }.map(String.init) : row.fields
+                ? row.fields.joined(separator: " ").split { $0 == ">" || $0 == " " }.map(String.init) : row.fields.filter { $0 != "{}" }
             func refuse(_ expected: String) -> InputError {
                 InputError(at: text.place(row.line), found: "\"\(line.prefix(60))\"".printable, expected: expected)
             }

@@ -4,6 +4,8 @@ public import Platform
 
 /// A linear model: weights, an intercept, the loss that it was trained for, and the labels of its two classes.
 public struct LinearModel: Sendable, Equatable {
+    /// Whether the model file says that the training rows count their features from 0.
+    package private(set) var countsFromZero = false
     public var loss: LossKind
     /// One weight per feature.
     public var weights: [Float]
@@ -88,6 +90,7 @@ extension LinearModel {
         let intercept = hasIntercept ? weights.removeLast() : nil
         self.init(
             loss: loss, weights: weights, intercept: intercept, positiveLabel: labels[0], negativeLabel: labels[1])
+        countsFromZero = text.countsFromZero
     }
 
     /// The solvers of LIBLINEAR, with the loss that gives the same predictions.

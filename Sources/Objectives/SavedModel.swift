@@ -8,6 +8,9 @@ public enum SavedModel: Sendable {
     case dense(DenseModel)
     case ratings(RatingsModel)
 
+    /// The last line of a model whose training rows count their features from 0. LIBLINEAR stops reading before it.
+    package static let zeroBasedLine = "# features count from 0"
+
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
     public init(contentsOf path: String) throws(InputError) {
         let file = try TextFile(path, expected: "a model in LIBLINEAR's or the safetensors format")
@@ -48,6 +51,8 @@ struct ModelText: ~Copyable {
     private static let keys = ["solver_type", "nr_class", "label", "nr_feature", "bias"]
 
     let name: String
+    /// Whether `readWeights` has found the line `SavedModel.zeroBasedLine`.
+    private(set) var countsFromZero = false
     /// The text, followed by a zero byte.
     private let bytes: [UInt8]
     private var position = 0
@@ -141,6 +146,10 @@ struct ModelText: ~Copyable {
             weights.removeLast(weights.count - before)
             position = start
             if let words = nextLine(), !words.isEmpty {
+                if words.joined(separator: " ") == SavedModel.zeroBasedLine {
+                    countsFromZero = true
+                    continue
+                }
                 let numbers = words.compactMap { Float($0) }.filter(\.isFinite)
                 guard words.count == columns, numbers.count == columns else {
                     throw refusal(

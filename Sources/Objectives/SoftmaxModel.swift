@@ -39,6 +39,8 @@ public struct SoftmaxObjective: Sendable, Codable, Equatable {
 
 /// Softmax regression on sparse rows, with the labels of its classes.
 public struct SoftmaxModel: Sendable, Equatable {
+    /// Whether the model file says that the training rows count their features from 0.
+    package private(set) var countsFromZero = false
     /// The labels in the data for the classes 0, 1, ….
     public var labels: [Label]
     public var features: Int
@@ -105,5 +107,6 @@ extension SoftmaxModel {
             labels: labels, features: weights.count / labels.count - (hasIntercept ? 1 : 0), intercept: hasIntercept,
             parameters: weights)
         oneVersusRest = LinearModel.losses[try text.words("solver_type", 1)[0]]
+        countsFromZero = text.countsFromZero
     }
 }

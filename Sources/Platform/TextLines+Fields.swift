@@ -23,11 +23,28 @@ extension TextLines {
                 let isTitle =
                     !state.hasRow && !fields.contains { Self.beginsWithNumber($0) || Self.isMissingNumber($0) }
                     && isFollowedByNumbers(index)
-                if fields.allSatisfy(\.isEmpty) || isTitle { continue }
+                if fields.allSatisfy({ $0.isEmpty || !state.hasRow && $0 == "-" }) || isTitle { continue }
                 state.hasRow = true
                 return Row(line: index, fields: fields)
             }
             return nil
+        }
+    }
+
+    /// The rows with the wanted columns only, in the order of `columns`, which lists the possible names of each.
+    ///
+    /// If no header names the first two columns, the rows stay as they are. Further columns are optional. If one is not
+    /// named, the remaining numbers of the row take its place.
+    package func rows(columns: [[String]]) -> some Sequence<Row> {
+        let headers = lines[..<(rows.first { _ in true }?.line ?? 0)].suffix(10).map { fields(of: $0).map { $0.lowercased() } }
+        let places = headers.map { names in columns.map { names.firstIndex(where: $0.contains) } }
+            .last { !$0.prefix(2).contains(nil) }?.compactMap(\.self)
+        return rows.lazy.map { row in
+            guard let places, places.allSatisfy(row.fields.indices.contains) else { return row }
+            let others = row.fields.indices.dropFirst(places.min()!).filter {
+                places.count < columns.count && !places.contains($0) && Double(row.fields[$0]) != nil
+            }
+            return Row(line: row.line, fields: (places + others).map { row.fields[$0] })
         }
     }
 

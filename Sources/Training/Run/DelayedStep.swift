@@ -70,7 +70,7 @@ public struct DelayedStep: Sendable {
         let form = "lines tau,factor"
         let lines = try TextLines(reading: path, expected: "a file of \(form)")
         var factors: [Float] = []
-        for row in lines.rows {
+        for row in lines.rows(columns: [["tau"], ["factor"]]) {
             let words = row.fields
             func refuse(_ expected: String) -> InputError {
                 InputError(at: lines.place(row.line), found: TextLines.shown(lines.lines[row.line]), expected: expected)

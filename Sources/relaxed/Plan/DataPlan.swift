@@ -207,10 +207,10 @@ struct DataPlan {
     // MARK: Reading
 
     /// The sparse rows of `input`. A sparse matrix has its labels in the separate file `labels`. Default: --label.
-    func file(_ input: DataInput, labels: String? = nil) -> DatasetFile {
+    func file(_ input: DataInput, labels: String? = nil, fromZero: Bool = false) -> DatasetFile {
         DatasetFile(
             input.path, cache: given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource),
-            countsFromZero: given.zeroBased != nil, labels: input.isSparseMatrix ? labels ?? given.label : nil)
+            countsFromZero: fromZero || given.zeroBased != nil, labels: input.isSparseMatrix ? labels ?? given.label : nil)
     }
 
     /// Reads the training rows for verbs that analyse a problem. Also returns the team of threads that read them.

@@ -22,13 +22,17 @@ extension PredictCommand {
 
     // MARK: Sparse rows
 
-    private func sparseRows(_ input: DataInput, _ plan: DataPlan, _ team: WorkerTeam) throws -> SparseDataset {
+    private func sparseRows(_ input: DataInput, _ plan: DataPlan, _ team: WorkerTeam, fromZero: Bool) throws -> SparseDataset {
         if input.format.isDense || input.format == .ratings {
             throw InputError(
                 at: data, found: "data in the format \(input.format.rawValue)",
                 expected: "sparse rows (libsvm), like the training data")
         }
-        return try plan.file(input).load(team: team, from: input).dataset
+        let rows = try plan.file(input, fromZero: fromZero).load(team: team, from: input).dataset
+        if rows.countsFromZero {
+            given.note("\(rows.name): features count from 0" + (fromZero ? ", as in training" : ", but the model's count from 1"))
+        }
+        return rows
     }
 
     /// A sparse matrix has labels only if `--label` names their file.
@@ -37,7 +41,7 @@ extension PredictCommand {
     func predict(_ input: DataInput, by model: LinearModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction {
         let own = PositiveRule.model(positive: model.positiveLabel, negative: model.negativeLabel)
         let rule = try given.positive.map { text throws(InputError) in try PositiveRule(parsing: text) } ?? own
-        let raw = try sparseRows(input, plan, team)
+        let raw = try sparseRows(input, plan, team, fromZero: model.countsFromZero)
         let (rows, hasTargets) =
             isLabelled(input)
             ? try targets(of: raw) { rows throws(InputError) in
@@ -64,7 +68,7 @@ extension PredictCommand {
         if given.positive != nil {
             throw InputError(at: "\(Options.data.positive)", "needs a binary model; this one has \(classes) classes")
         }
-        let raw = try sparseRows(input, plan, team)
+        let raw = try sparseRows(input, plan, team, fromZero: model.countsFromZero)
         let (rows, hasTargets) =
             isLabelled(input)
             ? try targets(of: raw) { rows throws(InputError) in try rows.classified(as: model.labels) } : (raw, false)

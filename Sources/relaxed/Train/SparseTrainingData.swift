@@ -18,6 +18,7 @@ struct SparseTrainingData: TrainingRows {
     let problem: any MinibatchProblem
     let readSeconds: Double
     private let loss: SparseLoss
+    private let countsFromZero: Bool
 
     let format = DataFormat.libsvm
     let notes: [String] = []
@@ -31,6 +32,7 @@ struct SparseTrainingData: TrainingRows {
             plan.positive ?? start?.linear.map { .model(positive: $0.positiveLabel, negative: $0.negativeLabel) }
             ?? .conventional
         let begin = monotonicNanoseconds()
+        var fromZero = start?.linear?.countsFromZero ?? start?.softmax?.countsFromZero ?? false
         func rows(_ input: DataInput, labels option: DeclaredOption<String>, _ labels: String?) throws -> SparseDataset
         {
             if input.isSparseMatrix && labels == nil {
@@ -38,12 +40,14 @@ struct SparseTrainingData: TrainingRows {
                     at: input.path, found: "a sparse matrix without labels",
                     expected: "\(option) with the NumPy file of the labels")
             }
-            let loaded = try plan.file(input, labels: labels).load(team: team, from: input)
+            let loaded = try plan.file(input, labels: labels, fromZero: fromZero).load(team: team, from: input)
             output.note(ofCache: loaded)
             output.note(loaded.notes)
             return loaded.dataset
         }
         var train = try rows(input, labels: Options.data.label, plan.given.label)
+        fromZero = train.countsFromZero
+        countsFromZero = fromZero
         let loss =
             plan.sparseLoss ?? start?.sparseLoss
             ?? (plan.positive == nil && train.hasManyClasses ? .softmax : .logistic)
@@ -91,6 +95,6 @@ struct SparseTrainingData: TrainingRows {
             case let problem as SoftmaxProblem: try problem.model(parameters).libLinearText()
             default: preconditionFailure("\(problem) has no model")
             }
-        try AtomicFile.write(text, to: path, option: option)
+        try AtomicFile.write(countsFromZero ? text + SavedModel.zeroBasedLine + "\n" : text, to: path, option: option)
     }
 }
