@@ -58,6 +58,12 @@ internal import Synchronization
         return unsafe stop._withUnsafeGuaranteedRef { $0.isRequested } || end == Self.stopRequest
     }
 
+    /// The `StepHorizon` for a rank at `step`. Unlimited if messages spread a stop request quickly enough.
+    func horizon(at step: UInt64) -> UInt64 {
+        guard let latency = schedule.stopLatency, latency > 4 * StepHorizon.stride, !schedule.serverEnds else { return .max }
+        return schedule.horizon.extend(beyond: step, isStopping: schedule.stop.isRequested)
+    }
+
     /// Ends the run as soon as all ranks can end at the same step. This rank has made `steps`.
     func endSoon(after steps: UInt64) {
         communicator.end(before: asksServer ? Self.stopRequest : schedule.stopLatency.map { steps + $0 } ?? 0)

@@ -35,6 +35,7 @@ final class RankSchedule: Sendable {
     let workers: Int
     /// Steps made so far, as rank 0 sees them; for display.
     let done = PaddedCounter()
+    let horizon = StepHorizon()
     /// How many workers have reached the end of each segment. The entry is removed once all have.
     private let arrived = Locked<[Int: Int]>([:])
     /// The number of segments at whose ends the run has already paused.

@@ -44,6 +44,8 @@ public final class RankWorker: @unchecked Sendable {
     /// Steps that this rank has begun, and how many of these it has ended.
     private var begun: UInt64 = 0
     private(set) var ended: UInt64 = 0
+    /// The `StepHorizon` as this rank last saw it.
+    private var horizon: UInt64 = 0
     /// The size of the latest step.
     private var stepSize: Float = 0
     private var completed: CompletedSteps?
@@ -128,6 +130,10 @@ public final class RankWorker: @unchecked Sendable {
         if run.mustEnd(end) {
             run.endSoon(after: ended)
             if begun >= run.endsBefore { return nil }
+        }
+        if begun >= horizon {
+            horizon = run.horizon(at: begun)
+            if begun >= horizon { return nil }
         }
         stepSize = stepSizes.size(of: run.countsOwnSteps ? begun : t)
         if let faults {

@@ -1,0 +1,24 @@
+internal import Platform
+internal import Synchronization
+
+/// A step that no rank has begun yet. After a signal, all ranks end before it.
+///
+/// A stop request that travels with the messages needs N/2 steps around a ring, which can take minutes. All ranks see a
+/// signal at once, so they only have to agree on the step.
+struct StepHorizon: ~Copyable, Sendable {
+    /// The horizon moves this many steps at a time, so that ranks rarely touch it.
+    static let stride: UInt64 = 4
+    /// The horizon times 2, plus 1 once it is final. Relaxed: all ranks see the changes of one word in the same order.
+    private let word = PaddedCounter()
+
+    /// Returns the horizon for a rank that is about to begin `step`. It is above `step`, unless the run ends there.
+    func extend(beyond step: UInt64, isStopping: Bool) -> UInt64 {
+        var found = word.value.load(ordering: .relaxed)
+        while found & 1 == 0 && (isStopping || found / 2 <= step) {
+            let next = isStopping ? found | 1 : 2 * (step + Self.stride)
+            let result = word.value.compareExchange(expected: found, desired: next, ordering: .relaxed)
+            found = result.exchanged ? next : result.original
+        }
+        return found / 2
+    }
+}
