@@ -61,7 +61,7 @@ extension RowTable where Row == RunRecord {
             .number("varsigma^2", width: 10) { Self.text($0.partition?.varsigmaSquaredAtKept) },
             if: isExchange && first.partition != nil)
         if !isExchange {
-            add(.number("tau mean", width: 13) { $0.staleness.meanText })
+            add(.number("mean tau", width: 13) { $0.staleness.meanText })
             add(.number("interrupted") { $0.staleness.interruptionText }, if: isLong)
             add(Self.percentile("p50", \.p50))
             add(Self.percentile("p90", \.p90), if: isLong)

@@ -33,7 +33,7 @@ public struct SeedsTable: Sendable {
             (first.test == nil ? "loss" : "test loss", 7, \.loss, loss),
             (hasAccuracy ? "accuracy" : "R2", 7, { hasAccuracy ? $0.accuracy : $0.r2 }, loss),
             ("seconds", 7, \.seconds, { Quantity.fixed($0, decimals: 3) }),
-            ("updates/s", 6, \.updatesPerSecond, { Quantity.count($0) }), ("tau mean", 6, \.meanStaleness, staleness),
+            ("updates/s", 6, \.updatesPerSecond, { Quantity.count($0) }), ("mean tau", 6, \.meanStaleness, staleness),
         ]
         if hasMergeDelay { fields.append(("merge delay", 6, \.meanMergeDelay, staleness)) }
         let head: [TextTable.Column] =

@@ -20,7 +20,7 @@ import Testing
         var table = SeedsTable(first: runs[0])
         #expect(
             table.header + table.line(runs[0]) + table.line(runs[1]) + table.lines(summary) == """
-                seed     loss  accuracy  seconds  updates/s  tau mean  ended
+                seed     loss  accuracy  seconds  updates/s  mean tau  ended
                 ----  -------  --------  -------  ---------  --------  ---------
                 1     0.20000   0.80000    1.000     2.00 k     2.000  completed
                 2     0.40000   0.60000    3.000        667     2.000  completed

@@ -94,7 +94,7 @@ func figures(_ runs: [RunRecord]) throws -> ReportFigures {
         let replicas = run("hogwild", workers: 2, [9_000: 5], countsMerges: true)
         let table = TrainingTables.comparison(of: [replicas, run("asgd", workers: 2, [1: 5])])
         let lines = table.split(separator: "\n").map { $0.split(separator: " ").joined(separator: " ") }
-        #expect(lines[0].contains("tau mean") && lines[0].hasSuffix("lost merge delay ended"))
+        #expect(lines[0].contains("mean tau") && lines[0].hasSuffix("lost merge delay ended"))
         // The columns for tau and lost updates show dashes. The merge delay follows them.
         #expect(lines[2].hasSuffix("- - - - - - 9000 completed") && lines[3].hasSuffix(" - completed"))
         #expect(TrainingTables.staleness(of: replicas).hasPrefix("merge delay"))

@@ -77,7 +77,7 @@ func record(
     @Test func `a comparison has one line for each run, as wide as needed`() {
         let text = TrainingTables.comparison(of: [record(), record("hogwild", losses: [0.7, 1e9], status: .diverged)])
         let lines = text.split(separator: "\n")
-        #expect(lines.count == 4 && lines[0].contains("tau mean") && !lines[0].contains("bytes/iteration"))
+        #expect(lines.count == 4 && lines[0].contains("mean tau") && !lines[0].contains("bytes/iteration"))
         #expect(lines[2].hasPrefix("sgd      ") && lines[2].hasSuffix("completed"))
         #expect(lines[3].hasPrefix("hogwild  ") && lines[3].hasSuffix("diverged") && lines[3].contains("1.000e+09"))
     }

@@ -16,6 +16,8 @@ public struct Figure: Sendable {
         public let scale: Scale
         /// The first value of the axis; nil to let gnuplot choose.
         public let least: Double?
+        /// The last value of a vertical axis; nil to let gnuplot choose.
+        var most: Double?
         /// The values that have labels; if empty, gnuplot chooses.
         var tics: [Double] = []
 

@@ -84,6 +84,7 @@ extension Figure {
         let points = curves.flatMap(\.points)
         let units = (x: x.unit(for: points.map(\.x)), y: y.unit(for: points.map(\.y)))
         let ink = "textcolor rgb '\(colors.ink)'"
+        // With the default `pointintervalbox`, white discs hide short error bars.
         var script = """
             set encoding utf8
             set border 3 linecolor rgb '\(colors.ink)'
@@ -93,6 +94,7 @@ extension Figure {
             set xlabel \(Self.text(units.x.label)) noenhanced \(ink)
             set ylabel \(Self.text(units.y.label)) noenhanced \(ink)
             set datafile separator ' '
+            set pointintervalbox 0.001
 
             """
         for (axis, letter) in [(x, "x"), (y, "y")] {
@@ -108,9 +110,10 @@ extension Figure {
             let tics = axis.tics.map { Quantity.plain($0) }.joined(separator: ", ")
             if !tics.isEmpty { script += "set \(letter)tics (\(tics))\n" }
         }
+        if let most = y.most { script += "set yrange [:\(most / units.y.size)]\n" }
         if !hasKey { script += "unset key\n" }
         // Leaves room at both ends for the caps of error bars.
-        if curves.contains(where: \.hasErrorBars) { script += "set offsets graph 0.01, graph 0.02, 0, 0\n" }
+        if curves.contains(where: \.hasErrorBars) { script += "set offsets graph 0.01, graph 0.02, graph 0.03, 0\n" }
         if case .matrix(let rows) = content { return script + Self.script(of: rows, colors) }
         if !panels.isEmpty { return script + panelScript(colors, only: panel) }
         if case .curves(_, let marks) = content {
@@ -180,7 +183,7 @@ extension Figure {
             let style =
                 switch curve.style {
                 case .line where points.count < 40 && !curve.isDashed:
-                    "linespoints linewidth 1.8 pointtype 7 pointsize 0.35 \(dash)"
+                    "linespoints linewidth 1.8 pointtype 7 pointsize \(points.count == 1 ? 0.7 : 0.35) \(dash)"
                 case .line: "lines linewidth 1.8 \(dash)"
                 case .steps: "steps linewidth 1.8 \(dash)"
                 case .points: "points pointtype 7 pointsize 0.7"

@@ -6,11 +6,20 @@ import Measurement
 extension ReportFigures {
     func loss(against axis: ProgressAxis) -> Figure {
         let hasTest = groups.first?.runs.first?.test != nil
+        let curves = groups.map { $0.curve($0.curvePoints(axis, \.loss)) }
+        var y = Figure.Axis(hasTest ? "test loss" : "loss")
+        // The loss of the untrained model would squeeze the differences between the curves into a thin band.
+        let trained = curves.flatMap { $0.points.dropFirst() }.map(\.y).filter(\.isFinite)
+        if curves.count > 1, let low = trained.min(), let high = trained.max(), high - low > 1e-4 * high,
+            curves.contains(where: { ($0.points.first?.y ?? 0) > 2 * high - low })
+        {
+            y.most = high + 0.2 * (high - low)
+        }
         return Figure(
             "loss-" + axis.rawValue, title: "Loss against " + axis.names.label,
-            caption: "The mean loss on the \(hasTest ? "test" : "training") rows" + seedsNote,
-            x: .init(axis.names.label, least: 0), y: .init(hasTest ? "test loss" : "loss"),
-            .curves(groups.map { $0.curve($0.curvePoints(axis, \.loss)) }))
+            caption: "The mean loss on the \(hasTest ? "test" : "training") rows" + seedsNote
+                + (y.most == nil ? "" : " The initial loss is above the plot."),
+            x: .init(axis.names.label, least: 0), y: y, .curves(curves))
     }
 
     /// The distance between the workers' models.

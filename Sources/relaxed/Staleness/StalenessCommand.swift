@@ -38,6 +38,9 @@ struct StalenessCommand: VerbCommand {
         let stop = Interruption.stopRequest()
         var notices: Set<String> = []
         for notice in places.flatMap(\.notices) where notices.insert(notice).inserted { output.note(notice) }
+        if given.clockKind == .native, let most = counts.max(), most > 1, session.rows.rowCount < 1_000 * most {
+            output.note("with fewer than 1,000 rows each, workers may barely overlap, which lowers tau")
+        }
         let display = StalenessDisplay(output, session, workers: counts)
 
         var records: [RunRecord] = []

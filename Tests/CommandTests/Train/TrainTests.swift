@@ -65,9 +65,9 @@ struct TrainTests {
         }
         let mixed = try lines("sgd,csgd,hogwild")
         #expect(mixed.filter { $0.hasPrefix("csgd ") }.count == 2 && mixed.filter { $0.hasPrefix("sgd ") }.count == 1)
-        #expect(mixed.contains { $0.contains("tau mean") } && mixed.contains { $0.contains("bytes/iteration") })
+        #expect(mixed.contains { $0.contains("mean tau") } && mixed.contains { $0.contains("bytes/iteration") })
         #expect(try !lines("sgd,hogwild").contains { $0.contains("bytes/iteration") })
-        #expect(try !lines("csgd,ec-sgd").contains { $0.contains("tau mean") })
+        #expect(try !lines("csgd,ec-sgd").contains { $0.contains("mean tau") })
     }
 
     @Test(arguments: ["sgd", "minibatch-sgd", "gd", "asgd --workers 1", "hogwild --workers 1"])
@@ -256,7 +256,7 @@ struct TrainTests {
         #expect(list.runs.allSatisfy { (300..<300 + $0.settings.workers).contains($0.staleness.count) })
         #expect(list.runs[0].staleness.max == 0 && list.runs[1].staleness.max == 0)
         let tables = try workspace.relaxed("staleness data --workers 2 --epochs 1 --algorithm asgd --details")
-        #expect(tables.code == 0 && tables.output.contains("tau (updates)") && tables.output.contains("tau mean"))
+        #expect(tables.code == 0 && tables.output.contains("tau (updates)") && tables.output.contains("mean tau"))
     }
 
     @Test func `every update of asgd can be logged, and the log gives the staleness of the record`() throws {

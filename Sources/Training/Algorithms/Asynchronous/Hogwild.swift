@@ -14,7 +14,7 @@ public struct Hogwild: InPlaceAlgorithm {
         settings: [
             SettingFacts(
                 "layout", default: "auto",
-                "`shared`: one model; `per-core`, `per-cache`, `per-node`: replicas that are merged now and then; `auto`: the fastest in a trial"
+                "`shared`: one model; `per-core`, `per-cache`, `per-node`: replicas that are merged now and then; `auto`: replicas if a trial finds them 1.5 times as fast"
             ),
             SettingFacts(
                 "merge", default: nil,
