@@ -164,6 +164,8 @@ extension BenchCollectivesCommand {
                 collective: collective, workers: workers, clock: clock, computeSeconds: given.compute ?? 0,
                 straggler: straggler, sizes: sizes, warmups: clock.isModel ? min(given.warmUps, 1) : given.warmUps,
                 isChecked: given.checksResults, keptEvents: keptEvents)
+            // On a busy machine an iteration can take a thousand times as long as planned.
+            if given.n == nil && !clock.isModel { swept.secondsPerSize = 0.2 }
             let first = modelled.map { pattern in
                 sizes.map { swept.predictedSeconds(pattern, over: cost, bytes: $0, steps: 0..<1)[0] }
             }

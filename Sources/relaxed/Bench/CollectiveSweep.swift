@@ -4,6 +4,7 @@ import Collectives
 import Messaging
 import Platform
 import SwitchModel
+import Synchronization
 
 /// Times a collective. Before each iteration, the ranks rewrite their vectors, wait for each other, and compute.
 struct CollectiveSweep {
@@ -21,6 +22,11 @@ struct CollectiveSweep {
     let isChecked: Bool
     /// The number of messages and computations in the timeline, which only the virtual clock records.
     let keptEvents: Int
+    /// After this time and five iterations, the remaining iterations of a size are skipped.
+    var secondsPerSize = Double.infinity
+
+    /// The last iteration of one size. Relaxed: rank 0 sets it before the barrier that begins this iteration.
+    private final class LastIteration: Sendable { let number = Atomic(Int.max) }
 
     /// The measurements of one rank at one size.
     private struct Times {
@@ -67,18 +73,19 @@ struct CollectiveSweep {
         let fabric = try Fabric(
             count: ranks, clock: clock, straggler: straggler, placement: placement, keptEvents: keptEvents)
         let team: WorkerTeam? = clock.isVirtual ? nil : try WorkerTeam(placement: placement)
+        let lasts = sizes.map { _ in LastIteration() }
         let times = try fabric.run(on: team) { communicator in
             var times: [Times] = []
             let vector = try PageBuffer<Float>(count: sizes.max()! / 4, hugePages: true)
             let room = try PageBuffer<Float>(count: others * (sizes.max()! / 4), hugePages: true)
-            for (size, count) in zip(sizes, iterations) {
+            for ((size, count), last) in zip(zip(sizes, iterations), lasts) {
                 let part = unsafe FloatVector(start: vector.pointer, count: size / 4)
                 let neighbours = unsafe (0..<others).map {
                     unsafe FloatVector(start: room.pointer + $0 * (sizes.max()! / 4), count: size / 4)
                 }
-                var time = try unsafe measure(communicator, part, neighbours: neighbours, count)
+                var time = try unsafe measure(communicator, part, neighbours: neighbours, count, last)
                 if !clock.isModel {
-                    time.copySeconds = try unsafe measureCopy(communicator, from: part, to: neighbours[0], count)
+                    time.copySeconds = try unsafe measureCopy(communicator, from: part, to: neighbours[0], time.ends.count)
                 }
                 if isChecked {
                     time.wrong = try unsafe collective.countWrong(communicator, part, workers: workers)
@@ -111,7 +118,7 @@ struct CollectiveSweep {
     }
 
     private func measure(
-        _ communicator: Communicator, _ vector: FloatVector, neighbours: [FloatVector], _ count: Int
+        _ communicator: Communicator, _ vector: FloatVector, neighbours: [FloatVector], _ count: Int, _ last: LastIteration
     ) throws -> Times {
         var times = Times()
         times.starts.reserveCapacity(count)
@@ -121,6 +128,9 @@ struct CollectiveSweep {
             // processors to meet the modelled times.
             if clock.isModel { try communicator.barrier() }
             unsafe vector.update(repeating: Float((communicator.rank + 1) * (1 + (iteration & 7))))
+            if communicator.rank == 0, iteration >= 4, times.ends[iteration - 1] - times.starts[0] > secondsPerSize {
+                last.number.store(iteration, ordering: .relaxed)
+            }
             let start = try communicator.beginTogether()
             if computeSeconds > 0, communicator.rank < workers {
                 try communicator.compute(seconds: computeSeconds) {}
@@ -131,6 +141,7 @@ struct CollectiveSweep {
             times.starts.append(start)
             times.ends.append(end)
             if case .wall = clock { times.late.append(communicator.largestLatenessSeconds) }
+            if iteration >= last.number.load(ordering: .relaxed) { break }
         }
         return times
     }
