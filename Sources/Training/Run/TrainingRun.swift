@@ -268,11 +268,13 @@ extension RunPlan {
 
     /// The algorithm if it runs in shared memory, otherwise nil. Some algorithms can either share memory or exchange
     /// messages. They exchange messages on dense rows, under modelled clocks, and if steps need vectors of their own,
-    /// as with momentum.
+    /// as with momentum. They also do so with several workers or with `--partition`.
     func inSharedMemory(_ algorithm: any TrainingAlgorithm) -> (any SharedAlgorithm)? {
         guard let shared = algorithm as? any SharedAlgorithm else { return nil }
         let stepsInPlace = (problem as? any InPlaceProblem)?.hasSparseSteps ?? false
-        let needsMessages = !stepsInPlace || options.clock.kind.isModel || !options.stepRule.isPlain
+        let dividesRows =
+            workers > 1 || options.partitioning != nil && options.algorithm.facts.options.contains(.partition)
+        let needsMessages = dividesRows || !stepsInPlace || options.clock.kind.isModel || !options.stepRule.isPlain
         return needsMessages && algorithm is any MessageAlgorithm ? nil : shared
     }
 
