@@ -20,6 +20,8 @@ extension AlgorithmFacts {
 
     /// The default step size on data of this format.
     public func stepSize(on format: DataFormat) -> StepSize {
+        // An algorithm declares a number because `auto` does not suit it.
+        if stepSize.start != nil { return stepSize }
         if format == .ratings { return StepSize(nil, decay: 0.9) }
         // Steps along minibatches of dense rows need no decay.
         return format.isDense && options.contains(.clock) && !stepsAlongRows ? StepSize(nil) : stepSize
