@@ -10,7 +10,7 @@ extension RowTable where Row == RunRecord {
     public enum Kind: Sendable {
         /// Speed, loss and staleness, which every algorithm has.
         case shared
-        /// Communication: collective, codec, bytes and time per iteration. Every run needs `RunRecord.exchange`.
+        /// Communication: collective, codec, bytes and time per iteration. Runs without an exchange show `-`.
         case exchange
     }
 
@@ -29,21 +29,23 @@ extension RowTable where Row == RunRecord {
 
         add(.text("algorithm", width: names.map(\.count).max() ?? 0) { $0.settings.algorithm })
         let exchangeWidth = max(18, Self.longestExchange(names))
-        add(.text("collective", width: exchangeWidth) { Self.figures($0).collective ?? "-" }, if: isExchange)
+        add(.text("collective", width: exchangeWidth) { $0.exchange?.collective ?? "-" }, if: isExchange)
         add(.text("codec", width: max(15, Self.codec(first).count), Self.codec), if: isExchange)
         add(.number("workers") { "\($0.settings.workers)" })
         add(.number("batch") { Quantity.grouped($0.settings.batchSize) })
         add(.number("updates/s") { Quantity.count($0.updatesPerSecond) }, if: !isExchange)
         add(.number("rows/s", width: 6) { Quantity.count($0.samplesPerSecond) }, if: isLongShared)
         add(.number("iterations") { Quantity.grouped($0.updates) }, if: isLongExchange)
-        add(.number("s/iteration") { Quantity.seconds(Self.figures($0).secondsPerIteration) }, if: isExchange)
+        add(.number("s/iteration") { Self.text($0.exchange?.secondsPerIteration, Quantity.seconds) }, if: isExchange)
         add(
-            .number("predicted") { Self.text(Self.figures($0).predictedSecondsPerIteration, Quantity.seconds) },
-            if: isLongExchange && first.exchange?.clock != "native")
+            .number("predicted") { Self.text($0.exchange?.predictedSecondsPerIteration, Quantity.seconds) },
+            if: isLongExchange && (first.exchange?.clock ?? "native") != "native")
         add(
-            .number("bytes/iteration") { Quantity.bytes(Int(Self.figures($0).bytesPerIteration.rounded())) },
+            .number("bytes/iteration") {
+                Self.text($0.exchange?.bytesPerIteration) { Quantity.bytes(Int($0.rounded())) }
+            },
             if: isExchange)
-        add(.number("ratio") { Self.text(Self.figures($0).compressionRatio) }, if: isLongExchange)
+        add(.number("ratio") { Self.text($0.exchange?.compressionRatio) }, if: isLongExchange)
         add(.number("epochs") { Self.text($0.points[$0.points.count - 1].epoch) }, if: isLong)
         add(.number("seconds") { Quantity.fixed($0.seconds, decimals: 3) })
         add(.number("epochs to target") { Self.text($0.epochsToTarget) }, if: isLongShared && hasTarget)
@@ -86,13 +88,6 @@ extension RowTable where Row == RunRecord {
     }
 
     private static func keptPoint(_ record: RunRecord) -> TrainingPoint { record.points[record.keptPoint] }
-
-    private static func figures(_ record: RunRecord) -> RunRecord.Exchange {
-        guard let figures = record.exchange else {
-            preconditionFailure("the record of \(record.settings.algorithm) has no exchange figures")
-        }
-        return figures
-    }
 
     private static func codec(_ record: RunRecord) -> String {
         (record.exchange?.codec ?? "-") + (record.exchange?.errorFeedback ?? false ? " + feedback" : "")
