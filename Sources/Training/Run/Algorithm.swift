@@ -111,6 +111,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         GlobalReplica.self,
         BackupWorkers.self,
         GradientCoding.self,
+        SignedMomentum.self,
         CSGD.self,
         ECSGD.self,
         ASGD.self,

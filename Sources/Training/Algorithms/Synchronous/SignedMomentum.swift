@@ -1,0 +1,149 @@
+// signed-momentum: steps along the sign of the momentum (Signum, Bernstein et al. 2018). The thread of each rank runs
+// it, or one worker's thread on the shared model.
+
+internal import Collectives
+internal import Datasets
+internal import Kernels
+public import Measurement
+public import Messaging
+public import Platform
+
+/// SGD along the sign of the momentum: m = beta m + (1 - beta) g, then x -= gamma sign(m), with sign(0) = 0.
+///
+/// g is the mean of the workers' minibatch gradients, penalty included. A single worker on sparse rows updates the
+/// shared model in place, unless the clock or an option requires messages. Both forms use the same rows and the same
+/// update, which visits all d parameters.
+public struct SignedMomentum: SharedAlgorithm, MessageAlgorithm {
+    public static let facts = AlgorithmFacts(
+        name: "signed-momentum", summary: "data-parallel SGD along the sign of the momentum",
+        section: "Bernstein et al. 2018",
+        settings: [SettingFacts("beta", default: "0.9", "how much of the momentum a step keeps, from 0 to below 1")],
+        options: [.batchSize, .partition, .clipGradient, .warmUp, .collective, .clock],
+        // `auto` is far too large: parameters move by gamma, however small their gradients are.
+        stepSize: StepSize(0.003, power: .inverse, growth: 0.01))
+
+    private let beta: Float
+    private let collective: AllReduceAlgorithm
+    private let plan: RunPlan
+
+    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+        beta = try settings.share("beta") ?? 0.9
+        collective = try run.allReduce()
+        plan = run
+    }
+
+    /// Updates the momentum and x with the sum of the workers' gradients. x has as many floats as the vectors.
+    fileprivate func update(_ x: UnsafeMutablePointer<Float>, momentum: Vector, sum: Vector, stepSize: Float) {
+        let (m, g) = unsafe (momentum.floats, sum.floats)
+        let (beta, share) = (self.beta, (1 - self.beta) / Float(plan.workers))
+        for j in 0..<momentum.count {
+            let next: Float = unsafe beta * m[j] + share * g[j]
+            // Rounding stops the decay of a subnormal momentum, so its parameter would move indefinitely.
+            let kept: Float = abs(next) < Float.leastNormalMagnitude ? 0 : next
+            let sign: Float = kept > 0 ? 1 : kept < 0 ? -1 : 0
+            // The sign would hide an overflow. NaN makes the run end as diverged.
+            let change: Float = kept.isFinite ? stepSize * sign : Float.nan
+            unsafe m[j] = kept
+            unsafe x[j] -= change
+        }
+    }
+
+    /// The share of the parameters whose momentum is not 0.
+    fileprivate static func movingShare(_ momentum: Vector) -> AlgorithmFigure {
+        var moving = 0
+        for j in 0..<momentum.count where momentum[j] != 0 { moving += 1 }
+        let share = Double(moving) / Double(momentum.count)
+        return AlgorithmFigure("movingShare", share, text: "the last step moved \(.share(share)) of the parameters")
+    }
+
+    // MARK: By messages
+
+    public func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
+    public var exchange: ExchangeShape { plan.shape(of: collective) }
+    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(1) }
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { [Self.movingShare(workers[0].buffers[0])] }
+
+    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+        let x = unsafe worker.x.floats.baseAddress!
+        while let step = try worker.nextStep() {
+            try worker.computeGradient()
+            try communicator.allReduce(worker.gradient, by: collective)
+            unsafe update(x, momentum: worker.buffers[0], sum: worker.gradient, stepSize: step.size)
+        }
+    }
+
+    // MARK: In shared memory
+
+    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try SignedTrainer(self, run) }
+}
+
+/// The single worker on the shared model. It cannot use `RowStep`, which applies gradients without returning them.
+private final class SignedTrainer: SharedTrainer, @unchecked Sendable {
+    // Sendable: during a segment, only the worker's thread uses the state. The coordinator then reads only `counters`.
+
+    private let algorithm: SignedMomentum
+    private let run: SharedRun
+    private let sampler: RowSampler
+    private let source: any MinibatchGradients
+    private let gradient: Vector
+    private let momentum: Vector
+    private let stepsPerEpoch: Int
+    private let counters = WorkerCounters(workers: 1)
+    private var isFinite = true
+
+    init(_ algorithm: SignedMomentum, _ run: SharedRun) throws(InputError) {
+        let options = run.plan.options
+        self.algorithm = algorithm
+        self.run = run
+        sampler = try RowSampler(
+            options.order, rowCount: run.problem.rowCount, rank: 0, workers: 1, seed: options.seed,
+            batchSize: options.batchSize, name: run.problem.summary.train.name)
+        source = try FabricRunner.makeGradients(run.plan, batchSize: options.batchSize)
+        gradient = try Vector(count: run.model.count)
+        momentum = try Vector(count: run.model.count)
+        stepsPerEpoch = FabricRunner.stepsPerEpoch(algorithm, run.plan)
+    }
+
+    var mostSegments: Int { stepsPerEpoch }
+    var updates: UInt64 { counters.total() }
+    var rowsDone: UInt64 { updates * UInt64(run.plan.options.batchSize) }
+
+    func train(
+        _ segment: Segment, whileWaiting: () -> Void
+    ) throws(InputError) -> (seconds: Double, isFinite: Bool) {
+        let seconds = run.team.run(
+            { rank in if rank == 0 { self.work(segment) } }, whileWaiting: whileWaiting, every: 0.1)
+        return (seconds, isFinite)
+    }
+
+    private func work(_ segment: Segment) {
+        // No other thread accesses the model during a segment, so plain floats suffice.
+        let x = unsafe UnsafeMutableRawPointer(run.model.pointer).assumingMemoryBound(to: Float.self)
+        let first = stepsPerEpoch * segment.index / segment.count
+        let end = stepsPerEpoch * (segment.index + 1) / segment.count
+        for _ in first..<end {
+            isFinite = computeGradient()
+            if !isFinite { return }
+            let t = updates
+            unsafe algorithm.update(x, momentum: momentum, sum: gradient, stepSize: segment.stepSize.value(t))
+            counters.publish(t + 1, rank: 0)
+            if segment.isOver { return }
+        }
+    }
+
+    /// Computes the gradient of the next minibatch. Returns whether it is finite.
+    private func computeGradient() -> Bool {
+        sampler.advance()
+        let chosen = sampler.chosen
+        return run.model.withSpan { x in
+            gradient.withMutableSpan { source.gradient(at: x, chosen: chosen.span, into: &$0) }
+        }
+    }
+
+    func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) {
+        result.workers = 1
+        result.placement.cpus = Array(result.placement.cpus.prefix(1))
+        result.batchSize = run.plan.options.batchSize
+        result.figures.append(SignedMomentum.movingShare(momentum))
+    }
+}
