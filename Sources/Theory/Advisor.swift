@@ -29,6 +29,9 @@ public struct Advisor {
         public let codingSeconds: Double?
         /// The same time as measured on this machine, before rounding; nil if it was given.
         public let codingTime: CodingTime?
+        /// The seconds per gradient if coding took half of `codingTime`; nil without that measurement. The speed of a
+        /// shared machine changes that much from one minute to the next.
+        package let secondsWithFasterCoding: Double?
         /// The factor by which slow workers increase the time per gradient; nil if all workers are equally fast.
         public let slowedBy: Double?
         public let breakEven: NetworkAdvice.BreakEven?
@@ -84,11 +87,18 @@ public struct Advisor {
                 slowedBy = uneven == alike ? 1 : uneven / alike
             }
             let codecTime = try advice.clock(for: candidate, over: cost).codecTime
+            let codingTime = candidate.codec.flatMap { advice.codingTimes[$0.description] }
+            var faster = codingTime.map {
+                NetworkAdvice(
+                    parameters: advice.parameters, computeSeconds: advice.computeSeconds,
+                    codecSecondsPerMegabyte: $0.secondsPerMegabyte / 2)
+            }
+            let fasterPrice = try faster?.price(candidate, workers: workers, over: cost, straggler: straggler)
             rows.append(
                 Row(
                     candidate: candidate, price: prices[i],
                     codingSeconds: candidate.codec == nil ? nil : codecTime.seconds(floats: 250_000),
-                    codingTime: candidate.codec.flatMap { advice.codingTimes[$0.description] }, slowedBy: slowedBy,
+                    codingTime: codingTime, secondsWithFasterCoding: fasterPrice?.secondsPerGradient, slowedBy: slowedBy,
                     breakEven: try advice.breakEven(candidate, among: all, workers: workers, over: cost),
                     free: free[i]))
         }

@@ -124,7 +124,15 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let best = asked.isWithData ? NetworkAdvice.fastest(seconds) : NetworkAdvice.choice(seconds)
         advised = best
         let most = (asked.isWithData ? 1.1 : NetworkAdvice.slack) * (seconds.min() ?? 0)
-        tooCloseToCall = seconds.indices.filter { $0 != best && seconds[$0] <= most && seconds[$0].isFinite }
+        let faster = asked.isWithData ? [] : rows.map(\.secondsWithFasterCoding)
+        tooCloseToCall = Self.contenders(seconds, withFasterCoding: faster, atMost: most).filter { $0 != best }
+    }
+
+    /// The candidates that take at most `most` seconds. The fastest measured codec counts with its time in `faster`, so
+    /// that the machine's load does not decide whether compression is named.
+    static func contenders(_ seconds: [Double], withFasterCoding faster: [Double?], atMost most: Double) -> [Int] {
+        let coded = faster.indices.filter { faster[$0] != nil }.min { seconds[$0] < seconds[$1] }
+        return seconds.indices.filter { seconds[$0].isFinite && ($0 == coded ? faster[$0]! : seconds[$0]) <= most }
     }
 
     var json: JSONObject {
@@ -164,8 +172,13 @@ struct AdviceRecord: AdviceText, JSONRecord {
             text += "."
         }
         if !tooCloseToCall.isEmpty {
-            let reason = asked.isWithData ? "" : " The advice is the one closest to synchronous SGD."
+            let reason = asked.isWithData || tooCloseToCall[0] < advised ? "" : " The advice is the one closest to synchronous SGD."
             text += "\nToo close to call: \(tooCloseToCall.map { lines[$0].title }.joined(separator: "; ")).\(reason)"
+        }
+        for line in ([advised] + tooCloseToCall).map({ lines[$0] }) {
+            guard let time = line.row.codingTime else { continue }
+            let mean = Quantity.mean(1e3 * time.secondsPerMegabyte, standardError: 1e3 * time.standardError)
+            return text + "\n\(line.row.candidate.exchange) takes \(mean) ms/MB here; \(Options.clock.codecTime) sets another time."
         }
         return text
     }
