@@ -34,7 +34,7 @@ public struct Contest {
     /// Runs every contestant once without measuring it, and then `rounds` times. The order is reversed after each
     /// round.
     public init(rounds: Int, unit: String, _ contestants: [Contestant]) throws {
-        precondition(rounds > 0, "\(rounds) rounds")
+        guard rounds > 0 else { throw WrongResult("found \(rounds) rounds, expected at least 1") }
         for contestant in contestants { _ = try contestant.run() }
         var rows = [[Double]](repeating: [], count: contestants.count)
         for round in 0..<rounds {

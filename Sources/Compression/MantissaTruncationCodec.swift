@@ -11,7 +11,7 @@ internal import Platform
 /// Encoded form: `CodecHeader` (setting: k), then ceil((32 - k) d / 8) bytes, as `HighBits` describes.
 public final class MantissaTruncationCodec: ResizableCodec {
     public static let facts = CodecFacts(
-        name: "mantissa-truncation", number: 3, summary: "floats without their low k bits", section: "3.3, clipping",
+        name: "mantissa-truncation", number: 3, summary: "floats without their low k bits", section: "3.2, clipping",
         settings: [SettingFacts("k", default: "16", "bits cleared, 0 to 31")],
         forms: [
             .init(bytes: "ceil((32 - k) d / 8)", isUnbiased: false, alpha: "1"),

@@ -15,7 +15,7 @@ public import Platform
 public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(
         name: "sign", number: 8, summary: "signs, times the mean magnitude of their bucket",
-        section: "3.1.1, 1-bit quantization",
+        section: "3.2, 1-bit quantization",
         settings: [
             SettingFacts(
                 "bucket", default: "512", "floats that share a scale: a multiple of 8, or `whole` for all of them"),

@@ -12,7 +12,7 @@ public import Platform
 /// elements kept, as a UInt32; the places within their blocks as UInt16, ascending in each block; then the kept float32 in the same order.
 public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
     public static let facts = CodecFacts(
-        name: "top-k", number: 11, summary: "the k elements of largest magnitude", section: "3.3",
+        name: "top-k", number: 11, summary: "the k elements of largest magnitude", section: "3.1.1",
         settings: [.fraction, .kept],
         forms: [.init(bytes: "4 b + 6 k", isUnbiased: false, alpha: "1 - k / d")], examples: ["top-k:fraction=0.01"])
 

@@ -71,4 +71,11 @@ import Testing
                 .filter { !$0.isEmpty }
         }
     }
+
+    @Test func `algorithms are listed by chapter, and one algorithm shows its rule and its paper`() throws {
+        let list = try Workspace().relaxed("train --algorithm help")
+        #expect(list.code == 0 && list.output.contains("Chapter 5: decentralization\ndsgd "))
+        let one = try Workspace().relaxed("algorithms dsgd").output
+        #expect(one.contains("update: x_n = sum_j W_nj (x_j - gamma g_j(x_j))") && one.contains("Lian"))
+    }
 }

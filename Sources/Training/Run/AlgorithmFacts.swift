@@ -40,6 +40,15 @@ public struct AlgorithmFacts: Sendable {
     /// What the algorithm does when messages are lost. If `options` lacks `faults`: why it cannot tolerate lost
     /// messages.
     public let underFaults: String
+    /// The update rule in one line, which `relaxed algorithms NAME` prints.
+    public private(set) var rule: String?
+
+    /// The same facts with an update rule.
+    public func with(rule: String) -> Self {
+        var facts = self
+        facts.rule = rule
+        return facts
+    }
 
     public init(
         name: String, summary: String, section: String, theorem: RateTheorem? = nil, settings: [SettingFacts] = [],

@@ -43,9 +43,12 @@ private struct CatalogueEntry: JSONRecord {
     /// The options that this algorithm can use, without those that every algorithm can use. Empty for a codec.
     var options: [String] = []
     let example: String
+    /// The update rule; nil for a codec.
+    var rule: String?
 
     init(_ facts: AlgorithmFacts) {
         (name, summary, section, settings) = (facts.name, facts.summary, facts.section, facts.settings)
+        rule = facts.rule
         options = (facts.options.map(\.facts) + facts.ownOptions).map(\.description).sorted()
         example = "relaxed train \(Options.run.algorithm) \(facts.name)"
     }
@@ -57,7 +60,7 @@ private struct CatalogueEntry: JSONRecord {
 
     var json: JSONObject {
         [
-            "name": name, "summary": summary, "section": section, "options": options, "example": example,
+            "name": name, "summary": summary, "section": section, "options": options, "example": example, "rule": rule,
             "settings": settings.map {
                 ["name": $0.key, "standard": $0.standard, "summary": $0.summary] as JSONObject
             },
@@ -68,10 +71,7 @@ private struct CatalogueEntry: JSONRecord {
     static func show(_ entries: [Self], named name: String?, at place: String, _ given: GivenOptions) throws {
         let output = try OutputPlan(given)
         guard let name else {
-            let fields: [TableField<Self>] = [
-                .text("name") { $0.name }, .text("what it does") { $0.summary.replacing("`", with: "") },
-            ]
-            output.show(TextTable(entries, fields).rendered())
+            output.show(list(entries))
             return try output.writeJSON(["rows": entries])
         }
         guard let entry = entries.first(where: { $0.name == name }) else {
@@ -81,8 +81,36 @@ private struct CatalogueEntry: JSONRecord {
         try output.writeJSON(entry)
     }
 
+    private static let chapters: [Character: String] = [
+        "1": "serial methods", "2": "data-parallel SGD", "3": "compression", "4": "asynchrony", "5": "decentralization",
+        "6": "local updates",
+    ]
+
+    /// One line per entry. Algorithms are in the order of the book, and each chapter gets a heading.
+    private static func list(_ entries: [Self]) -> String {
+        let width = entries.map(\.name.count).max() ?? 0
+        var headings = chapters
+        var text = ""
+        for entry in entries {
+            if entry.rule != nil, let chapter = entry.section.first, let title = headings.removeValue(forKey: chapter) {
+                text += (text.isEmpty ? "" : "\n") + "Chapter \(chapter): \(title)\n"
+            }
+            text += entry.name + String(repeating: " ", count: width + 2 - entry.name.count) + entry.summary + "\n"
+        }
+        return text.replacing("`", with: "")
+    }
+
+    private static let symbols = [
+        ("x", "x: model"), ("x_n", "x_n: model of worker n"), ("x_read", "x_read: model that a worker read"),
+        ("X", "X, G: all models and gradients, as columns"), ("g(", "g: gradient"), ("g_", "g_n: gradient of worker n"),
+        ("gamma", "gamma: step size"), ("W", "W: mixing matrix"), ("Q", "Q: codec"),
+    ]
+
     private var text: String {
         var lines = ["\(name): \(summary) (\(section))"]
+        if let rule {
+            lines += ["", "update: \(rule)", Self.symbols.filter { rule.contains($0.0) }.map(\.1).joined(separator: "; ")]
+        }
         if !settings.isEmpty {
             lines += ["", "Settings, such as \(name):\(settings[0].key)=\(settings[0].standard ?? "...")"]
             lines += settings.map { "\($0.key): \($0.summary)" + ($0.standard.map { ". Default: \($0)" } ?? "") }

@@ -34,8 +34,7 @@ struct TrainingPlan {
         standard = all.filter { AlgorithmUse.missing([$0], given) == nil }
         data = try DataPlan(given, path: path)
         named = try given.algorithm.map { text throws(InputError) in
-            if text == "help" { throw InputError(at: "`relaxed algorithms`", "lists the algorithms") }
-            return try Algorithm.list(parsing: text)
+            try Algorithm.list(parsing: text)
         }
         seeds = try Self.seeds(given)
         if let named {

@@ -71,7 +71,7 @@ struct TrainingPlanTests {
         ("topology --hidden 3", "relaxed topology; it is for train, staleness"),
         ("train --algorithm powersgd", "low-rank"),
         ("train --algorithm topk", "top-k"), ("train --algorithm ec-sgd --codec topk", "top-k"),
-        ("train --algorithm ec-sgd --codec powersgd", "low-rank"), ("train --algorithm help", "relaxed algorithms"),
+        ("train --algorithm ec-sgd --codec powersgd", "low-rank"),
     ]) func `a word from elsewhere is answered with the one that is meant`(line: String, answer: String) throws {
         let workspace = try Workspace()
         try expectRefusal(line, in: workspace, [answer])

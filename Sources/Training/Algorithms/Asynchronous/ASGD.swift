@@ -20,7 +20,7 @@ public struct ASGD: ReplayableAlgorithm {
             ),
             DelayedStep.setting,
         ],
-        options: [.recordOrder])
+        options: [.recordOrder]).with(rule: "x -= gamma g(x_read), under a lock")
 
     let delayed: DelayedStep
     public let plan: RunPlan

@@ -10,7 +10,7 @@ public import Platform
 public struct Hogwild: InPlaceAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "hogwild", summary: "workers update a shared model without a lock",
-        section: "4.1, without atomic updates", theorem: .asynchrony,
+        section: "4.1; Niu et al. 2011", theorem: .asynchrony,
         settings: [
             SettingFacts(
                 "layout", default: "auto",
@@ -22,7 +22,7 @@ public struct Hogwild: InPlaceAlgorithm {
             ),
         ], options: [.batchSize, .stalenessEvery, .stalenessOut], isRacing: true, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
-        stepSize: StepSize(nil, decay: 0.3))
+        stepSize: StepSize(nil, decay: 0.3)).with(rule: "x -= gamma g(x_read), coordinate by coordinate")
 
     let layout: HogwildLayout
     /// Rows between two merges of a replica; nil to choose them from the cost of merging and the drift of the replicas.

@@ -15,12 +15,12 @@ public import Platform
 public struct DSGD: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "dsgd", summary: "every worker makes a step and averages with neighbours",
-        section: "5.1, eq. 5.2", theorem: .decentralization,
+        section: "5.1, eq. 5.2; Lian et al. 2017", theorem: .decentralization,
         settings: GraphSettings.facts + [
             SettingFacts("order", default: "step-mix", "`step-mix` steps, then averages; `mix-step` averages first")
         ],
         options: Set<AlgorithmOption>.steps.union([.clock, .faults]), evaluates: .mean,
-        underFaults: "a worker's own model replaces one that does not arrive, which changes the mean of all models")
+        underFaults: "a worker's own model replaces one that does not arrive, which changes the mean of all models").with(rule: "x_n = sum_j W_nj (x_j - gamma g_j(x_j))")
 
     private enum Order: String, CaseIterable {
         case stepMix = "step-mix"

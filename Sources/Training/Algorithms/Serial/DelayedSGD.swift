@@ -18,7 +18,7 @@ public struct DelayedSGD: MessageAlgorithm {
                 "delay tau_t: `constant:TAU`, `uniform:LEAST-MOST`, `geometric:RATIO`, `cyclic:PERIOD` or `trace:FILE`")
         ],
         options: [.batchSize, .clipGradient, .warmUp, .stalenessOut, .updateLog, .computeTrace, .clock], isSerial: true,
-        automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3))
+        automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)).with(rule: "x_(t+1) = x_t - gamma g(x_(t - tau_t))")
 
     private let law: DelayLaw
     private let plan: RunPlan

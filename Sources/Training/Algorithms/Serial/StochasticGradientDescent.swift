@@ -1,4 +1,4 @@
-// sgd: x_(t+1) = x_t - gamma F'_m(x_t), one row at a time (section 1.2, equation 1.11). One worker runs it.
+// sgd: x_(t+1) = x_t - gamma F'_m(x_t), one row at a time (section 1.2, equation 1.10). One worker runs it.
 
 internal import Datasets
 public import Platform
@@ -6,9 +6,9 @@ public import Platform
 /// Serial SGD on single rows.
 public struct StochasticGradientDescent: InPlaceAlgorithm {
     public static let facts = AlgorithmFacts(
-        name: "sgd", summary: "serial SGD along gradients of single rows", section: "1.2, eq. 1.11",
+        name: "sgd", summary: "serial SGD along gradients of single rows", section: "1.2, eq. 1.10",
         theorem: .stochasticGradient, isSerial: true,
-        automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3))
+        automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)).with(rule: "x -= gamma g(x), with g of one row")
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts)
