@@ -61,7 +61,8 @@ public enum DataFormat: String, Sendable, CaseIterable {
         guard tokens.count > 1 else { return false }
         // A date and a time, such as `2023-05-04 10:00`, look like a label and a pair.
         let isDate = { (token: [UInt8]) in
-            !token.contains(UInt8(ascii: ",")) && "-/.".utf8.contains { mark in token.dropFirst().count { $0 == mark } > 1 }
+            !token.contains(UInt8(ascii: ","))
+                && "-/.".utf8.contains { mark in token.dropFirst().count { $0 == mark } > 1 }
         }
         if tokens.prefix(2).contains(where: { !$0.contains(UInt8(ascii: ":")) && isDate($0) }) { return false }
         return isPair(tokens[1], behind: tokens[0]) || tokens.count > 2 && isPair(tokens[2], behind: tokens[0])

@@ -74,7 +74,9 @@ struct RatingColumns {
         let remedy = "\(Options.data.columns) with the columns of the user, the item and the rating"
         guard ambiguous.isEmpty else {
             throw InputError(
-                at: "\(name):1", found: "the similar columns \(ambiguous.map { fields[$0] }.listed("and"))", expected: remedy)
+                at: "\(name):1",
+                found: "the similar columns \(ambiguous.map { fields[$0] }.joined(separator: " and "))",
+                expected: remedy)
         }
         var (user, item, rating) = (user, item, rating)
         // If one column is missing and one is left over, take that one.

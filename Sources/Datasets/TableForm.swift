@@ -45,8 +45,10 @@ struct TableForm {
             notes.append(
                 "numbers are read with decimal commas; \(Options.data.decimal) . reads commas as thousands separators")
         }
-        if !isDecimalKnown, separator == UInt8(ascii: ";"), let field = unsafe Self.possibleThousands(in: text, sample) {
-            notes.append("\(field) is read with a decimal point; \(Options.data.decimal) , reads points as thousands separators")
+        if !isDecimalKnown, separator == UInt8(ascii: ";"), let field = unsafe Self.possibleThousands(in: text, sample)
+        {
+            notes.append(
+                "\(field) is read with a decimal point; \(Options.data.decimal) , reads points as thousands separators")
         }
     }
 

@@ -160,7 +160,8 @@ internal import Platform
             let rows = lines.prefix(200).compactMap(row)
             let recurring = first.indices.count { k in !first[k].isEmpty && rows.contains { $0[k] == first[k] } }
             if 2 * recurring <= first.count { return true }
-            notes.append("the first line is read as data, because other rows have the same texts; \(option) yes changes that")
+            notes.append(
+                "the first line is read as data, because other rows have the same texts; \(option) yes changes that")
             return false
         }
         let numbered = first.indices.filter { isNumber(first[$0]) }
@@ -225,7 +226,9 @@ extension TableHead {
                 continue
             }
             let name = first.lowercased().trimmed
-            if unsafe fields.count > 1 && ["total", "totals", "grand total", "sum"].contains(name) && !beginsRow(first, before: start) {
+            if unsafe fields.count > 1 && ["total", "totals", "grand total", "sum"].contains(name)
+                && !beginsRow(first, before: start)
+            {
                 return (start, "the last line is left out: \"\(name)\" means that it sums up the rows above it")
             }
             return (end == text.count ? end : unsafe endOfLine(in: text, from: end), nil)
@@ -236,7 +239,9 @@ extension TableHead {
     /// Whether an earlier row has the first field `word`. A word such as `sum` is then a category.
     private func beginsRow(_ word: String, before end: Int) -> Bool {
         let pattern = Array(word.utf8) + [syntax.separator]
-        return (dataStart..<end).contains { unsafe ($0 == dataStart || text[$0 - 1] == 10) && text[$0...].starts(with: pattern) }
+        return (dataStart..<end).contains {
+            unsafe ($0 == dataStart || text[$0 - 1] == 10) && text[$0...].starts(with: pattern)
+        }
     }
 }
 

@@ -33,7 +33,8 @@ struct WrittenNumber {
     ///
     /// Thousands may be separated by commas (points if the decimal mark is a comma), apostrophes or blanks of any kind.
     init?(_ text: UnsafeBufferPointer<UInt8>, decimal: DecimalMark) {
-        guard text.count <= Self.mostBytes, !text.isEmpty, unsafe text.contains(where: { $0 &- 48 < 10 || $0 >= 0xEF || $0 == UInt8(ascii: "-") })
+        guard text.count <= Self.mostBytes, !text.isEmpty,
+            unsafe text.contains(where: { $0 &- 48 < 10 || $0 >= 0xEF || $0 == UInt8(ascii: "-") })
         else { return nil }
         var rest = unsafe Rest(text)
         unsafe rest.skipBlanks()
@@ -111,7 +112,9 @@ struct WrittenNumber {
     mutating func takeCurrency() -> WrittenNumber.Unit? {
         let before = unsafe text
         // Most fields have no currency.
-        guard let first = unsafe text.first, first >= 0xC2 || "$USEGCJANDPIBRKkz".utf8.contains(first) else { return nil }
+        guard let first = unsafe text.first, first >= 0xC2 || "$USEGCJANDPIBRKkz".utf8.contains(first) else {
+            return nil
+        }
         let isOne =
             unsafe take("US$") || take("$") || take("€") || take("£") || take("¥") || take("₹") || take("₩")
             || take("₽") || take("R$") || take("kr") || take("Kč") || take("zł")

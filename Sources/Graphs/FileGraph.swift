@@ -49,7 +49,8 @@ public struct FileGraph: Graph {
             // NetworkX writes `{}` for an edge without attributes.
             let words =
                 isOneWay
-                ? row.fields.joined(separator: " ").split { $0 == ">" || $0 == " " }.map(String.init) : row.fields.filter { $0 != "{}" }
+                ? row.fields.joined(separator: " ").split { $0 == ">" || $0 == " " }.map(String.init)
+                : row.fields.filter { $0 != "{}" }
             func refuse(_ expected: String) -> InputError {
                 InputError(at: text.place(row.line), found: "\"\(line.prefix(60))\"".printable, expected: expected)
             }

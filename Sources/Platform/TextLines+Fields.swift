@@ -36,7 +36,9 @@ extension TextLines {
     /// If no header names the first two columns, the rows stay as they are. Further columns are optional. If one is not
     /// named, the remaining numbers of the row take its place.
     package func rows(columns: [[String]]) -> some Sequence<Row> {
-        let headers = lines[..<(rows.first { _ in true }?.line ?? 0)].suffix(10).map { fields(of: $0).map { $0.lowercased() } }
+        let headers = lines[..<(rows.first { _ in true }?.line ?? 0)].suffix(10).map {
+            fields(of: $0).map { $0.lowercased() }
+        }
         let places = headers.map { names in columns.map { names.firstIndex(where: $0.contains) } }
             .last { !$0.prefix(2).contains(nil) }?.compactMap(\.self)
         return rows.lazy.map { row in

@@ -98,7 +98,8 @@ public struct Advisor {
                 Row(
                     candidate: candidate, price: prices[i],
                     codingSeconds: candidate.codec == nil ? nil : codecTime.seconds(floats: 250_000),
-                    codingTime: codingTime, secondsWithFasterCoding: fasterPrice?.secondsPerGradient, slowedBy: slowedBy,
+                    codingTime: codingTime, secondsWithFasterCoding: fasterPrice?.secondsPerGradient,
+                    slowedBy: slowedBy,
                     breakEven: try advice.breakEven(candidate, among: all, workers: workers, over: cost),
                     free: free[i]))
         }

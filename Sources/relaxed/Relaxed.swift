@@ -57,7 +57,9 @@ import Reporting
         try checkVerb(words)
         let command = try parseAsRoot(words)
         try (command as? any VerbCommand)?.check()
-        if (command as? any VerbCommand)?.given.algorithm == "help", words.first != "bench" { return try parseAsRoot(["algorithms"]) }
+        if (command as? any VerbCommand)?.given.algorithm == "help", words.first != "bench" {
+            return try parseAsRoot(["algorithms"])
+        }
         return command
     }
 

@@ -115,7 +115,8 @@ import Testing
         (["1\u{A0}036", "1\u{202F}000\u{202F}000", "7"], [1036, 1e6, 7]),
         (["\"1,23,456\"", "5", "6"], [123_456, 5, 6]), (["\u{FF11}\u{FF0E}\u{FF15}", "5", "6"], [1.5, 5, 6]),
         (["1.5E+00", "2.5", "+6"], [1.5, 2.5, 6]), (["EUR 3", "EUR 4.5", "EUR 1"], [3, 4.5, 1]),
-        (["5 kr", "6 kr", "7 kr"], [5, 6, 7]), (["R$ 5", "R$ 6", "R$ 7"], [5, 6, 7]), (["$5", "$ -", "$7"], [5, 0, 7]),
+        (["5 kr", "6 kr", "7 kr"], [5, 6, 7]), (["R$ 5", "R$ 6", "R$ 7"], [5, 6, 7]),
+        (["$5", "$ -", "$7"], [5, 0, 7]),
     ]) func `numbers are numbers however they are written`(fields: [String], values: [Double]) throws {
         let text = "x,n,y\n" + fields.map { "a,\($0),1\n" }.joined()
         let loaded = try read(text, name: "data.csv")

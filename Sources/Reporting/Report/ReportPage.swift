@@ -79,9 +79,11 @@ extension ReportFigures {
             row += [
                 text(group.finalLoss),
                 text(group.mean { $0.points[$0.keptPoint].accuracy ?? $0.points[$0.keptPoint].r2 }),
-                group.runs.count == 1 ? group.runs[0].staleness.meanText : text(
-                    group.runs.contains { $0.staleness.counts == .mergeDelay }
-                        ? nil : group.mean { $0.staleness.all.count > 0 ? $0.staleness.all.mean : nil }),
+                group.runs.count == 1
+                    ? group.runs[0].staleness.meanText
+                    : text(
+                        group.runs.contains { $0.staleness.counts == .mergeDelay }
+                            ? nil : group.mean { $0.staleness.all.count > 0 ? $0.staleness.all.mean : nil }),
                 group.mean(\.updatesPerSecond)?.text { Quantity.count($0, digits: min(3, $1)) } ?? "-",
             ]
             for axis in axes { row.append(target.flatMap { group.untilLoss($0, axis)?.text(axis.text) } ?? "-") }

@@ -1,5 +1,6 @@
 // Keeps the pending gradients of a linear model on single sparse rows. The worker's thread uses it.
 
+internal import Datasets
 internal import Kernels
 internal import Messaging
 internal import Objectives

@@ -60,7 +60,9 @@ internal import Synchronization
 
     /// The `StepHorizon` for a rank at `step`. Unlimited if messages spread a stop request quickly enough.
     func horizon(at step: UInt64) -> UInt64 {
-        guard let latency = schedule.stopLatency, latency > 4 * StepHorizon.stride, !schedule.serverEnds else { return .max }
+        guard let latency = schedule.stopLatency, latency > 4 * StepHorizon.stride, !schedule.serverEnds else {
+            return .max
+        }
         return schedule.horizon.extend(beyond: step, isStopping: schedule.stop.isRequested)
     }
 

@@ -172,13 +172,16 @@ struct AdviceRecord: AdviceText, JSONRecord {
             text += "."
         }
         if !tooCloseToCall.isEmpty {
-            let reason = asked.isWithData || tooCloseToCall[0] < advised ? "" : " The advice is the one closest to synchronous SGD."
+            let reason =
+                asked.isWithData || tooCloseToCall[0] < advised
+                ? "" : " The advice is the one closest to synchronous SGD."
             text += "\nToo close to call: \(tooCloseToCall.map { lines[$0].title }.joined(separator: "; ")).\(reason)"
         }
         for line in ([advised] + tooCloseToCall).map({ lines[$0] }) {
             guard let time = line.row.codingTime else { continue }
             let mean = Quantity.mean(1e3 * time.secondsPerMegabyte, standardError: 1e3 * time.standardError)
-            return text + "\n\(line.row.candidate.exchange) takes \(mean) ms/MB here; \(Options.clock.codecTime) sets another time."
+            return text
+                + "\n\(line.row.candidate.exchange) takes \(mean) ms/MB here; \(Options.clock.codecTime) sets another time."
         }
         return text
     }

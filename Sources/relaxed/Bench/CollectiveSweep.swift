@@ -85,7 +85,8 @@ struct CollectiveSweep {
                 }
                 var time = try unsafe measure(communicator, part, neighbours: neighbours, count, last)
                 if !clock.isModel {
-                    time.copySeconds = try unsafe measureCopy(communicator, from: part, to: neighbours[0], time.ends.count)
+                    time.copySeconds = try unsafe measureCopy(
+                        communicator, from: part, to: neighbours[0], time.ends.count)
                 }
                 if isChecked {
                     time.wrong = try unsafe collective.countWrong(communicator, part, workers: workers)
@@ -118,7 +119,8 @@ struct CollectiveSweep {
     }
 
     private func measure(
-        _ communicator: Communicator, _ vector: FloatVector, neighbours: [FloatVector], _ count: Int, _ last: LastIteration
+        _ communicator: Communicator, _ vector: FloatVector, neighbours: [FloatVector], _ count: Int,
+        _ last: LastIteration
     ) throws -> Times {
         var times = Times()
         times.starts.reserveCapacity(count)

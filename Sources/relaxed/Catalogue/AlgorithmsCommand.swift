@@ -109,7 +109,9 @@ private struct CatalogueEntry: JSONRecord {
     private var text: String {
         var lines = ["\(name): \(summary) (\(section))"]
         if let rule {
-            lines += ["", "update: \(rule)", Self.symbols.filter { rule.contains($0.0) }.map(\.1).joined(separator: "; ")]
+            lines += [
+                "", "update: \(rule)", Self.symbols.filter { rule.contains($0.0) }.map(\.1).joined(separator: "; "),
+            ]
         }
         if !settings.isEmpty {
             lines += ["", "Settings, such as \(name):\(settings[0].key)=\(settings[0].standard ?? "...")"]

@@ -210,7 +210,8 @@ struct DataPlan {
     func file(_ input: DataInput, labels: String? = nil, fromZero: Bool = false) -> DatasetFile {
         DatasetFile(
             input.path, cache: given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource),
-            countsFromZero: fromZero || given.zeroBased != nil, labels: input.isSparseMatrix ? labels ?? given.label : nil)
+            countsFromZero: fromZero || given.zeroBased != nil,
+            labels: input.isSparseMatrix ? labels ?? given.label : nil)
     }
 
     /// Reads the training rows for verbs that analyse a problem. Also returns the team of threads that read them.

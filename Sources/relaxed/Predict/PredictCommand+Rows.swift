@@ -22,7 +22,9 @@ extension PredictCommand {
 
     // MARK: Sparse rows
 
-    private func sparseRows(_ input: DataInput, _ plan: DataPlan, _ team: WorkerTeam, fromZero: Bool) throws -> SparseDataset {
+    private func sparseRows(_ input: DataInput, _ plan: DataPlan, _ team: WorkerTeam, fromZero: Bool) throws
+        -> SparseDataset
+    {
         if input.format.isDense || input.format == .ratings {
             throw InputError(
                 at: data, found: "data in the format \(input.format.rawValue)",
@@ -30,7 +32,9 @@ extension PredictCommand {
         }
         let rows = try plan.file(input, fromZero: fromZero).load(team: team, from: input).dataset
         if rows.countsFromZero {
-            given.note("\(rows.name): features count from 0" + (fromZero ? ", as in training" : ", but the model's count from 1"))
+            given.note(
+                "\(rows.name): features count from 0"
+                    + (fromZero ? ", as in training" : ", but the model's count from 1"))
         }
         return rows
     }

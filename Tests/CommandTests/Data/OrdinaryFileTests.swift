@@ -19,7 +19,8 @@ import Testing
     func `test rows and predictions count features from 0 if the training rows did`(loss: String) throws {
         try workspace.write("train", String(repeating: "1 0:1 2:1\n0 1:1\n", count: 20))
         try workspace.write("test", "0 1:1\n1 2:1\n")
-        let run = try workspace.relaxed("train train --test test --algorithm sgd --objective \(loss) --model-out model --json -")
+        let run = try workspace.relaxed(
+            "train train --test test --algorithm sgd --objective \(loss) --model-out model --json -")
         #expect(try decode(Record.self, run.output).points.last?.accuracy == 1)
         #expect(try workspace.relaxed("predict model test --quiet --out -").output == "0\n1\n")
     }

@@ -12,7 +12,8 @@ import Testing
         (options.batchSize, options.epochs, options.clock.kind) = (1, 100, clock)
         options.clock.computeSeconds = clock.isModel ? 1 : nil
         let stop = StopRequest()
-        let run = try TrainingRun(problem: TargetProblem(rows: 200, width: 3), workers: 40, options: options, stop: stop)
+        let run = try TrainingRun(
+            problem: TargetProblem(rows: 200, width: 3), workers: 40, options: options, stop: stop)
         // The first epoch has 5 steps. A stop request in messages would take 20 more.
         let record = try run.run { if $0.point?.updates == 5 { stop.request() } }.record
         #expect(record.status == .interrupted && record.updates < 25)

@@ -20,7 +20,8 @@ public struct ASGD: ReplayableAlgorithm {
             ),
             DelayedStep.setting,
         ],
-        options: [.recordOrder]).with(rule: "x -= gamma g(x_read), under a lock")
+        options: [.recordOrder]
+    ).with(rule: "x -= gamma g(x_read), under a lock")
 
     let delayed: DelayedStep
     public let plan: RunPlan

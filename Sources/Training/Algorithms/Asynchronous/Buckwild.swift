@@ -16,7 +16,8 @@ public struct Buckwild: SharedAlgorithm {
                 "`drawn`: stochastic (default for 16 bits), or `carried`: each worker adds the remainder to its next update (default for 8)"
             ),
         ], options: [.stalenessEvery], isRacing: true, automaticStep: .forRows, batchSize: 1, order: .shuffleOnce,
-        stepSize: StepSize(nil, decay: 0.3)).with(rule: "x -= Q(gamma g(x_read)), where Q rounds without bias")
+        stepSize: StepSize(nil, decay: 0.3)
+    ).with(rule: "x -= Q(gamma g(x_read)), where Q rounds without bias")
 
     let bits: Int
     let rounding: LowPrecisionRounding

@@ -18,7 +18,8 @@ public struct DelayCompensatedASGD: ReplayableAlgorithm {
             SettingFacts("lambda", default: "2", "strength of the correction"),
             SettingFacts("adaptive", default: "no", "`yes` divides lambda by the root mean square of g"),
             DelayedStep.setting,
-        ], options: [.recordOrder]).with(rule: "g = g(x_read); x -= gamma (g + lambda g g (x - x_read)), element by element")
+        ], options: [.recordOrder]
+    ).with(rule: "g = g(x_read); x -= gamma (g + lambda g g (x - x_read)), element by element")
 
     private enum Adaptive: String, CaseIterable {
         case no, yes

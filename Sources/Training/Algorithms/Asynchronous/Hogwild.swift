@@ -22,7 +22,8 @@ public struct Hogwild: InPlaceAlgorithm {
             ),
         ], options: [.batchSize, .stalenessEvery, .stalenessOut], isRacing: true, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
-        stepSize: StepSize(nil, decay: 0.3)).with(rule: "x -= gamma g(x_read), coordinate by coordinate")
+        stepSize: StepSize(nil, decay: 0.3)
+    ).with(rule: "x -= gamma g(x_read), coordinate by coordinate")
 
     let layout: HogwildLayout
     /// Rows between two merges of a replica; nil to choose them from the cost of merging and the drift of the replicas.

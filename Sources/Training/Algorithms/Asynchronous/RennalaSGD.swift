@@ -14,7 +14,8 @@ public struct RennalaSGD: ReplayableAlgorithm {
         name: "rennala-sgd",
         summary: "each step averages the first B gradients that are fresh",
         section: "4; Tyurin and Richtarik 2023", theorem: .stochasticGradient,
-        settings: [SettingFacts("batch", default: "N", "B, gradients in a step")], options: [.recordOrder]).with(rule: "x -= gamma (mean of the first `batch` gradients at the current x)")
+        settings: [SettingFacts("batch", default: "N", "B, gradients in a step")], options: [.recordOrder]
+    ).with(rule: "x -= gamma (mean of the first `batch` gradients at the current x)")
 
     private let batch: Int
     public let plan: RunPlan

@@ -15,7 +15,8 @@ public struct RingmasterASGD: ReplayableAlgorithm {
         settings: [
             SettingFacts("bound", default: "N", "R, the lowest staleness at which a gradient is dropped"),
             DelayedStep.setting,
-        ], options: [.recordOrder]).with(rule: "x -= gamma g(x_read), but only if tau < `bound`")
+        ], options: [.recordOrder]
+    ).with(rule: "x -= gamma g(x_read), but only if tau < `bound`")
 
     private let bound: UInt64
     let delayed: DelayedStep

@@ -13,7 +13,8 @@ public struct SSP: ReplayableAlgorithm {
         name: "ssp", summary: "asgd, but workers wait if they are too far ahead",
         section: "4; Ho et al. 2013", theorem: .asynchrony,
         settings: [SettingFacts("bound", default: "4", "s, a worker's maximum lead in updates"), DelayedStep.setting],
-        options: [.recordOrder]).with(rule: "x -= gamma g(x_read); a worker waits if it is more than `bound` updates ahead")
+        options: [.recordOrder]
+    ).with(rule: "x -= gamma g(x_read); a worker waits if it is more than `bound` updates ahead")
 
     private let bound: UInt64
     let delayed: DelayedStep

@@ -19,7 +19,8 @@ public struct ADPSGD: MessageAlgorithm {
         summary: "dsgd with one random neighbour at a time, without waiting",
         section: "Lian et al. 2018", settings: [GraphSettings.graphFacts],
         options: [.batchSize, .partition, .clipGradient, .warmUp, .computeTrace, .clock], evaluates: .windows,
-        isRacing: true).with(rule: "g = g_n(x_n); x_n = x_j = (x_n + x_j) / 2 with a random neighbour j; x_n -= gamma g")
+        isRacing: true
+    ).with(rule: "g = g_n(x_n); x_n = x_j = (x_n + x_j) / 2 with a random neighbour j; x_n -= gamma g")
 
     private let graph: any Graph
     private let plan: RunPlan

@@ -19,7 +19,8 @@ public struct ChocoSGD: MessageAlgorithm {
             SettingFacts("step", default: "0.04", "eta, how far models move towards their neighbours', at most 1")
         ],
         options: Set<AlgorithmOption>.steps.union([.codec, .clock]), evaluates: .mean,
-        underFaults: "whose copies of neighbours' models would stay wrong after a lost message").with(rule: "x_n -= gamma g_n(x_n); c_n += Q(x_n - c_n); x_n += eta sum_j W_nj (c_j - c_n)")
+        underFaults: "whose copies of neighbours' models would stay wrong after a lost message"
+    ).with(rule: "x_n -= gamma g_n(x_n); c_n += Q(x_n - c_n); x_n += eta sum_j W_nj (c_j - c_n)")
 
     private let compressed: CompressedNeighbours
     private let consensusStep: Float

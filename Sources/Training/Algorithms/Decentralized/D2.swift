@@ -18,7 +18,8 @@ public struct D2: MessageAlgorithm {
         name: "d2", summary: "dsgd corrected for differences between the workers' data",
         section: "Tang et al. 2018b", theorem: .decentralization, settings: GraphSettings.facts,
         options: Set<AlgorithmOption>.steps.union([.clock]), evaluates: .mean,
-        underFaults: "whose correction needs every message to arrive").with(rule: "X_(t+1) = (2 X_t - X_(t-1) - gamma (G_t - G_(t-1))) W")
+        underFaults: "whose correction needs every message to arrive"
+    ).with(rule: "X_(t+1) = (2 X_t - X_(t-1) - gamma (G_t - G_(t-1))) W")
 
     private let plan: RunPlan
     private let graph: GraphSettings

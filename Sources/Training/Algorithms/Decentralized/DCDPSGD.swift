@@ -13,7 +13,8 @@ public struct DCDPSGD: MessageAlgorithm {
         name: "dcd-psgd", summary: "dsgd that sends compressed changes of the models",
         section: "Tang et al. 2018a", settings: GraphSettings.facts,
         options: Set<AlgorithmOption>.steps.union([.codec, .allowBias, .clock]), evaluates: .mean,
-        underFaults: "whose copies of neighbours' models would stay wrong after a lost message").with(rule: "x_n += Q(sum_j W_nj x_j - gamma g_n(x_n) - x_n)")
+        underFaults: "whose copies of neighbours' models would stay wrong after a lost message"
+    ).with(rule: "x_n += Q(sum_j W_nj x_j - gamma g_n(x_n) - x_n)")
 
     private let compressed: CompressedNeighbours
 

@@ -20,7 +20,8 @@ public struct DSGD: MessageAlgorithm {
             SettingFacts("order", default: "step-mix", "`step-mix` steps, then averages; `mix-step` averages first")
         ],
         options: Set<AlgorithmOption>.steps.union([.clock, .faults]), evaluates: .mean,
-        underFaults: "a worker's own model replaces one that does not arrive, which changes the mean of all models").with(rule: "x_n = sum_j W_nj (x_j - gamma g_j(x_j))")
+        underFaults: "a worker's own model replaces one that does not arrive, which changes the mean of all models"
+    ).with(rule: "x_n = sum_j W_nj (x_j - gamma g_j(x_j))")
 
     private enum Order: String, CaseIterable {
         case stepMix = "step-mix"

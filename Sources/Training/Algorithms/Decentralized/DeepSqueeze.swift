@@ -18,7 +18,8 @@ public struct DeepSqueeze: MessageAlgorithm {
         settings: GraphSettings.facts + [
             SettingFacts("step", default: "0.04", "eta, how far models move towards their neighbours', at most 1")
         ],
-        options: Set<AlgorithmOption>.steps.union([.codec, .clock]), evaluates: .mean).with(rule: "Y = X_t - gamma G_t; V = Y + E; E = V - Q(V); X_(t+1) = Y + eta Q(V) (W - I)")
+        options: Set<AlgorithmOption>.steps.union([.codec, .clock]), evaluates: .mean
+    ).with(rule: "Y = X_t - gamma G_t; V = Y + E; E = V - Q(V); X_(t+1) = Y + eta Q(V) (W - I)")
 
     private let compressed: CompressedNeighbours
     private let consensusStep: Float

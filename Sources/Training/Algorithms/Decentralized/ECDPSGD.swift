@@ -15,7 +15,8 @@ public struct ECDPSGD: MessageAlgorithm {
         summary: "dsgd that sends compressed extrapolations of the models",
         section: "Tang et al. 2018a", settings: GraphSettings.facts,
         options: Set<AlgorithmOption>.steps.union([.codec, .allowBias, .clock]), evaluates: .mean,
-        underFaults: "whose copies of neighbours' models would stay wrong after a lost message").with(rule: "Y = C W - gamma G_t; C += (2/t) (Q(X_t + (t/2) (Y - X_t)) - C); X_(t+1) = Y")
+        underFaults: "whose copies of neighbours' models would stay wrong after a lost message"
+    ).with(rule: "Y = C W - gamma G_t; C += (2/t) (Q(X_t + (t/2) (Y - X_t)) - C); X_(t+1) = Y")
 
     private let compressed: CompressedNeighbours
 

@@ -15,7 +15,8 @@ public struct ExactDiffusion: MessageAlgorithm {
         name: "exact-diffusion", summary: "dsgd without the bias that different data cause",
         section: "Yuan et al. 2019", theorem: .decentralization, settings: GraphSettings.facts,
         options: Set<AlgorithmOption>.steps.union([.clock]), evaluates: .mean,
-        underFaults: "whose correction needs every message to arrive").with(rule: "Y_t = X_t - gamma G_t; X_(t+1) = (Y_t + X_t - Y_(t-1)) (W + I) / 2")
+        underFaults: "whose correction needs every message to arrive"
+    ).with(rule: "Y_t = X_t - gamma G_t; X_(t+1) = (Y_t + X_t - Y_(t-1)) (W + I) / 2")
 
     private let plan: RunPlan
     private let graph: GraphSettings

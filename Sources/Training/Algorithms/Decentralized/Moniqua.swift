@@ -20,7 +20,8 @@ public struct Moniqua: MessageAlgorithm {
         settings: GraphSettings.facts + [
             SettingFacts("theta", default: "1", "largest difference between neighbours' models, per element")
         ],
-        options: Set<AlgorithmOption>.steps.union([.codec, .clock]), evaluates: .mean).with(rule: "x_n += sum_j W_nj (c_j - c_n) - gamma g_n(x_n), with c_j decoded from Q(x_j / B mod 1)")
+        options: Set<AlgorithmOption>.steps.union([.codec, .clock]), evaluates: .mean
+    ).with(rule: "x_n += sum_j W_nj (c_j - c_n) - gamma g_n(x_n), with c_j decoded from Q(x_j / B mod 1)")
 
     private let compressed: CompressedNeighbours
     private let theta: Float

@@ -22,7 +22,8 @@ public struct PushSum: MessageAlgorithm {
         summary: "dsgd on directed graphs",
         section: "Assran et al. 2019", theorem: .decentralization, settings: [GraphSettings.graphFacts],
         options: Set<AlgorithmOption>.steps.union([.clock, .faults]), evaluates: .mean,
-        underFaults: "each message contains all earlier ones, and so makes up for those that were lost").with(rule: "u_n -= gamma g_n(u_n / w_n); u = P u; w = P w, with P column stochastic")
+        underFaults: "each message contains all earlier ones, and so makes up for those that were lost"
+    ).with(rule: "u_n -= gamma g_n(u_n / w_n); u = P u; w = P w, with P column stochastic")
 
     private let plan: RunPlan
     private let graph: any Graph

@@ -20,7 +20,8 @@ public struct QuasiGlobalMomentum: MessageAlgorithm {
         ],
         options: Set<AlgorithmOption>.steps.subtracting([.momentum, .nesterov]).union([.clock, .faults]),
         evaluates: .mean,
-        underFaults: "a worker's own model replaces one that does not arrive, which changes the mean of all models").with(rule: "X_(t+1) = (X_t - gamma (G_t + beta V)) W; V = mu V + (1 - mu) (X_t - X_(t+1)) / gamma")
+        underFaults: "a worker's own model replaces one that does not arrive, which changes the mean of all models"
+    ).with(rule: "X_(t+1) = (X_t - gamma (G_t + beta V)) W; V = mu V + (1 - mu) (X_t - X_(t+1)) / gamma")
 
     private let plan: RunPlan
     private let graph: GraphSettings

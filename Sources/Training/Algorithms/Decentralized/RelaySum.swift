@@ -24,7 +24,8 @@ public struct RelaySum: MessageAlgorithm {
         summary: "models are relayed along a tree, all with equal weight",
         section: "Vogels et al. 2021", theorem: .decentralization, settings: [GraphSettings.graphFacts],
         options: Set<AlgorithmOption>.steps.union([.clock, .faults]), evaluates: .mean,
-        underFaults: "each worker averages the models that arrive").with(rule: "y_n = x_n - gamma g_n(x_n); x_n = mean of the newest y_j that have reached worker n")
+        underFaults: "each worker averages the models that arrive"
+    ).with(rule: "y_n = x_n - gamma g_n(x_n); x_n = mean of the newest y_j that have reached worker n")
 
     private let plan: RunPlan
     private let tree: SpanningTree

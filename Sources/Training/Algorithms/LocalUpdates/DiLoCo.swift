@@ -17,7 +17,8 @@ public struct DiLoCo: MessageAlgorithm {
             PeriodicAverage.setting, SettingFacts("step", default: "0.7", "eta, the outer step size"),
             SettingFacts("momentum", default: "0.9", "mu, the outer momentum, from 0 to below 1"),
         ],
-        options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean).with(rule: "after H local steps from x: D = x - mean of x_n; v = mu v + D; x -= eta (D + mu v)")
+        options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean
+    ).with(rule: "after H local steps from x: D = x - mean of x_n; v = mu v + D; x -= eta (D + mu v)")
 
     private let average: PeriodicAverage
     private let outerStep: Float

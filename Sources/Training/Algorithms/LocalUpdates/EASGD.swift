@@ -21,7 +21,8 @@ public struct EASGD: ServerAlgorithm {
             SettingFacts(
                 "beta", default: "0.9", "N alpha, how far the centre moves towards the workers' models, at most 1"),
         ],
-        options: Set<AlgorithmOption>.steps.union([.clock]), evaluates: .window, isRacing: true).with(rule: "x_n -= gamma g_n(x_n); periodically: e = alpha (x_n - c); x_n -= e; c += e on the server")
+        options: Set<AlgorithmOption>.steps.union([.clock]), evaluates: .window, isRacing: true
+    ).with(rule: "x_n -= gamma g_n(x_n); periodically: e = alpha (x_n - c); x_n -= e; c += e on the server")
 
     private let period: Int
     private let alpha: Float

@@ -11,7 +11,8 @@ public struct LocalSGD: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "local-sgd", summary: "workers make H steps alone, then average their models",
         section: "6.4; Stich 2019", theorem: .decentralization, settings: [PeriodicAverage.setting],
-        options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean).with(rule: "x_n -= gamma g_n(x_n); every H steps: x_n = mean of all x_n")
+        options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean
+    ).with(rule: "x_n -= gamma g_n(x_n); every H steps: x_n = mean of all x_n")
 
     private let average: PeriodicAverage
 

@@ -18,7 +18,8 @@ public struct SlowMomentum: MessageAlgorithm {
             SettingFacts("beta", default: "0.7", "slow momentum: how much of u is kept, from 0 to below 1"),
             SettingFacts("alpha", default: "1", "slow learning rate: multiplies the step at each average"),
         ],
-        options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean).with(rule: "after H local steps from x: u = beta u + (x - mean of x_n) / gamma; x -= alpha gamma u")
+        options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean
+    ).with(rule: "after H local steps from x: u = beta u + (x - mean of x_n) / gamma; x -= alpha gamma u")
 
     private let average: PeriodicAverage
     private let beta: Float

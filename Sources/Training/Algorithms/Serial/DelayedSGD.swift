@@ -18,7 +18,8 @@ public struct DelayedSGD: MessageAlgorithm {
                 "delay tau_t: `constant:TAU`, `uniform:LEAST-MOST`, `geometric:RATIO`, `cyclic:PERIOD` or `trace:FILE`")
         ],
         options: [.batchSize, .clipGradient, .warmUp, .stalenessOut, .updateLog, .computeTrace, .clock], isSerial: true,
-        automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)).with(rule: "x_(t+1) = x_t - gamma g(x_(t - tau_t))")
+        automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)
+    ).with(rule: "x_(t+1) = x_t - gamma g(x_(t - tau_t))")
 
     private let law: DelayLaw
     private let plan: RunPlan
@@ -83,16 +84,6 @@ public struct DelayedSGD: MessageAlgorithm {
     /// The loop for sparse gradients. It stores gradients instead of past models: at model version t, it computes the
     /// gradients of all steps that read version t.
     private func run(_ worker: RankWorker, _ rows: some PendingGradients, over communicator: Communicator) throws {
-        /// A step whose gradient is not applied yet.
-        struct Pending {
-            var delay = 0
-            var isFinite = true
-            /// For step t: the time at which the model reached version t, if the run keeps a log.
-            var seconds = 0.0
-            /// A linked list of the steps that read each version. For step t, `firstReader` is the first step that
-            /// reads version t, and `nextReader` is the next step that reads the same version as step t. -1 means none.
-            var (firstReader, nextReader) = (-1, -1)
-        }
         // `pending` and `rows` are ring buffers. `now` is the slot of step t, and `last` is the slot of the next step
         // whose rows will be chosen.
         var pending = [Pending](repeating: Pending(), count: history)
@@ -124,5 +115,16 @@ public struct DelayedSGD: MessageAlgorithm {
                 read: step.t - UInt64(delay), t: step.t, readSeconds: pending[place(now, minus: delay)].seconds)
             now = next(now)
         }
+    }
+
+    /// A step whose gradient is not applied yet.
+    private struct Pending {
+        var delay = 0
+        var isFinite = true
+        /// For step t: the time at which the model reached version t, if the run keeps a log.
+        var seconds = 0.0
+        /// A linked list of the steps that read each version. For step t, `firstReader` is the first step that
+        /// reads version t, and `nextReader` is the next step that reads the same version as step t. -1 means none.
+        var (firstReader, nextReader) = (-1, -1)
     }
 }

@@ -12,7 +12,8 @@ public struct GradientDescent: SharedAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gd", summary: "gradient descent: all workers sum the full gradient", section: "1.1, eq. 1.2",
         theorem: .gradientDescent,
-        ownOptions: [Options.run.lineSearch.facts], isSerial: true, batchSize: 1, order: .sequential).with(rule: "x -= gamma f'(x), the gradient over all rows")
+        ownOptions: [Options.run.lineSearch.facts], isSerial: true, batchSize: 1, order: .sequential
+    ).with(rule: "x -= gamma f'(x), the gradient over all rows")
 
     /// Whether to halve each step until the loss decreases enough.
     private let searches: Bool

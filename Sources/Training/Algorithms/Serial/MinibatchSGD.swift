@@ -16,7 +16,8 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
         theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.subtracting([.partition]).union([.clock]), isSerial: true,
         automaticStep: .forRows, order: .shuffleOnce,
-        stepSize: StepSize(nil, decay: 0.3)).with(rule: "x -= gamma g(x), with g the mean over B rows")
+        stepSize: StepSize(nil, decay: 0.3)
+    ).with(rule: "x -= gamma g(x), with g the mean over B rows")
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) {}
 

@@ -8,7 +8,8 @@ public import Platform
 public struct SerialReference: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "serial-reference", summary: "one worker computes what N data-parallel workers would",
-        section: "1.2.3", theorem: .stochasticGradient, options: Set<AlgorithmOption>.steps.union([.clock])).with(rule: "x -= gamma (1/N) sum_n g_n(x)")
+        section: "1.2.3", theorem: .stochasticGradient, options: Set<AlgorithmOption>.steps.union([.clock])
+    ).with(rule: "x -= gamma (1/N) sum_n g_n(x)")
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) {}
 

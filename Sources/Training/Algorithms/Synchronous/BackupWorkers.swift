@@ -14,7 +14,8 @@ public struct BackupWorkers: MessageAlgorithm {
         settings: [
             SettingFacts("take", default: nil, "m, how many of the N workers a step uses. Default: all but a tenth")
         ],
-        options: Set<AlgorithmOption>.steps.union([.clock]), isRacing: true).with(rule: "x -= gamma (mean of the g_n(x) that arrive first)")
+        options: Set<AlgorithmOption>.steps.union([.clock]), isRacing: true
+    ).with(rule: "x -= gamma (mean of the g_n(x) that arrive first)")
 
     private let take: Int
     private let fastest: FastestWorkers

@@ -14,7 +14,8 @@ public struct CSGD: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "csgd", summary: "data-parallel SGD with compressed gradients",
         section: "3.1.2, eq. 3.2, 3.3", theorem: .compression,
-        options: Set<AlgorithmOption>.steps.union([.collective, .codec, .errorFeedback, .allowBias, .clock])).with(rule: "x -= gamma Q((1/N) sum_n Q(g_n(x))) through servers; a ring compresses at every hop")
+        options: Set<AlgorithmOption>.steps.union([.collective, .codec, .errorFeedback, .allowBias, .clock])
+    ).with(rule: "x -= gamma Q((1/N) sum_n Q(g_n(x))) through servers; a ring compresses at every hop")
 
     private let compressed: CompressedExchange
 

@@ -12,7 +12,8 @@ public struct ECSGD: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "ec-sgd", summary: "csgd with error feedback wherever something is compressed",
         section: "3.3, eq. 3.8 to 3.12; Tang et al. 2019b", theorem: .errorCompensation,
-        options: Set<AlgorithmOption>.steps.union([.collective, .codec, .clock])).with(rule: "as csgd, but each sender of v sends Q(v + e), and keeps the error e = v + e - Q(v + e)")
+        options: Set<AlgorithmOption>.steps.union([.collective, .codec, .clock])
+    ).with(rule: "as csgd, but each sender of v sends Q(v + e), and keeps the error e = v + e - Q(v + e)")
 
     private let compressed: CompressedExchange
 

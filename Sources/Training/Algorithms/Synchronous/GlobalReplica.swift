@@ -14,7 +14,8 @@ public struct GlobalReplica: MessageAlgorithm {
         name: "global-replica",
         summary: "servers apply the summed gradient and return the model",
         section: "2.1.2, third", theorem: .stochasticGradient,
-        options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock])).with(rule: "x -= gamma (1/N) sum_n g_n(x), on the servers")
+        options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock])
+    ).with(rule: "x -= gamma (1/N) sum_n g_n(x), on the servers")
 
     private let collective: AllReduceAlgorithm
     private let compressed: CompressedExchange?

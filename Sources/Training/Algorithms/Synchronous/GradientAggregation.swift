@@ -9,7 +9,8 @@ public struct GradientAggregation: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gradient-aggregation", summary: "data-parallel SGD: every worker applies the same gradient",
         section: "2.1.2, first", theorem: .stochasticGradient,
-        options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock])).with(rule: "x -= gamma (1/N) sum_n g_n(x)")
+        options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock])
+    ).with(rule: "x -= gamma (1/N) sum_n g_n(x)")
 
     private let collective: AllReduceAlgorithm
     /// Sends sparse gradients without their zeros; nil if plain vectors are sent.

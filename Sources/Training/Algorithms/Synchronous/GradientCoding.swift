@@ -15,7 +15,8 @@ public struct GradientCoding: MessageAlgorithm {
         summary: "exact gradients without waiting for the slowest workers",
         section: "Tandon et al. 2017", theorem: .stochasticGradient,
         settings: [SettingFacts("tolerate", default: "1", "k, how many of the N workers may be late; less than N")],
-        options: Set<AlgorithmOption>.steps.union([.clock]), isRacing: true).with(rule: "x -= gamma (1/N) sum_n g_n(x), decoded from the first answers")
+        options: Set<AlgorithmOption>.steps.union([.clock]), isRacing: true
+    ).with(rule: "x -= gamma (1/N) sum_n g_n(x), decoded from the first answers")
 
     private let tolerated: Int
     private let plan: RunPlan

@@ -13,7 +13,8 @@ public struct ModelAggregation: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "model-aggregation", summary: "every worker makes its own step, then models are averaged",
         section: "2.1.2, second", theorem: .stochasticGradient,
-        options: Set<AlgorithmOption>.steps.union([.collective, .clock])).with(rule: "x = (1/N) sum_n (x - gamma g_n(x))")
+        options: Set<AlgorithmOption>.steps.union([.collective, .clock])
+    ).with(rule: "x = (1/N) sum_n (x - gamma g_n(x))")
 
     private let collective: AllReduceAlgorithm
     private let plan: RunPlan

@@ -20,7 +20,8 @@ public struct SignedMomentum: SharedAlgorithm, MessageAlgorithm {
         settings: [SettingFacts("beta", default: "0.9", "how much of the momentum a step keeps, from 0 to below 1")],
         options: [.batchSize, .partition, .clipGradient, .warmUp, .collective, .clock],
         // `auto` is far too large: parameters move by gamma, however small their gradients are.
-        stepSize: StepSize(0.003, power: .inverse, growth: 0.01)).with(rule: "m = beta m + (1 - beta) (1/N) sum_n g_n(x); x -= gamma sign(m)")
+        stepSize: StepSize(0.003, power: .inverse, growth: 0.01)
+    ).with(rule: "m = beta m + (1 - beta) (1/N) sum_n g_n(x); x -= gamma sign(m)")
 
     private let beta: Float
     private let collective: AllReduceAlgorithm
