@@ -31,8 +31,7 @@ protocol PendingGradients {
     }
 
     @inline(__always) func choose(_ sampler: RowSampler, _ slot: Int) -> Int {
-        sampler.advance()
-        let row = sampler.chosen[0]
+        let row = sampler.nextRow()
         unsafe slots.pointer[slot].row = row
         unsafe step.prefetch(row..<row + 1)
         return unsafe step.coordinateCount(row)

@@ -59,7 +59,7 @@ internal import Synchronization
     }
 
     /// The `StepHorizon` for a rank at `step`. Unlimited if messages spread a stop request quickly enough.
-    func horizon(at step: UInt64) -> UInt64 {
+    @inline(never) func horizon(at step: UInt64) -> UInt64 {
         guard let latency = schedule.stopLatency, latency > 4 * StepHorizon.stride, !schedule.serverEnds else {
             return .max
         }

@@ -145,7 +145,12 @@ final class RankSchedule: Sendable {
     init(_ schedule: RankSchedule) { unsafe self.schedule = .passUnretained(schedule) }
 
     /// gamma of this rank's next step, which is step t of those that the schedule follows.
-    mutating func size(of t: UInt64) -> Float {
+    @inline(__always) mutating func size(of t: UInt64) -> Float {
+        if t < steps.upperBound, let constant { return constant }
+        return changedSize(of: t)
+    }
+
+    @inline(never) private mutating func changedSize(of t: UInt64) -> Float {
         if t >= steps.upperBound {
             let schedule = unsafe schedule!.takeUnretainedValue()
             let (next, end) = schedule.schedule(at: t)

@@ -213,13 +213,16 @@ public final class RankWorker: @unchecked Sendable {
 
     /// Records an update of the window's model: the gradient was computed at version `read` and applied as update `t`,
     /// so tau = t - `read`.
-    public func recordUpdate(read: UInt64, t: UInt64) { recordUpdate(read: read, t: t, part: 0) }
+    @inline(__always) public func recordUpdate(read: UInt64, t: UInt64) { recordUpdate(read: read, t: t, part: 0) }
 
     /// Records an update. `part` is the gradient's index if the update takes several gradients. An algorithm that
     /// stores old models itself passes `readSeconds`, the time at which the model reached version `read`.
-    func recordUpdate(read: UInt64, t: UInt64, part: Int = 0, readSeconds: Double? = nil) {
+    @inline(__always) func recordUpdate(read: UInt64, t: UInt64, part: Int = 0, readSeconds: Double? = nil) {
         recorder.recordUpdate(read: read, t: t)
-        if !recorder.notesTimes { return }
+        if recorder.notesTimes { recordTimes(read: read, t: t, part: part, readSeconds: readSeconds) }
+    }
+
+    @inline(never) private func recordTimes(read: UInt64, t: UInt64, part: Int, readSeconds: Double?) {
         recorder.recordTimes(
             minibatch: begun - 1, read: read, t: t, part: part,
             stepSize: run.countsOwnSteps ? stepSize : stepSize(ofUpdate: t),

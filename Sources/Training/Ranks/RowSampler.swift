@@ -71,22 +71,30 @@ public final class RowSampler: @unchecked Sendable {
     /// Chooses the next B rows.
     public func advance() {
         if chosen.isEmpty { chosen = [Int](repeating: 0, count: batchSize) }
-        for i in chosen.indices {
-            if left == 0 {
-                schedule.prepare(epoch: orders)
-                orders += 1
-                left = schedule.partition.rowCount
-                let beginning = beginsAnywhere ? schedule.beginning : (block: 0, row: 0)
-                block = beginning.block
-                rest = rows(ofBlock: block).dropFirst(beginning.row)
-            } else if rest.isEmpty {
-                block = (block + 1) % schedule.blockCount
-                rest = rows(ofBlock: block)
-            }
-            chosen[i] = rest.removeFirst()
-            left -= 1
+        for i in chosen.indices { chosen[i] = nextRow() }
+    }
+
+    /// The next row of the sequence. Does not change `chosen`.
+    @inline(__always) func nextRow() -> Int {
+        if left == 0 || rest.isEmpty { beginBlock() }
+        left &-= 1
+        let position = rest.removeFirst()
+        guard let own else { return position }
+        return Int(own[own.startIndex + position])
+    }
+
+    @inline(never) private func beginBlock() {
+        if left > 0 {
+            block = block + 1 == schedule.blockCount ? 0 : block + 1
+            rest = rows(ofBlock: block)
+            return
         }
-        if let own { for i in chosen.indices { chosen[i] = Int(own[own.startIndex + chosen[i]]) } }
+        schedule.prepare(epoch: orders)
+        orders += 1
+        left = schedule.partition.rowCount
+        let beginning = beginsAnywhere ? schedule.beginning : (block: 0, row: 0)
+        block = beginning.block
+        rest = rows(ofBlock: block).dropFirst(beginning.row)
     }
 
     private func rows(ofBlock block: Int) -> Range<Int> {

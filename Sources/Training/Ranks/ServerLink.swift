@@ -15,7 +15,7 @@ class ServerLink {
     /// Nil if whole vectors are sent.
     private let rows: SparseGradients?
     /// D(t).
-    private var read: UInt64 = 0
+    fileprivate final var read: UInt64 = 0
     /// The number of floats of a message.
     private var count: Int
 
@@ -175,8 +175,12 @@ final class SparseLink: ServerLink {
     }
 
     override func pull(beforePorts: Bool, when condition: ((WindowState) -> Bool)?) throws {
-        if readsAhead { return }
+        if !readsAhead { try pullNow(when: condition) }
+    }
+
+    @inline(never) private func pullNow(when condition: ((WindowState) -> Bool)?) throws {
         try readNext(when: condition)
+        read = reads[0]
         readsAhead = condition == nil
         // With dropped gradients, a read can be newer than the worker's last update.
         if readsAhead && isPlain && !algorithm.exchange.mayDrop { worker.readsBehindUpdates(from: reads[0]) }
@@ -193,27 +197,33 @@ final class SparseLink: ServerLink {
     }
 
     override func computeGradient() throws {
+        if steps.isSingleRow { return worker.note(finite: steps.computeRowAndChooseNext(sampler)) }
         worker.note(finite: steps.computeDerivatives())
         steps.chooseNext(sampler)
     }
 
     override func push(below bound: UInt64) throws {
         if !isPlain { return try pushParts() }
-        let (read, readsAhead) = (reads[0], readsAhead)
+        let (read, readsAhead) = (read, readsAhead)
         let wait = worker.beginWait()
         let (t, isUpdate) = try server.post(byteCount: 4 * steps.nextCount(0)) { _, t in
             worker.endWait(wait)
             let isTaken = t - read < bound
-            if isTaken { steps.descend(delayed.size(worker.stepSize(ofUpdate: t), tau: t - read), 0) }
-            if readsAhead { steps.readNext(0) }
+            let size = delayed.size(worker.stepSize(ofUpdate: t), tau: t - read)
+            if steps.isSingleRow && isTaken && readsAhead {
+                steps.descendRowAndReadNext(size)
+            } else {
+                if isTaken { steps.descend(size, 0) }
+                if readsAhead { steps.readNext(0) }
+            }
             return isTaken
         }
         record(read: read, t, isUpdate)
-        reads[0] = isUpdate ? t + 1 : t
+        self.read = isUpdate ? t + 1 : t
     }
 
     /// Pushes the oldest gradient in flight once the pipeline is full.
-    private func pushParts() throws {
+    @inline(never) private func pushParts() throws {
         let count = windows.count
         for chunk in 0..<count { oldReads[computed % pipelined * count + chunk] = reads[chunk] }
         computed += 1

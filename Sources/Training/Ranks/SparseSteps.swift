@@ -38,6 +38,11 @@ internal import Synchronization
     private let isShared: Bool
     /// The number of coordinates that the next minibatch reads.
     private var coordinateCount = 0
+    /// Whether a minibatch is one row, the model is one chunk, and one gradient is in flight. This is the default, and
+    /// has methods of its own: the loops over rows and chunks would take a sixth of the time.
+    let isSingleRow: Bool
+    /// The step on the only window, if `isSingleRow`.
+    private var target: LinearStep
     /// Access to the rows. The model of this step is never read.
     private let view: LinearStep
     /// The chunk of the model in each window, and the step on the window's vector.
@@ -66,6 +71,8 @@ internal import Synchronization
         coordinates = try PageBuffer(count: try problem.train.mostCoordinates(in: sampler.partition, plan.options))
         unsafe view = Self.view(problem, penalty, dither.pointer, model: coordinates.pointer)
         unsafe targets = Array(repeating: view, count: chunks.count)
+        unsafe target = view
+        isSingleRow = count == 1 && chunks.count == 1 && pipelined == 1
     }
 
     private static func view(
@@ -83,23 +90,54 @@ internal import Synchronization
         guard let floats = unsafe x.floats.baseAddress else { return }
         unsafe targets[chunk] = Self.view(
             problem, penalty, dither.pointer, model: floats - chunks[chunk].range.lowerBound)
+        unsafe target = targets[chunk]
+    }
+
+    // MARK: Single rows
+
+    /// `computeDerivatives`, then `chooseNext`, if `isSingleRow`.
+    @inline(__always) func computeRowAndChooseNext(_ sampler: RowSampler) -> Bool {
+        let current = unsafe rows.pointer[next]
+        var derivative = unsafe view.prediction(current, from: coordinates.pointer)
+        let isFinite = unsafe view.differentiate(current, &derivative)
+        unsafe derivatives.pointer[next] = isFinite ? derivative : 0
+        next ^= 1
+        let row = sampler.nextRow()
+        unsafe rows.pointer[next] = row
+        coordinateCount = prefetch(row)
+        return isFinite
+    }
+
+    /// `descend`, then `readNext`, if `isSingleRow`. The caller holds the lock.
+    @inline(__always) func descendRowAndReadNext(_ stepSize: Float) {
+        let (step, row, following) = unsafe (target, rows.pointer[next ^ 1], rows.pointer[next])
+        if isShared {
+            unsafe step.claim(row)
+            unsafe step.claim(following)
+        }
+        let share = divisor == 1 ? stepSize : stepSize / divisor
+        unsafe step.apply(row, derivative: derivatives.pointer[next ^ 1], stepSize: share)
+        _ = unsafe step.read(following, into: coordinates.pointer) as Int
     }
 
     // MARK: Without a lock
 
+    /// Prefetches a row, and returns the number of its coordinates.
+    @inline(__always) private func prefetch(_ row: Int) -> Int {
+        let data = unsafe view.rows
+        let start = unsafe data.rowOffsets[row]
+        unsafe prefetchRow(data.indices + start, data.values + start, data.rowOffsets[row &+ 1] &- start)
+        unsafe prefetchForReading(data.labels + row)
+        return unsafe view.coordinateCount(row)
+    }
+
     /// Chooses the rows of the next minibatch, and prefetches the data that the hardware cannot predict.
     func chooseNext(_ sampler: RowSampler) {
-        sampler.advance()
-        let (data, rows) = unsafe (view.rows, rows.pointer + next &* count)
+        let rows = unsafe rows.pointer + next &* count
         var sum = 0
         for i in 0..<count {
-            let row = sampler.chosen[i]
-            unsafe rows[i] = row
-            let start = unsafe data.rowOffsets[row]
-            let length = unsafe data.rowOffsets[row &+ 1] &- start
-            unsafe prefetchRow(data.indices + start, data.values + start, length)
-            unsafe prefetchForReading(data.labels + row)
-            sum += unsafe view.coordinateCount(row)
+            unsafe rows[i] = sampler.nextRow()
+            sum += unsafe prefetch(rows[i])
         }
         coordinateCount = sum
         if chunks.count > 1 { cutNext() }
@@ -130,7 +168,7 @@ internal import Synchronization
     }
 
     /// The number of coordinates in a chunk that the next minibatch reads.
-    func nextCount(_ chunk: Int) -> Int {
+    @inline(__always) func nextCount(_ chunk: Int) -> Int {
         if chunks.count == 1 { return coordinateCount }
         return (0..<count).reduce(hasIntercept(chunk) ? count : 0) { $0 + (nonzeros($1, next, chunk)?.count ?? 0) }
     }
