@@ -20,10 +20,13 @@ struct BlankRuns: ~Copyable {
         var count = 0
         var isBlank = true
         var isQuoted = false
+        var lastQuote: Int?
         let last = range.last.map { unsafe text[$0] == UInt8(ascii: "\r") } ?? false
         for k in last ? range.dropLast() : range {
             let byte = unsafe text[k]
-            if byte == UInt8(ascii: "\"") && (isBlank || isQuoted) { isQuoted.toggle() }
+            if byte == UInt8(ascii: "\"") && (isBlank || isQuoted || lastQuote == k - 1) {
+                (isQuoted, lastQuote) = (!isQuoted, k)
+            }
             let isSeparator = !isQuoted && isBlankByte(byte)
             if isBlank && !isSeparator { count += 1 }
             isBlank = isSeparator
