@@ -12,7 +12,7 @@ public struct SweepSection: OptionSection {
     public let f = count(
         "f", value: "factor", in: 1...Int.max, "Factor from one size to the next. Default: 4.", .benchmarks)
     public let n = count(
-        "n", in: 1...1_000_000, "Timed iterations per size. Default: as many as take a tenth of a second.",
+        "n", in: 1...1_000_000, "Timed iterations per size. Default: depends on the benchmark.",
         .benchmarks)
     public let w = count("w", in: 0...1_000_000, "Untimed warm-up iterations per size. Default: 5.", .benchmarks)
     public let c = count(

@@ -63,7 +63,7 @@ public struct ToolSection: OptionSection {
     // For `relaxed predict` and `relaxed data info`.
     public let write = choice(
         "write", "what", ["labels", "scores", "probabilities"],
-        "What --out gets for each row: labels (default), scores or probabilities. Multiclass models write "
+        "Output per row in --out: labels (default), scores or probabilities. Multiclass models write "
             + "one score per class, in label order.", [.predict])
     public let top = count(
         "top", in: 0...1_000_000_000,

@@ -29,7 +29,7 @@ public final class CountSketchCodec: SummedCodec {
         section: "Charikar et al. 2002",
         settings: [
             SettingFacts("rows", default: "5", "rows of the table, 1 to 255"),
-            SettingFacts("width", default: nil, "floats in a row. Default: d / 50"),
+            SettingFacts("width", default: nil, "floats per row. Default: d / 50"),
             SettingFacts("recover", default: "all", "estimates to keep: `all` or the largest (`top-k`)"),
             SettingFacts("k", default: nil, "with `top-k`: number of estimates to keep. Default: d / 100"),
         ],

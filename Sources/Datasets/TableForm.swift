@@ -73,7 +73,7 @@ struct TableForm {
         isDecimalKnown = true
     }
 
-    /// The same form with the decimal mark that later lines have shown.
+    /// A copy that uses the decimal mark detected in later lines.
     func with(decimal: DecimalMark, _ options: DenseReader.Options) -> TableForm {
         TableForm(self, syntax: CSVSyntax(separator: syntax.separator, decimal: decimal, options: options))
     }

@@ -161,7 +161,7 @@ internal import Platform
             let recurring = first.indices.count { k in !first[k].isEmpty && rows.contains { $0[k] == first[k] } }
             if 2 * recurring <= first.count { return true }
             notes.append(
-                "the first line is read as data, because other rows have the same texts; \(option) yes changes that")
+                "the first line is read as data, because its values recur in other rows; \(option) yes changes that")
             return false
         }
         let numbered = first.indices.filter { isNumber(first[$0]) }

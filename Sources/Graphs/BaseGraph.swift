@@ -95,7 +95,7 @@ public struct BaseGraph: Graph {
     private static func simple(_ ranks: [Int], _ k: Int) -> [Round] {
         if let rounds = hyperHypercube(ranks, k) { return rounds }
         let n = ranks.count
-        // Parts V_l, each of a_l groups of (k+1)^p_l ranks.
+        // Split the ranks into parts. Part V_l has a_l groups, and each group has (k+1)^p_l ranks.
         var parts: [[[Int]]] = []
         var rest = ranks[...]
         for (a, size) in digits(n, base: k + 1) {

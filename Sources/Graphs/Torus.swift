@@ -18,7 +18,7 @@ public struct Torus: Graph {
         guard workers.isMultiple(of: given), given > 1, workers / given > 1 else {
             throw InputError(
                 at: settings.place, found: "torus for \(workers) workers in \(given) rows",
-                expected: "a number that is rows times columns, both at least 2 (for one row, use ring)")
+                expected: "N = rows * columns, both at least 2 (for one row, use ring)")
         }
         self.workers = workers
         rows = given

@@ -237,7 +237,8 @@ internal import Synchronization
         // A settled turn is taken, slept through or passed over, or its place already holds a later turn.
         let isSettled = found != word(turn, Self.waits) && found >= word(turn, Self.isTaken)
         if isSettled { return }
-        // The turn's thread waits, or has not written to its place yet. Only the thread whose exchange succeeds advances `serving`.
+        // The thread that holds this turn is waiting, or has not written to its place yet.
+        // Only the thread whose exchange succeeds advances `serving`.
         let absent = unsafe place.pointee.value.compareExchange(
             expected: found, desired: word(turn, Self.isPassedOver), ordering: .sequentiallyConsistent)
         if !absent.exchanged { return }

@@ -163,8 +163,8 @@ import Testing
                         squares += error * error / Double(draws)
                     }
                 }
-                // Without bias, the sum of the squared means is the variance of the mean. Four standard errors of that
-                // are 0.9.
+                // For an unbiased codec, the expected sum of squared means equals the variance of the mean.
+                // The tolerance of 0.9 is four standard errors.
                 let bias = mean.reduce(0) { $0 + $1 * $1 }
                 #expect(bias <= 1.9 * squares / Double(draws) + 1e-10, "\(s) levels")
             }

@@ -262,7 +262,7 @@ import Testing
         ("Report,,\na,b,c\nu,v,p\nu,v,p\n", "a=u b=v c=p", 2, "is a title"),
         (",0,1\n0,5.5,0\n1,3.5,1\n", "Unnamed: 0 0 1", 2, "pandas"),
         ("0,1,2\n5.5,2,1\n3.5,1,0\n", "1 2 3", 3, "--header yes"),
-        ("p,x\ne,x\np,b\n", "1=e 1=p 2=b 2=x", 3, "same texts"),
+        ("p,x\ne,x\np,b\n", "1=e 1=p 2=b 2=x", 3, "values recur"),
         ("op,x\nsum,2\nmax,1\nsum,3\n", "op=max op=sum x", 3, ""),
         ("a;y\n999;0\n1.036;1\n", "a y", 2, "1.036 is read with a decimal point"),
         ("m,y\n5kg,0\n6kg,1\n7kg,1\n", "m=5kg m=6kg m=7kg y", 3, "quantities"),

@@ -266,8 +266,8 @@ import Testing
 
     @Test func `what a graph cannot be is said in a line`() throws {
         for (name, workers, words) in [
-            ("rin", 4, "did you mean ring?"), ("hypercube", 6, "a power of 2"), ("torus", 7, "rows times columns"),
-            ("torus:rows=3", 8, "rows times columns"), ("ring:k=2", 4, "no settings"),
+            ("rin", 4, "did you mean ring?"), ("hypercube", 6, "a power of 2"), ("torus", 7, "rows * columns"),
+            ("torus:rows=3", 8, "rows * columns"), ("ring:k=2", 4, "no settings"),
             ("random-regular:degree=3", 5, "even"),
             ("erdos-renyi:probability=0.001", 50, "larger probability"), ("base:k=0", 5, "k to be"),
             ("file", 3, "file:PATH"), ("file:/nowhere", 3, "/nowhere"), ("disconnected", 1, "at least 2"),

@@ -150,7 +150,8 @@ import Testing
     }
 
     @Test(arguments: clocks) func `a condition still holds when the window is read`(clock: FabricClock) throws {
-        // Two ranks read while two others write. A read may have to wait for the other one's port, and meanwhile there are more updates.
+        // Two ranks read while two others write. One reader may have to wait while the other occupies the port,
+        // and more updates arrive meanwhile.
         let fabric = try Fabric(count: 5, clock: clock)
         try fabric.openWindow(.parameters, on: 4, count: 100)
         let found = try fabric.run { communicator -> [UInt64] in

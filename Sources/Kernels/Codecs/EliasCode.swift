@@ -137,7 +137,8 @@ public enum EliasCode {
 @safe public struct EliasTables: ~Copyable {
     /// For each number below 256: its code, plus its code's length times 2^16.
     let codes: UnsafeMutablePointer<UInt32>
-    /// For each value of the next 12 bits: 16 * n + length for the number n whose code they begin with; 0 if that code is longer than 12 bits.
+    /// Decoding table, indexed by the next 12 bits. An entry is 16 * (decoded number) + (code length), or 0 if the
+    /// code is longer than 12 bits.
     let numbers: UnsafeMutablePointer<UInt16>
     static let numberBits: UInt64 = 12
 

@@ -131,7 +131,7 @@ public import SwitchModel
 
     /// Moves the rank's clock to `time`. Returns after all turns ordered before (`time`, `rank`) have run.
     func advance(_ rank: Int, to time: Double) {
-        // While no time passes the rank continues, even if others could.
+        // If the time does not advance, this rank keeps running, even if other ranks are ready.
         if unsafe failure.isOver || time == states[rank].seconds { return }
         unsafe states[rank].seconds = time
         let turn = ReadyQueue.Entry(time: time, rank: rank)

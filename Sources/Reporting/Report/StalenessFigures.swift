@@ -33,7 +33,7 @@ extension ReportFigures {
         axis.tics = counts.count <= 12 ? counts.map(Double.init) : []
         var figure = Figure(
             "staleness-workers", title: "Mean staleness against the number of workers",
-            caption: "Error bars are ± one standard error: over seeds, or of the mean itself for a single run.",
+            caption: "Error bars are ± one standard error: across seeds, or within the run if there is only one.",
             x: axis, y: .init("mean tau (updates)", least: 0), .curves(counts.last ?? 0 > 1 ? curves : []))
         figure.table = table(more: ",standardError") { staleness in
             let error = staleness.parts.map { JSONOutput.number($0.total.standardErrorUpdates) } ?? ""

@@ -125,8 +125,8 @@ struct BatchLength {
         (self.rows, self.speedup, self.heaviestShare) = (rows, speedup, heaviestShare)
     }
 
-    /// Chooses the fastest power of two. In longer batches workers wait for each other less often, but components merge, until one has nearly all
-    /// rows.
+    /// Chooses the fastest batch size among the powers of two. With larger batches, workers wait for each other less
+    /// often, but components merge until one has nearly all rows.
     init(_ data: SparseDataset, order: UnsafePointer<UInt32>, count: Int, workers: Int) throws(InputError) {
         var graph = try ConflictGraph(features: data.featureCount)
         var best = Self.allInOne

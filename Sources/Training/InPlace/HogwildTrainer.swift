@@ -70,7 +70,7 @@ final class HogwildTrainer: Engine, @unchecked Sendable {
             found.trial = zip(names, rates).map { .init(layout: $0, rowsPerSecond: $1) }
         } else if isOpen && !choice.candidates.isEmpty {
             found.reason =
-                (found.reason ?? "") + "; merging replicas as often as they need would take most of the time"
+                (found.reason ?? "") + "; merging replicas often enough would take most of the time"
         }
         if let best {
             let (layout, plan, period) = candidates[best]

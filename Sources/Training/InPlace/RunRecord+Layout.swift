@@ -70,7 +70,7 @@ extension RunRecord.Layout {
                 merges == 0
                 ? ", merged before each evaluation"
                 : """
-                , at the end of the run merged every \(.count(rows)) rows of a worker; merging took \(.share(share)) of \
+                , final merge period \(.count(rows)) rows per worker; merging took \(.share(share)) of \
                 the time
                 """
         }

@@ -19,7 +19,8 @@ public struct GraphSettings: Sendable {
         graphFacts,
         SettingFacts(
             "weights", default: "standard",
-            "`uniform`, `metropolis`, `lazy`, `fastest` or `standard`: the graph's own, else uniform for equal degrees, else metropolis"
+            "`uniform`, `metropolis`, `lazy`, `fastest` or `standard` "
+                + "(the graph's own, or uniform if regular, metropolis if not)"
         ),
         SettingFacts("anyway", default: "no", "`yes` allows graphs with rho = 1, on which models never agree"),
     ]
@@ -78,7 +79,7 @@ public struct GraphSettings: Sendable {
             throw InputError(
                 at: settings.place,
                 found: "\(choice.description) of \(run.workers) workers, which are not all connected",
-                expected: "a graph with a path from each worker to each other, so that models can agree")
+                expected: "a graph with a path from each worker to all others, so that models can agree")
         }
         return (graph, max(1, diameter))
     }

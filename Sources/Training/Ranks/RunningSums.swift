@@ -72,7 +72,7 @@ struct RunningSums {
                 messages[place].withMutableSpan { message in
                     var given = given.mutableSpan
                     for i in 0..<count {
-                        // The targets split what remains after this worker keeps its part, rounded to a float.
+                        // This worker keeps its part, rounded to a float. The targets share the rest equally.
                         let share = (Double(sum[i]) - Double(kept * sum[i])) / Double(reached.count)
                         given[i] += share
                         let upper = Float(given[i])

@@ -41,7 +41,7 @@ internal import Synchronization
     /// Whether a minibatch is one row, the model is one chunk, and one gradient is in flight. This is the default, and
     /// has methods of its own: the loops over rows and chunks would take a sixth of the time.
     let isSingleRow: Bool
-    /// The step on the only window, if `isSingleRow`.
+    /// A copy of `targets[0]` for the fast path (`isSingleRow`).
     private var target: LinearStep
     /// Access to the rows. The model of this step is never read.
     private let view: LinearStep

@@ -250,7 +250,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
                 coded.speedUp > 1.05
                     ? "\(coded.title) makes iterations \(Quantity.number(coded.speedUp, digits: 3)) times as fast"
                     : "compression does not make iterations faster"
-                        + (chosen.row.candidate.relaxation == .compression ? ", but fewer are needed" : ""))
+                        + (chosen.row.candidate.relaxation == .compression ? ", but needs fewer of them" : ""))
         }
         if let exact = best(.none)?.row.slowedBy {
             let gaining = lines.filter { !$0.isSynchronous && ($0.row.slowedBy ?? exact) < 0.8 * exact }

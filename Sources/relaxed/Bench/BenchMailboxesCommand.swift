@@ -14,7 +14,7 @@ struct BenchMailboxesCommand: VerbCommand {
         more: """
             communicator: messages in one direction, as in collectives. round-trip: a message there and back. window: \
             updates of a vector that the other worker reads, as in asynchronous algorithms. time is the mean time of a \
-            message, round trip or update. rate counts its bytes once. Records and CSV files also have the library's \
+            message, round trip or update. rate is size / time. Records and CSV files also have the library's \
             standalone mailboxes: ring, ring-round-trip, one-slot-round-trip and latest-value.
             """)
 

@@ -109,7 +109,7 @@ extension GivenOptions {
                 let nearest = ["none", "measured"].nearest(to: codecTime).map { "; did you mean \($0)?" } ?? ""
                 throw InputError(
                     at: place, found: error.found,
-                    expected: "none, measured, or per megabyte \(TimeText.forms)\(nearest)")
+                    expected: "none, measured, or the cost of one megabyte: \(TimeText.forms)\(nearest)")
             }
         }
     }

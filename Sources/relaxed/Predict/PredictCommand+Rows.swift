@@ -34,7 +34,7 @@ extension PredictCommand {
         if rows.countsFromZero {
             given.note(
                 "\(rows.name): features count from 0"
-                    + (fromZero ? ", as in training" : ", but the model's count from 1"))
+                    + (fromZero ? ", as in training" : ", but the model counts them from 1"))
         }
         return rows
     }

@@ -61,7 +61,7 @@ struct OptionsTests {
         ("train data --algorithm csgd --clock virtual --compute soon", "--compute: found \"soon\""),
         ("train data --max-seconds 2hours", "--max-seconds: found \"2hours\""),
         ("staleness data --max-seconds 1.5.", "--max-seconds: found \"1.5.\""),
-        ("train data --algorithm csgd --clock virtual --codec-time 5x", "none, measured, or per megabyte a time"),
+        ("train data --algorithm csgd --clock virtual --codec-time 5x", "or the cost of one megabyte: a time"),
         ("train data --algorithm csgd --clock virtual --codec-time mesured", "did you mean measured?"),
         ("simulate --pattern asgd --workers 2 --megabytes 1 --compute nan", "--compute: found \"nan\""),
         ("bench collectives --clock virtual --workers 2 --compute 1sec", "--compute: found \"1sec\""),

@@ -77,8 +77,8 @@ import Testing
         }
     }
 
-    /// The counts are below and above the size from which a sample is taken, and a little more than a block. There are
-    /// more ties than elements to choose, so that the residual has some of them, too.
+    /// Tests three sizes: below the sampling threshold, above it, and just over one block. There are more ties than
+    /// elements to choose, so some ties stay in the residual.
     @Test(arguments: [70, 4_500, SparseSelection.block + 3_000])
     func `what was chosen is not of the residual, which is added at the next choice`(count: Int) throws {
         try checkResidual(count: count, .baseline)

@@ -18,7 +18,7 @@ public struct Cyclades: SharedAlgorithm {
         section: "Pan et al. 2016", theorem: .stochasticGradient, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
-    ).with(rule: "x -= gamma g(x), with g of one row; concurrent rows share no feature")
+    ).with(rule: "x -= gamma g(x), one row per step; concurrent rows share no feature")
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts, isLinear: true)

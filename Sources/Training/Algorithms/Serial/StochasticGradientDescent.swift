@@ -9,7 +9,7 @@ public struct StochasticGradientDescent: InPlaceAlgorithm {
         name: "sgd", summary: "serial SGD along gradients of single rows", section: "1.2, eq. 1.10",
         theorem: .stochasticGradient, isSerial: true,
         automaticStep: .forRows, batchSize: 1, order: .shuffleOnce, stepSize: StepSize(nil, decay: 0.3)
-    ).with(rule: "x -= gamma g(x), with g of one row")
+    ).with(rule: "x -= gamma g(x), one row per step")
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts)
