@@ -13,7 +13,11 @@ struct RatingColumns {
     /// Columns whose names suit the same role equally well.
     private var ambiguous: [Int] = []
 
-    var hasUserAndItem: Bool { user != nil && item != nil }
+    /// Whether the words of a comment name all three columns. Prose such as `MovieLens user ratings` does not.
+    static func areNamed(by words: [String]) -> Bool {
+        let names = Set(words.map { $0.lowercased().filter(\.isLetter) })
+        return [users, items, ratings].allSatisfy { role in role.contains { !names.isDisjoint(with: [$0, $0 + "id"]) } }
+    }
 
     private static let ratings = [
         "rating", "stars", "score", "grade", "overall", "rate", "vote", "preference", "points",
@@ -34,17 +38,21 @@ struct RatingColumns {
     init(_ fields: [String]) {
         let names = fields.map { $0.lowercased() }
         var rivals: [Int] = []
+        func isID(_ k: Int) -> Bool { names[k].hasSuffix("id") }
         func first(_ words: [String]) -> Int? {
             if let exact = names.indices.first(where: { !isTaken($0) && words.contains(names[$0]) }) { return exact }
             let matches = names.indices.filter { k in
                 !isTaken(k) && !Self.never.contains { names[k].contains($0) && !names[k].hasPrefix("review") }
                     && words.contains { names[k].contains($0) }
             }
+            // `rating_id` holds no ratings, and `uuid` no users.
+            let usable = matches.filter { words == Self.ratings ? !isID($0) : !["uuid", "guid"].contains(names[$0]) }
+            guard let match = usable.first, !isID(match) else { return usable.first }
             // `user_id` is a better match than `user_age`.
-            let ids = matches.filter { names[$0].hasSuffix("id") }
-            let best = ids.isEmpty ? matches : ids
-            if best.count > 1 { rivals = best }
-            return best.first
+            let alike = usable.filter { k in words.contains { names[k].contains($0) && names[match].contains($0) } }
+            if let id = alike.first(where: isID) { return id }
+            if alike.count > 1 { rivals = alike }
+            return match
         }
         func isTaken(_ k: Int) -> Bool { k == rating || k == user || k == item }
         rating = first(Self.ratings)

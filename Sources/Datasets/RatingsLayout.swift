@@ -179,7 +179,7 @@ private struct FirstLines {
         skipTitles()
         // NumPy writes the header as a comment.
         if let comment, let first = rows.first, comment.fields.count == first.fields.count,
-            RatingColumns(comment.fields).hasUserAndItem,
+            RatingColumns.areNamed(by: comment.fields),
             !RatingColumns(first.fields).isLikely(first.fields, rating: nil)
         {
             rows.insert(Row(start: first.start, end: first.start, fields: comment.fields), at: 0)

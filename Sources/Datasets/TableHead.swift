@@ -136,9 +136,10 @@ internal import Platform
                 titles.append((line(lines[k]), words))
                 continue
             }
-            if titles.isEmpty || words.contains(where: { isNumber($0) || isMissing($0) }) { return 0 }
+            if titles.isEmpty || words.contains(where: isNumber) { return 0 }
             let isAboveNumbers = (try? self.fields(of: lines[k + 1]))?.contains(where: isNumber) ?? false
             let areSingle = fieldCount > 2 && titles.allSatisfy { $0.words.count == 1 }
+            if !areSingle && words.contains(where: isMissing) { return 0 }
             guard isAboveNumbers && !fields.dropFirst().contains("") || areSingle else { return 0 }
             notes += titles.map {
                 "line \($0.line) is left out: \(TextLines.shown($0.words.joined(separator: " "))) is a title"
@@ -158,7 +159,11 @@ internal import Platform
         if number == nil {
             if next.contains(where: isNumber) { return true }
             let rows = lines.prefix(200).compactMap(row)
-            let recurring = first.indices.count { k in !first[k].isEmpty && rows.contains { $0[k] == first[k] } }
+            // A column of check boxes has only its own name or nothing, so it does not count.
+            let recurring = first.indices.count { k in
+                let values = Set(rows.map { $0[k] }).subtracting([""])
+                return values.count > 1 && values.contains(first[k])
+            }
             if 2 * recurring <= first.count { return true }
             notes.append(
                 "the first line is read as data, because its values recur in other rows; \(option) yes changes that")
@@ -168,7 +173,8 @@ internal import Platform
         let counts = numbered.compactMap { Int32(first[$0]).map(Int.init) }
         guard counts.count > 1, counts.elementsEqual(counts[0]..<counts[0] + numbered.count) else { return false }
         // pandas numbers unnamed columns from 0, after an empty field for the index.
-        if first[0].isEmpty && first[1] == "0" && Int(next[0]) != nil {
+        let index = first[0].isEmpty && first[1] == "0" ? lines.prefix(200).compactMap(row).map { Int($0[0]) } : [nil]
+        if !index.contains(nil) && Set(index).count == index.count {
             notes.append("the first line is read as column names, as pandas writes them; \(option) no changes that")
             return true
         }

@@ -49,8 +49,8 @@ struct WrittenNumber {
             unsafe rest.skipBlanks()
         }
         if isInBrackets && isSigned { return nil }
-        if unsafe isNegative && unit != .none && rest.isEmpty {
-            // The accounting format of spreadsheets writes 0 as `$ -`.
+        if unsafe isNegative && unit != .none && rest.isEmpty && !(65...90).contains(text[0] & 0xDF) {
+            // The accounting format of spreadsheets writes 0 as `$ -`. `CAD-` is more likely a category.
             (self.value, self.unit, self.remainder) = (0, unit, 0)
             return
         }

@@ -42,6 +42,9 @@ enum UntypedValue: Codable, Sendable, Equatable {
 
     /// Converts a value to another type with the same JSON. Returns nil if the JSON does not fit that type.
     static func convert<Target: Decodable>(_ value: some Encodable, to type: Target.Type) -> Target? {
-        try? JSONDecoder().decode(type, from: JSONEncoder().encode(value))
+        let encoder = JSONEncoder()
+        encoder.nonConformingFloatEncodingStrategy = .convertToString(
+            positiveInfinity: "inf", negativeInfinity: "-inf", nan: "nan")
+        return try? JSONDecoder().decode(type, from: encoder.encode(value))
     }
 }

@@ -44,7 +44,7 @@ extension TextLines {
         return rows.lazy.map { row in
             guard let places, places.allSatisfy(row.fields.indices.contains) else { return row }
             let others = row.fields.indices.dropFirst(places.min()!).filter {
-                places.count < columns.count && !places.contains($0) && Double(row.fields[$0]) != nil
+                places.count < columns.count && !places.contains($0) && row.fields[$0].contains(where: \.isNumber)
             }
             return Row(line: row.line, fields: (places + others).map { row.fields[$0] })
         }

@@ -258,6 +258,9 @@ import Testing
     }
 
     @Test(arguments: [
+        ("Glass,,\nRI,Na,Mg\n1,2,3\n4,5,6\n", "RI Na Mg", 2, "is a title"),
+        ("milk,tea,y\nmilk,,no\n,tea,no\n", "milk=milk tea=tea y=no", 2, ""),
+        ("k,n\nCAD-,1\nCAD-,2\n", "k=CAD- n", 2, ""),
         ("Report,\nx,y\n5,0\n3,1\n", "x y", 2, "is a title"),
         ("Report,,\na,b,c\nu,v,p\nu,v,p\n", "a=u b=v c=p", 2, "is a title"),
         (",0,1\n0,5.5,0\n1,3.5,1\n", "Unnamed: 0 0 1", 2, "pandas"),

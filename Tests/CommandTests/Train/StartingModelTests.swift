@@ -101,7 +101,7 @@ struct StartingModelTests {
             ("wide --model-in linear", ["--model-in linear: found a model with 20 features, expected 21"]),
             ("groups --model-in linear", ["groups: found labels 1, 2, expected the model's labels 1 and -1"]),
             ("data --model-in linear --objective hinge", ["found a model with logistic loss, expected hinge"]),
-            ("data --model-in linear --no-intercept", ["found a model with an intercept, expected none"]),
+            ("data --model-in linear --no-intercept", ["found a model with an intercept, expected no intercept"]),
             ("data --model-in network", ["--model-in network: found a model for dense rows", "libsvm"]),
             ("data --model-in data", ["data:1: "]), ("data --model-in nosuch", ["nosuch: found no such file"]),
             ("data --model-in linear --gradient-out linear", ["--gradient-out linear: found the file of --model-in"]),
