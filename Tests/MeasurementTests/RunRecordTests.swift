@@ -31,7 +31,7 @@ func propertiesWithoutValue(_ value: Any) -> [String] {
         #expect(Set(object.keys) == ["name", "messages", "lost", "missing", "stoppedSteps", "effect", "weights"])
         #expect(object["weights"] as? [Int] == [1, 2])
         let read = try JSONDecoder().decode(RunRecord.Faults.self, from: json)
-        #expect(read != faults && read.messages == 9 && read.figures.all.isEmpty)
+        #expect(read == faults && read.figures["weights"] == [1, 2])
     }
 
     @Test func `the losses of the workers' models have the standard deviation of all of them`() {
