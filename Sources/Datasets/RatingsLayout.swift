@@ -177,6 +177,12 @@ private struct FirstLines {
             rows.append(Row(start: begin, end: unsafe cursor.p - base, fields: fields))
         }
         skipTitles()
+        // A line of units below the header leaves the columns of names empty.
+        if rows.count > 2, rows[1].fields.count(where: { $0.isEmpty || $0 == "-" }) > 1,
+            rows.prefix(2).allSatisfy({ !$0.fields.joined().contains(where: \.isNumber) })
+        {
+            rows[0...1] = [Row(start: rows[0].start, end: rows[1].end, fields: rows[0].fields)]
+        }
         // NumPy writes the header as a comment.
         if let comment, let first = rows.first, comment.fields.count == first.fields.count,
             RatingColumns.areNamed(by: comment.fields),

@@ -281,6 +281,7 @@ public struct EventFile {
         let word = rest.prefix { $0.isLetter || $0.isNumber }
         let found = word.isEmpty ? rest.prefix(1) : word
         let isVisible = found.unicodeScalars.allSatisfy { $0.value >= 0x20 && $0 != "\u{FFFD}" && $0.value != 0x7F }
+        if found == "\"" { return error(at: position, found: "text in quotes", expected: expected) }
         return error(
             at: position,
             found: found.isEmpty ? "the end of the file" : isVisible ? "\"\(found)\"" : "an unprintable byte",

@@ -37,6 +37,7 @@ private func line(_ data: RatingsDataset, _ row: Int) -> String {
         "\"user\",\"item\",\"rating\"\n\"7\",1,10,4\n\"3\",2,20,5\n", "# item,user,rating\n10,1,4\n20,2,5\n",
         "# MovieLens user ratings\n1,10,4\n2,20,5\n", "username,product,rating,uuid\n1,10,4,a\n2,20,5,b\n",
         "customer_id,track_id,artist_id,rating_id,star_rating,total_votes\n1,10,7,8,4,0\n2,20,7,9,5,0\n",
+        "user,item,rating\n,,stars\n1,10,4\n2,20,5\n",
         "user_age,user_id,movie_id,rating\n30,1,10,4\n40,2,20,5\n",
     ]) func `columns are found next to row names and similar names, and in comments`(text: String) throws {
         #expect(try lines(text) == ["1 10 4.0", "2 20 5.0"])

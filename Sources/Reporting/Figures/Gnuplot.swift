@@ -84,7 +84,7 @@ extension Figure {
         let points = curves.flatMap(\.points)
         let units = (x: x.unit(for: points.map(\.x)), y: y.unit(for: points.map(\.y)))
         let ink = "textcolor rgb '\(colors.ink)'"
-        // With the default `pointintervalbox`, white discs hide short error bars.
+        // With the default `pointintervalbox`, white discs hide short error bars. Below 0.01 the SVG is invalid.
         var script = """
             set encoding utf8
             set border 3 linecolor rgb '\(colors.ink)'
@@ -94,7 +94,7 @@ extension Figure {
             set xlabel \(Self.text(units.x.label)) noenhanced \(ink)
             set ylabel \(Self.text(units.y.label)) noenhanced \(ink)
             set datafile separator ' '
-            set pointintervalbox 0.001
+            set pointintervalbox 0.01
 
             """
         for (axis, letter) in [(x, "x"), (y, "y")] {

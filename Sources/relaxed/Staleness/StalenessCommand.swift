@@ -39,7 +39,7 @@ struct StalenessCommand: VerbCommand {
         var notices: Set<String> = []
         for notice in places.flatMap(\.notices) where notices.insert(notice).inserted { output.note(notice) }
         if given.clockKind == .native, let most = counts.max(), most > 1, session.rows.rowCount < 1_000 * most {
-            output.note("with fewer than 1,000 rows each, workers may barely overlap, which lowers tau")
+            output.note("with under 1,000 rows each, workers may barely overlap, which lowers tau")
         }
         let display = StalenessDisplay(output, session, workers: counts)
 
