@@ -78,7 +78,7 @@ internal import Platform
 }
 
 /// Plain pointers to packed rows, for hot loops; valid while the data set is alive.
-@unsafe public struct PackedRows: @unchecked Sendable {
+@unsafe public struct PackedRows: BitwiseCopyable, @unchecked Sendable {
     // Sendable: the pages behind the pointers are never written once the data set is built.
 
     fileprivate let values: UnsafePointer<Float>

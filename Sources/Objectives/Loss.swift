@@ -48,7 +48,7 @@ public enum SquaredLoss: Loss {
 }
 
 /// The loss that a run minimises, with its name on the command line.
-public enum LossKind: String, CaseIterable, Codable, Sendable {
+public enum LossKind: String, CaseIterable, Codable, Sendable, BitwiseCopyable {
     case logistic
     case hinge
     case squared

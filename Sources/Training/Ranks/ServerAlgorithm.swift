@@ -34,7 +34,8 @@ extension ServerAlgorithm {
     var isNative: Bool { !plan.options.clock.kind.isModel }
 
     public func ranks(workers: Int) -> Int { isNative ? workers : workers + 1 }
-    public var stopLatency: UInt64? { nil }
+    /// Workers do not wait for each other. `stopLatency` calls this, unless an algorithm implements that.
+    public var lead: UInt64? { nil }
     public var exchange: ExchangeShape { shape() }
 
     /// The exchange in which workers pull the model and push gradients. The switch model predicts its time from
