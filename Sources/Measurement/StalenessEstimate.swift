@@ -75,13 +75,10 @@ public struct StalenessEstimate: Sendable {
             interruption: root(
                 interpolation, 0.0015, 0.005 * interruption, squares.squareRoot() / updates)
         )
-        // A brief absence may be several slow updates, which count as concurrency. Any share of them is equally likely.
-        // This error moves staleness between the parts, and leaves the total unchanged.
-        let split = f * logs.reduce(0) { $0 + $1.missedBriefly } / updates / 3.0.squareRoot()
         let interrupted = logs.reduce(0.0) { $0 + Double($1.inUpdate.count) + f * Double($1.anywhere.count) }
         return StalenessParts(
-            concurrency: .init(concurrency, standardError: root(errors.concurrency, split)),
-            interruption: .init(interruption, standardError: root(errors.interruption, split)),
+            concurrency: .init(concurrency, standardError: errors.concurrency),
+            interruption: .init(interruption, standardError: errors.interruption),
             total: .init(concurrency + interruption, standardError: root(errors.concurrency, errors.interruption)),
             interruptedUpdates: UInt64(interrupted.rounded()))
     }

@@ -148,8 +148,6 @@ struct LoggedDelays: Sendable {
     /// unknown place.
     var squaresPlaced = 0.0
     var squaresAnywhere = 0.0
-    /// The updates missed in absences at an unknown place that were shorter than twice the threshold.
-    var missedBriefly = 0.0
     /// The number of updates missed in each absence, for absences between a read and a write, and for those at an
     /// unknown place. For the former, this number is the staleness of the interrupted update.
     let inUpdate = StalenessRecorder()
@@ -199,9 +197,7 @@ struct LoggedDelays: Sendable {
             let square = Double(count) * Double(count)
             if absence.place == .unknown { squaresAnywhere += square } else { squaresPlaced += square }
             if absence.place == .inUpdate { inUpdate.record(count) }
-            guard absence.place == .unknown else { continue }
-            anywhere.record(count)
-            if (absence.to &- absence.from) / 2 < own.thresholds.absence { missedBriefly += Double(count) }
+            if absence.place == .unknown { anywhere.record(count) }
         }
     }
 
