@@ -49,12 +49,16 @@ let strict = tests + [.strictMemorySafety()]
 /// an update of 30 ns.
 let ranks = hot + [.unsafeFlags(["-enforce-exclusivity=unchecked"])]
 
+/// The pkg-config module of MPI. On Debian, `mpi-c` is the default implementation; `ompi-c` and `mpich` choose one.
+let mpi = Context.environment["RELAXED_MPI"] ?? "mpi-c"
+
 let package = Package(
     name: "RelaxedSGD",
     products: [
         .library(name: "RelaxedSGD", targets: ["RelaxedSGD"]),
         .executable(name: "relaxed", targets: ["relaxed"]),
     ],
+    traits: [.trait(name: "MPI", description: "`--clock mpi`: runs on several machines. Needs Open MPI or MPICH.")],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
@@ -66,6 +70,7 @@ let package = Package(
         .systemLibrary(name: "CArchive", pkgConfig: "libarchive", providers: [.apt(["libarchive-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(name: "COpenBLAS", pkgConfig: "openblas", providers: [.apt(["libopenblas-pthread-dev"])]),
+        .systemLibrary(name: "CMPI", pkgConfig: mpi, providers: [.apt(["libopenmpi-dev"])]),
         .target(name: "CPlatformShims"),
         .target(name: "Platform", dependencies: ["CNUMA", "CPlatformShims"], swiftSettings: strict),
         // This module only declares options. Optimising it takes four times as long, and most other modules wait for it.
@@ -85,6 +90,10 @@ let package = Package(
                 .product(name: "HeapModule", package: "swift-collections"),
             ],
             swiftSettings: ranks),
+        .target(
+            name: "MPILink",
+            dependencies: ["Messaging", "Platform", .target(name: "CMPI", condition: .when(traits: ["MPI"]))],
+            swiftSettings: strict),
         .target(
             name: "Collectives",
             dependencies: ["CommandOptions", "Compression", "Messaging", "SwitchModel", "Kernels", "Platform"],
@@ -133,11 +142,12 @@ let package = Package(
             name: "relaxed",
             dependencies: [
                 "Theory", "Training", "Collectives", "Messaging", "Graphs", "SwitchModel", "Compression", "Objectives",
-                "Measurement", "Datasets", "Kernels", "Platform", "Reporting", "CommandOptions",
+                "Measurement", "Datasets", "Kernels", "Platform", "Reporting", "CommandOptions", "MPILink",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: strict),
-        .target(name: "TestSupport", dependencies: ["Platform"], path: "Tests/Support", swiftSettings: tests),
+        .target(
+            name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Support", swiftSettings: tests),
         .testTarget(
             name: "CommandOptionsTests", dependencies: ["CommandOptions", "Platform"], swiftSettings: tests),
         .testTarget(name: "PlatformTests", dependencies: ["TestSupport", "Platform"], swiftSettings: tests),
@@ -151,7 +161,7 @@ let package = Package(
             name: "ObjectivesTests", dependencies: ["TestSupport", "Objectives", "Datasets", "Kernels", "Platform"],
             swiftSettings: tests),
         .testTarget(
-            name: "MessagingTests", dependencies: ["Messaging", "SwitchModel", "Kernels", "Platform"],
+            name: "MessagingTests", dependencies: ["TestSupport", "Messaging", "SwitchModel", "Kernels", "Platform"],
             swiftSettings: tests),
         .testTarget(
             name: "CollectivesTests",

@@ -11,6 +11,7 @@ extension Communicator {
     ///
     /// Works only on the native clock. On the others it throws `FabricError.needsNativeClock`.
     public func directAllReduce(_ vector: FloatVector) throws(FabricError) {
+        if spansProcesses { return try unsafe sumChunksByMessages(vector) }
         let isDone = try unsafe withCopies(of: UnsafeMutableRawBufferPointer(vector), operation: "direct") { copy in
             guard let sum = vector.baseAddress else { return }
             if count == 2 {
@@ -40,6 +41,32 @@ extension Communicator {
             }
         }
         shared.finish()
+    }
+
+    /// The same sums in the same order for ranks that share no memory, with the messages of `multiServerAllReduce`.
+    private func sumChunksByMessages(_ vector: FloatVector) throws(FabricError) {
+        func chunk(_ rank: Int) -> FloatVector {
+            unsafe FloatVector(rebasing: vector[vector.count * rank / count..<vector.count * (rank + 1) / count])
+        }
+        for distance in 1..<count { try unsafe lend(chunk(right(by: distance)), to: right(by: distance)) }
+        let own = unsafe chunk(rank)
+        // The sum of the earlier ranks must be complete before this rank's chunk is added. For one term that is no work.
+        if rank > 1 {
+            var earlier = [Float](repeating: 0, count: own.count)
+            try unsafe earlier.withUnsafeMutableBufferPointer { sum throws(FabricError) in
+                for other in 0..<rank { try unsafe receive(into: sum, adding: other > 0, from: other) }
+                unsafe own.take(sum.baseAddress, adding: true)
+            }
+        }
+        for other in (rank > 1 ? rank : 0)..<count where other != rank {
+            try unsafe receive(into: own, adding: true, from: other)
+        }
+        try completeAll()
+        for distance in 1..<count { try unsafe lend(own, to: right(by: distance)) }
+        for distance in 1..<count {
+            try unsafe receive(into: chunk(left(by: distance)), adding: false, from: left(by: distance))
+        }
+        try completeAll()
     }
 
     /// The elements that `rank` sums if all ranks can access the vectors. They are whole cache lines: a line that two ranks write, or that one reads

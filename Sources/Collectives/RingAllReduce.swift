@@ -22,7 +22,7 @@ extension Communicator {
     public func ringAllReduce(_ vector: FloatVector, rings: Int? = nil) throws {
         let rings = unsafe rings ?? bestRings(for: vector)
         precondition(rings > 0, "\(rings) rings")
-        if count == 2 && !isModel { return try unsafe exchangeHalves(vector, rings) }
+        if count == 2 && sharesMemory { return try unsafe exchangeHalves(vector, rings) }
         let steps = 0..<2 * (count - 1)
         if rings > 1 && count > 1 { try compareLengths(vector.count) }
         for ring in 0..<rings { try unsafe FloatPayload(vector, self).goRound(steps, ring: ring, of: rings) }
@@ -61,7 +61,7 @@ extension Communicator {
     /// chunk. Several rings measured a fifth faster for vectors of 64 MB, but slower for 16 MB.
     private func bestRings(for vector: FloatVector) -> Int {
         let (bytes, shareBytes) = (4 * vector.count, 512 << 10)
-        return isModel || bytes <= 32 << 20 ? 1 : (bytes / count + shareBytes - 1) / shareBytes
+        return !sharesMemory || bytes <= 32 << 20 ? 1 : (bytes / count + shareBytes - 1) / shareBytes
     }
 
     /// Throws if the left neighbour's vector has another length. The messages of the ring may not show this, because

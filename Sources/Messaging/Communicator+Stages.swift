@@ -12,7 +12,7 @@ extension Communicator {
         seconds: Double?, shares: [Double], _ body: () -> Void, meanwhile: (_ part: Int) throws -> Void
     ) throws {
         guard isModel else {
-            body()
+            unmodelled(body)
             return try shares.indices.forEach(meanwhile)
         }
         var ready = transport.modelledSeconds
@@ -26,6 +26,12 @@ extension Communicator {
             try call { () throws(FabricError) in try transport.endComputation(seconds: left) }
             try meanwhile(part)
         }
+    }
+
+    /// Runs a computation in real time.
+    @inline(__always) func unmodelled<Result>(_ body: () throws -> Result) rethrows -> Result {
+        guard let processes else { return try body() }
+        return try processes.activity.compute(body)
     }
 
     /// Whether the run records a timeline.

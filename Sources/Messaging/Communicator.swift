@@ -38,9 +38,11 @@ internal import SwitchModel
 
     let fabric: Fabric
     let signals: FailureSignals
-    /// nil on a modelled clock.
+    /// nil on a modelled clock and across processes.
     let shared: MemoryRendezvous?
     let transport: any Transport
+    /// The transport if the fabric spans processes.
+    let processes: ProcessTransport?
     /// The native transport's messages; nil on a modelled clock. Calls go here directly and not through `transport`,
     /// because a message takes only about 40 ns.
     private let native: NativeMessages?
@@ -61,6 +63,7 @@ internal import SwitchModel
         shared = fabric.sharedMemory(of: rank)
         isModel = fabric.clock.isModel
         transport = fabric.makeTransport(rank: rank)
+        processes = transport as? ProcessTransport
         let nativeTransport = transport as? NativeTransport
         unsafe nativeWindows = nativeTransport.map { unsafe .passUnretained($0) }
         native = nativeTransport?.messages
@@ -91,7 +94,7 @@ internal import SwitchModel
         seconds: Double? = nil, isStep: Bool = true, _ body: () throws -> Result
     ) throws -> Result {
         if let seconds { precondition(seconds >= 0 && seconds.isFinite, "\(seconds) seconds of computation") }
-        if !isModel { return try body() }
+        if !isModel { return try unmodelled(body) }
         let (result, duration) = try timed(seconds, isStep, body)
         let start = now
         try call { () throws(FabricError) in try transport.endComputation(seconds: duration) }
@@ -108,7 +111,7 @@ internal import SwitchModel
     ) throws -> Result? {
         if let seconds { precondition(seconds >= 0 && seconds.isFinite, "\(seconds) seconds of computation") }
         try check(peer)
-        let (result, duration) = isModel ? try timed(seconds, true, body) : (try body(), 0)
+        let (result, duration) = isModel ? try timed(seconds, true, body) : (try unmodelled(body), 0)
         let start = now
         let isAtItsEnd = try call { () throws(FabricError) in
             try transport.endComputation(seconds: duration, untilMessageFrom: peer)
@@ -342,10 +345,11 @@ internal import SwitchModel
 
     /// Counts an update that this rank has made to a model in several windows. Returns how many updates all ranks had counted before.
     ///
-    /// Takes no modelled time: only the end of the run depends on the count, not the algorithm. (In MPI this would be a fetch-and-add.)
+    /// Takes no modelled time: only the end of the run depends on the count, not the algorithm. Across processes it takes a round trip.
     @discardableResult
     public func countUpdate() -> UInt64 {
-        let t = fabric.countUpdate()
+        // If the run has failed, the rank's next call throws.
+        let t = processes.map { (try? $0.countUpdate()) ?? newestVersion } ?? fabric.countUpdate()
         newestVersion = max(newestVersion, t + 1)
         return t
     }

@@ -50,6 +50,10 @@ public final class Fabric: Sendable {
     let scheduler: VirtualScheduler?
     let barrier: DisseminationBarrier
     let sleepers: RankSleepers
+    /// Nil unless the fabric spans processes.
+    let post: RankPost?
+    /// One for each rank of this process, if the fabric spans processes.
+    package let activities: [RankActivity]
     /// The memory behind `barrier`, `sharedMemory(of:)` and `sleepers`, in this order.
     private let meetingPlace: PageBuffer<UInt8>
     private let arenas: [Arena]
@@ -84,16 +88,30 @@ public final class Fabric: Sendable {
     /// - `straggler`: makes computations uneven; has no effect on the native clock.
     /// - `firstStep`: the straggler's first step, if this run continues an earlier one.
     /// - `placement`: where the ranks run, so that each mailbox lies on its receiver's memory node.
-    public init(
+    public convenience init(
         count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
         placement: Placement? = nil, keptEvents: Int = 0
     ) throws(InputError) {
+        try self.init(
+            count: count, clock: clock, straggler: straggler, firstStep: firstStep, placement: placement,
+            keptEvents: keptEvents, processes: nil)
+    }
+
+    /// With `processes`, this process runs only some of the ranks, and `placement` is theirs. The clock must be native.
+    package init(
+        count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
+        placement: Placement? = nil, keptEvents: Int = 0, processes: RankLayout?
+    ) throws(InputError) {
         precondition(count >= 1, "a fabric of \(count) ranks")
+        precondition(processes.map { !clock.isModel && count <= $0.capacity } ?? true, "\(count) ranks in processes")
+        let local = processes?.ranks(among: count) ?? 0..<count
         self.count = count
         self.clock = clock
         self.straggler = straggler
         self.firstStep = firstStep
-        memoryNodes = (0..<count).map { placement?.workers[$0].memoryNode }
+        memoryNodes = (0..<count).map {
+            local.contains($0) ? placement?.workers[$0 - local.lowerBound].memoryNode : nil
+        }
         var arenas: [Arena] = []
         if !clock.isVirtual {
             for rank in 0..<count {
@@ -111,7 +129,11 @@ public final class Fabric: Sendable {
         let memory = unsafe UnsafeMutableRawPointer(meetingPlace.pointer)
         sleepers = unsafe RankSleepers(count: sleeping, memory: memory + barrierBytes + sharedBytes)
         barrier = unsafe DisseminationBarrier(count: count, memory: memory, sleepers: sleepers)
-        gate = PauseGate(count: count, oneStopsAll: arenas.isEmpty)
+        gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty)
+        post = try processes.map { [sleepers] layout throws(InputError) in
+            try RankPost(layout, count: count, sleepers: sleepers)
+        }
+        activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
         failure = try FabricFailure(count: count, sleepers: sleepers, gate: gate)
         switch clock {
         case .native:
@@ -139,6 +161,7 @@ public final class Fabric: Sendable {
         try withoutActuallyEscaping(program) { program in
             let run = try FabricRun(self, on: team, program)
             while try run.advance(whileWaiting: whileWaiting) {}
+            try run.awaitOtherProcesses()
             return run.results
         }
     }
@@ -164,7 +187,7 @@ public final class Fabric: Sendable {
         precondition(!isUsed.exchange(true, ordering: .relaxed), "a fabric can run one program only")
     }
 
-    var threadCount: Int { scheduler?.threadCount ?? count }
+    var threadCount: Int { scheduler?.threadCount ?? localRanks.count }
 
     // MARK: What ranks use
 
@@ -189,7 +212,10 @@ public final class Fabric: Sendable {
             owner: owner, vector: vector, serverState: Vector(count: serverState), ranks: self.count,
             isCounted: isCounted,
             lastVersion: lastVersion, signals: failure.signals)
-        let before = windows.withLock { $0.updateValue(memory, forKey: WindowKey(name: name, owner: owner)) }
+        let before = windows.withLock { windows in
+            memory.index = windows.count
+            return windows.updateValue(memory, forKey: WindowKey(name: name, owner: owner))
+        }
         precondition(before == nil, "window \(name.text) on rank \(owner), opened twice")
         return vector
     }
@@ -209,6 +235,9 @@ public final class Fabric: Sendable {
     /// The vector of a window. Call this in a pause or after the run.
     public func vector(of name: WindowName, on owner: Int) -> Vector { windowMemory(name, on: owner).vector }
 
+    /// All windows, in the order in which they were opened.
+    var openedWindows: [WindowMemory] { windows.withLock { $0.values.sorted { $0.index < $1.index } } }
+
     func windowMemory(_ name: WindowName, on owner: Int) -> WindowMemory {
         guard let memory = windows.withLock({ $0[WindowKey(name: name, owner: owner)] }) else {
             preconditionFailure("no window \(name.text) was opened on rank \(owner)")
@@ -216,9 +245,9 @@ public final class Fabric: Sendable {
         return memory
     }
 
-    /// The shared-memory rendezvous, as seen by `rank`; nil on a modelled clock.
+    /// The shared-memory rendezvous, as seen by `rank`; nil on a modelled clock and across processes.
     func sharedMemory(of rank: Int) -> MemoryRendezvous? {
-        if clock.isModel { return nil }
+        if clock.isModel || post != nil { return nil }
         let memory = unsafe UnsafeMutableRawPointer(meetingPlace.pointer) + DisseminationBarrier.byteCount(ranks: count)
         return unsafe MemoryRendezvous(
             seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals)
@@ -227,6 +256,7 @@ public final class Fabric: Sendable {
     func makeTransport(rank: Int) -> any Transport {
         if let scheduler { return VirtualTransport(fabric: self, rank: rank, scheduler: scheduler) }
         if let wall { return WallTransport(fabric: self, rank: rank, wall: wall) }
+        if let post { return ProcessTransport(fabric: self, rank: rank, post: post) }
         return NativeTransport(fabric: self, rank: rank)
     }
 

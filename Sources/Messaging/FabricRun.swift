@@ -40,6 +40,7 @@ public final class FabricRun<Result: Sendable> {
             } catch {
                 fabric.failure.note(rank: rank, error)
             }
+            communicator.processes?.end()
             fabric.failure.signals.leave(rank, endsBefore: communicator.endsBefore)
             fabric.gate.leave()
         }
@@ -47,6 +48,7 @@ public final class FabricRun<Result: Sendable> {
 
     private let ranks: Ranks
     private let team: WorkerTeam
+    private var served: ServedRun?
     private var program: (@Sendable (Communicator) throws -> Result)?
     private var stage = Stage.ready
 
@@ -59,18 +61,25 @@ public final class FabricRun<Result: Sendable> {
     public init(
         _ fabric: Fabric, on team: WorkerTeam? = nil, _ program: @escaping @Sendable (Communicator) throws -> Result
     ) throws(InputError) {
-        precondition(team.map { $0.count == fabric.count } ?? true, "\(team!.count) workers for \(fabric.count) ranks")
+        let count = fabric.localRanks.count
+        precondition(team.map { $0.count == count } ?? true, "\(team!.count) workers for \(count) ranks")
         fabric.use()
         if let team {
             self.team = team
         } else {
-            self.team = try WorkerTeam(placement: .unpinned(workers: fabric.threadCount))
+            self.team = try WorkerTeam(placement: .unpinned(workers: max(1, fabric.threadCount)))
         }
         ranks = Ranks(fabric)
         self.program = program
+        served = ServedRun(fabric)
+        if count == 0 { stage = .ended }
     }
 
-    deinit { cancel() }
+    deinit {
+        cancel()
+        // This comes before the communicators are released, because the link may still read their last messages.
+        served = nil
+    }
 
     /// Lets the ranks continue. Returns true when they have paused, false when they have ended.
     ///
@@ -94,7 +103,9 @@ public final class FabricRun<Result: Sendable> {
     }
 
     private func start() {
-        let body: @Sendable (Int) -> Void = { [ranks, program = program!] rank in ranks.run(rank, program) }
+        let body: @Sendable (Int) -> Void = { [ranks, program = program!, first = ranks.fabric.localRanks.lowerBound] in
+            ranks.run(first + $0, program)
+        }
         program = nil
         team.start(ranks.fabric.scheduler?.threadBody(body) ?? body)
     }
@@ -123,8 +134,14 @@ public final class FabricRun<Result: Sendable> {
         program = nil
     }
 
+    /// Waits until the ranks of other processes have ended, too. Throws if one of them has failed.
+    func awaitOtherProcesses() throws {
+        served?.awaitOthers()
+        if let error = ranks.fabric.failure.error { throw error }
+    }
+
     /// The result of each rank's program, by rank. Available after `advance` has returned false.
-    public var results: [Result] { ranks.results.withLock { $0 }.map { $0! } }
+    public var results: [Result] { ranks.results.withLock { $0 }[ranks.fabric.localRanks].map { $0! } }
 
     /// What `rank` has sent and received so far. Call this in a pause or after the run.
     public func traffic(of rank: Int) -> Communicator.AllTraffic {
@@ -134,14 +151,14 @@ public final class FabricRun<Result: Sendable> {
 
 extension Communicator {
     /// A number of messages and their bytes.
-    public struct Traffic: Sendable, Equatable {
+    public struct Traffic: Sendable, Equatable, BitwiseCopyable {
         public var bytes = 0
         public var messages = 0
     }
 
     /// One rank's traffic: messages that it sent and received, and data that it pushed to and pulled from windows. An average counts as a push and a
     /// pull.
-    public struct AllTraffic: Sendable, Equatable {
+    public struct AllTraffic: Sendable, Equatable, BitwiseCopyable {
         public internal(set) var sent = Traffic()
         public internal(set) var received = Traffic()
         public internal(set) var pushed = Traffic()

@@ -3,6 +3,11 @@ internal import Platform
 internal import Synchronization
 
 extension Communicator {
+    /// Whether all ranks can use each other's memory: on the native clock, in one process.
+    package var sharesMemory: Bool { shared != nil }
+    /// Whether the fabric has several processes.
+    package var spansProcesses: Bool { processes != nil }
+
     /// Runs `body` once all ranks have called this function, with access to the `memory` that each of them has passed.
     /// Returns once the bodies of all ranks are done.
     ///

@@ -197,6 +197,13 @@ public struct Window {
     /// Whether `Communicator.newestVersion` counts this window's updates.
     let isCounted: Bool
 
+    /// The number of windows that were opened before this one. Other processes know the window by it.
+    var index = 0
+    /// Across processes: whether a rank has borrowed the window. See `WindowOwner`.
+    var isLent = false
+    /// Across processes: how updates are applied, and a buffer for their vectors.
+    var rule: (rule: any WindowRule, payload: Vector)?
+
     /// The number of ranks that wait for a condition.
     let waiters = PaddedCounter()
     /// The time of the last update on the wall clock.
@@ -261,6 +268,12 @@ public struct Window {
     var isClosed: Bool { unsafe held.pointee.version >= held.pointee.lastVersion }
 
     func close() { unsafe held.pointee.lastVersion = min(held.pointee.lastVersion, held.pointee.version) }
+
+    /// Takes over the counts of the window that this one mirrors.
+    func mirror(version: UInt64, isClosed: Bool) {
+        unsafe held.pointee.version = version
+        unsafe held.pointee.lastVersion = isClosed ? version : .max
+    }
 
     @inline(__always) func note(updateBy rank: Int) {
         unsafe held.pointee.version &+= 1

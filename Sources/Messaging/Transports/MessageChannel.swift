@@ -147,4 +147,7 @@ internal import Synchronization
         // Releases the reads: pairs with the acquire in `isComplete`.
         unsafe released.pointee.store(read.pointee, ordering: .releasing)
     }
+
+    /// Like `release`, but only for the first `count` messages of the channel.
+    func release(first count: UInt64) { unsafe released.pointee.store(count, ordering: .releasing) }
 }

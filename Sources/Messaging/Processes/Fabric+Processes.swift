@@ -1,0 +1,67 @@
+// What the coordinator does with a fabric that spans processes.
+
+package import Platform
+
+/// A request to end a run, which any thread may make.
+package protocol SharedStop: Sendable {
+    var isRequested: Bool { get }
+    func request()
+}
+
+extension Fabric {
+    /// Passes a stop request of any process on to all others while the fabric runs. Call this before the run.
+    package func share(_ stop: any SharedStop) { post?.stop.withLock { $0 = stop } }
+
+    /// The ranks that this process runs.
+    package var localRanks: Range<Int> { post?.ranks ?? 0..<count }
+
+    /// Lets ranks of other processes update a window with `Window.send`. Call this before the run.
+    package func setRule(_ rule: any WindowRule, of name: WindowName, on owner: Int) throws(InputError) {
+        let window = windowMemory(name, on: owner)
+        window.rule = (rule, try Vector(count: window.vector.count))
+    }
+
+    /// Adds the windows of this process to a letter. Call this while all processes pause, or after the run.
+    package func addWindows(to letter: inout Letter) {
+        for window in openedWindows where localRanks.contains(window.owner) {
+            window.withLock {
+                letter.add(window.version)
+                letter.add(all: window.vector.elements)
+            }
+        }
+    }
+
+    /// Takes the windows of the ranks `owners` from their process's letter, so that `vector(of:on:)` and the version in
+    /// `state(of:on:)` are up to date.
+    package func takeWindows(of owners: Range<Int>, from letter: inout Letter) {
+        for window in openedWindows where owners.contains(window.owner) {
+            window.withLock {
+                window.mirror(version: letter.take(), isClosed: false)
+                _ = unsafe window.vector.floats.update(fromContentsOf: letter.takeAll(Float.self))
+            }
+        }
+    }
+}
+
+/// The time during which the service thread serves the ranks of one fabric.
+final class ServedRun {
+    private let fabric: Fabric
+    private let service: ServiceThread
+    private let bridge: RunBridge
+
+    /// Nil if the fabric has only one process. All processes must begin the same runs, in the same order.
+    init?(_ fabric: Fabric) {
+        guard let post = fabric.post else { return nil }
+        (self.fabric, service, bridge) = (fabric, post.layout.group.service, RunBridge(fabric, post: post))
+        service.call { [bridge] in $0.attach(bridge) }
+    }
+
+    /// Waits until the ranks of all processes have ended, or the run has failed. They may need the windows of this process.
+    func awaitOthers() { service.call({ _ in }, until: { [bridge] in bridge.isFinished }) }
+
+    deinit {
+        fabric.failure.note(rank: -1, FabricError.cancelled)
+        awaitOthers()
+        service.call { $0.detach() }
+    }
+}

@@ -1,0 +1,58 @@
+// Encodes what the coordinators of several processes tell each other. Any thread may use these plain values.
+
+/// Values that are added one after the other, and taken in the same order with the same types.
+///
+/// Values travel as they lie in memory. So all processes must run the same version on the same kind of processor.
+package struct Letter: Sendable {
+    private(set) var bytes: [UInt8]
+    private var next = 0
+
+    package init() { bytes = [] }
+
+    init(bytes: [UInt8]) { self.bytes = bytes }
+
+    /// A letter with one value.
+    package init(_ value: some BitwiseCopyable) {
+        self.init()
+        add(value)
+    }
+
+    /// The first value, for a letter that has only one.
+    package func first<Value: BitwiseCopyable>(_ type: Value.Type) -> Value {
+        var letter = self
+        return letter.take()
+    }
+
+    package mutating func add(_ value: some BitwiseCopyable) {
+        unsafe withUnsafeBytes(of: value) { unsafe bytes.append(contentsOf: $0) }
+    }
+
+    package mutating func add(all values: [some BitwiseCopyable]) {
+        add(values.count)
+        unsafe values.withUnsafeBytes { unsafe bytes.append(contentsOf: $0) }
+    }
+
+    package mutating func add(text: String) { add(all: Array(text.utf8)) }
+
+    package mutating func take<Value: BitwiseCopyable>(_ type: Value.Type = Value.self) -> Value {
+        let start = skip(MemoryLayout<Value>.size)
+        return unsafe bytes.withUnsafeBytes { unsafe $0.loadUnaligned(fromByteOffset: start, as: Value.self) }
+    }
+
+    package mutating func takeAll<Value: BitwiseCopyable>(_ type: Value.Type = Value.self) -> [Value] {
+        let count = take(Int.self)
+        let range = skip(count * MemoryLayout<Value>.stride)..<next
+        return unsafe Array(unsafeUninitializedCapacity: count) { values, filled in
+            unsafe UnsafeMutableRawBufferPointer(values).copyBytes(from: bytes[range])
+            filled = count
+        }
+    }
+
+    package mutating func takeText() -> String { String(decoding: takeAll(UInt8.self), as: UTF8.self) }
+
+    private mutating func skip(_ count: Int) -> Int {
+        precondition(count >= 0 && count <= bytes.count - next, "\(count) bytes at \(next) of \(bytes.count)")
+        next += count
+        return next - count
+    }
+}

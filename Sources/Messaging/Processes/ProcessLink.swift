@@ -1,0 +1,38 @@
+// Defines what the transport between processes needs from MPI. Only the service thread uses a link.
+
+/// Point-to-point transfers between the processes of a group. No call waits for another process, except `sum`.
+///
+/// Transfers from one process to another on the same lane are matched in the order in which they were started.
+package protocol ProcessLink: AnyObject {
+    /// This process, in 0..<count.
+    var process: Int { get }
+    /// The number of processes.
+    var count: Int { get }
+
+    func isOnThisMachine(_ process: Int) -> Bool
+    /// Starts to send at most 1 GiB. The bytes must not change until the transfer is complete.
+    func send(_ bytes: UnsafeRawBufferPointer, to process: Int, on lane: LinkLane) -> LinkTransfer
+    /// Starts to receive a message that fits into `bytes`, from `process` or, if that is nil, from any process.
+    func receive(into bytes: UnsafeMutableRawBufferPointer, from process: Int?, on lane: LinkLane) -> LinkTransfer
+    /// Lets all transfers make progress, and returns whether this one is complete. If so, its handle becomes invalid.
+    func isComplete(_ transfer: LinkTransfer) -> Bool
+    /// The library's own AllReduce, for comparison in benchmarks. All processes must call it.
+    func sum(_ floats: UnsafeMutableBufferPointer<Float>)
+    /// Cancels the last receive, which no message will match, and closes the link.
+    func close(cancelling transfer: LinkTransfer)
+}
+
+/// Independent streams between two processes. They are the tags of MPI.
+package enum LinkLane: Int32, Sendable {
+    /// Headers, each followed by its payload if that is short.
+    case headers
+    /// Long payloads.
+    case bodies
+}
+
+/// The handle of a transfer in flight.
+package struct LinkTransfer: Hashable, Sendable {
+    package let bits: UInt
+
+    package init(bits: UInt) { self.bits = bits }
+}

@@ -1,0 +1,216 @@
+// The window operations of a rank whose windows may be in other processes. Only the rank's own thread uses them.
+//
+// Every process opens all windows. Its copy of a window of another process is a mirror: a rank puts the owner's answer
+// there, and runs its closure on it, both under the mirror's lock.
+
+internal import DequeModule
+internal import Platform
+
+extension ProcessTransport {
+    private func request(_ kind: PacketHeader.Kind, _ window: WindowMemory, detail: Int32 = 0) -> PacketHeader {
+        var header = PacketHeader(kind, to: window.owner)
+        (header.window, header.detail) = (Int32(window.index), detail)
+        return header
+    }
+
+    /// Waits until the owners have applied everything that this rank has sent.
+    func settle() throws(FabricError) {
+        try awaitPosted(atMost: 0)
+        while let number = returns.popFirst() { _ = try answer(to: number) }
+    }
+
+    // MARK: Reading
+
+    func pull(
+        _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
+        _ read: () -> Void
+    ) throws(FabricError) {
+        if try tryRead(window, .vector, when: condition, read) { return }
+        var backoff = Backoff(threads: .max)
+        while true {
+            // Read this before the state, so that the state has the final update of the last rank to leave.
+            let isHopeless = context.signals.isAlone(rank, of: context.count)
+            if try tryRead(window, [], when: condition, {}), try tryRead(window, .vector, when: condition, read) {
+                break
+            }
+            if isHopeless { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
+            // The ranks that could make the condition true may have paused.
+            if isPauseDue { try pause() } else { backoff.pause() }
+            try context.check()
+        }
+        endsBefore = min(endsBefore, context.signals.endKnownToLeavers)
+    }
+
+    /// Calls `read` if the condition holds, and returns whether it does.
+    private func tryRead(
+        _ window: WindowMemory, _ parts: WindowParts, when condition: ((WindowState) -> Bool)?, _ read: () -> Void
+    ) throws(FabricError) -> Bool {
+        if isLocal(window.owner) {
+            var holds = false
+            try change([window]) {
+                holds = condition?(window.state) ?? true
+                guard holds, parts.contains(.vector) else { return }
+                window.rule?.rule.noteRead(of: window.vector, by: rank)
+                read()
+            }
+            return holds
+        }
+        let (start, all) = (activity.eventTime, condition == nil ? parts : parts.union(.state))
+        let answer = try answer(to: ask(Packet(request(.read, window, detail: all.rawValue))))
+        let bytes = parts.contains(.vector) ? 4 * window.vector.count : 0
+        guard condition?(WindowState(answer, at: bytes)) ?? true else { return false }
+        if parts.contains(.vector) { mirror(answer, in: window, askedAt: start, read) }
+        return true
+    }
+
+    private func mirror(_ answer: Packet, in window: WindowMemory, askedAt start: Double, _ read: () -> Void) {
+        activity.note(.pulled, peer: window.owner, byteCount: 4 * window.vector.count, since: start)
+        window.withLock {
+            answer.load(into: window.vector)
+            window.mirror(version: answer.header.version, isClosed: answer.header.isClosed)
+            read()
+        }
+    }
+
+    func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
+        let (start, detail) = (activity.eventTime, WindowParts.vector.rawValue)
+        let numbers =
+            isLocal(stream.owner) ? [] : stream.windows.map { ask(Packet(request(.read, $0, detail: detail))) }
+        for (place, window) in stream.windows.enumerated() {
+            if numbers.isEmpty {
+                _ = try tryRead(window, .vector, when: nil) { read(place) }
+            } else {
+                mirror(try answer(to: numbers[place]), in: window, askedAt: start) { read(place) }
+            }
+        }
+    }
+
+    func awaitPulled() {}
+
+    // MARK: Closures
+
+    func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) throws(FabricError) {
+        try change([window]) { _ = apply() }
+    }
+
+    func post(_ stream: WindowStream, _ apply: @escaping (_ place: Int, _ seconds: Double) -> Void) throws(FabricError)
+    {
+        for (place, window) in stream.windows.enumerated() { try change([window]) { apply(place, now) } }
+    }
+
+    func exchange(
+        _ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void
+    ) throws(FabricError) {
+        // Takes the windows in the order of their owners, so that ranks cannot wait for each other in a circle.
+        try change(own.owner < window.owner ? [own, window] : [window, own], apply)
+    }
+
+    /// Runs `body` atomically on the windows: at once if all are here and free, otherwise after borrowing them.
+    private func change(_ windows: [WindowMemory], _ body: () -> Void) throws(FabricError) {
+        let isDone =
+            windows.allSatisfy { isLocal($0.owner) }
+            && locking(windows[...]) {
+                if windows.contains(where: \.isLent) { return false }
+                body()
+                for window in windows + windows { window.merge(&endsBefore) }
+                return true
+            }
+        if isDone { return }
+        let start = activity.eventTime
+        let loans = try windows.map { window throws(FabricError) in
+            try answer(to: ask(Packet(request(.borrow, window, detail: isLocal(window.owner) ? 0 : 1))))
+        }
+        let packets = locking(windows[...]) {
+            for (window, loan) in zip(windows, loans) where !isLocal(window.owner) {
+                activity.note(.pulled, peer: window.owner, byteCount: window.lentBytes, since: start)
+                window.load(from: loan)
+                window.mirror(version: loan.header.version, isClosed: loan.header.isClosed)
+            }
+            body()
+            return windows.map(returned)
+        }
+        for packet in packets { returns.append(ask(packet)) }
+        // The confirmations of earlier returns have usually arrived by now.
+        while returns.count > packets.count { _ = try answer(to: returns.removeFirst()) }
+    }
+
+    /// The request that gives a window back. It has the new contents, unless the window is in this process.
+    private func returned(_ window: WindowMemory) -> Packet {
+        var header = request(.giveBack, window)
+        if isLocal(window.owner) { return Packet(header) }
+        (header.isUpdate, header.version) = (true, window.version)
+        let packet = Packet(header, byteCount: window.lentBytes)
+        window.store(in: packet)
+        return packet
+    }
+
+    private func locking<Result>(_ windows: ArraySlice<WindowMemory>, _ body: () -> Result) -> Result {
+        guard let first = windows.first else { return body() }
+        return first.withLock { locking(windows.dropFirst(), body) }
+    }
+
+    // MARK: Updates by the window's rule
+
+    func send(
+        _ payload: Vector, from place: Int, to window: WindowMemory, read: UInt64, bound: UInt64,
+        whenAnswered: @escaping (PacketHeader) -> Void
+    ) {
+        var header = request(.update, window)
+        (header.version, header.bound) = (read, bound)
+        let (packet, start) = (Packet(header, byteCount: 4 * window.vector.count), activity.eventTime)
+        packet.store(payload, place..<place + window.vector.count)
+        if isLocal(window.owner), updates.isEmpty {
+            _ = sign(packet)
+            if let answer = window.withLock({ window.isLent ? nil : window.answer(packet).header }) {
+                endsBefore = min(endsBefore, answer.endsBefore)
+                return whenAnswered(answer)
+            }
+        }
+        let number = ask(packet)
+        updates.append(
+            (
+                number,
+                { [activity] in
+                    activity.note(.pushed, peer: window.owner, byteCount: 4 * window.vector.count, since: start)
+                    whenAnswered($0)
+                }
+            ))
+    }
+
+    func awaitPosted(atMost count: Int) throws(FabricError) {
+        while updates.count > count {
+            let (number, whenAnswered) = updates.removeFirst()
+            whenAnswered(try answer(to: number).header)
+        }
+    }
+}
+
+extension Window {
+    /// What the owner of a window has done with a vector.
+    package struct Receipt {
+        /// The number of updates that the window had before.
+        package let t: UInt64
+        package let isUpdate: Bool
+        /// The vector's index within its update, if an update takes several.
+        package let part: Int
+    }
+
+    /// Sends the floats of `payload` from `place` on, which the owner applies by its `WindowRule`. It drops them if the
+    /// window has had `bound` or more updates since version `read`. Only for fabrics that span processes.
+    ///
+    /// Returns at once. `whenAnswered` runs on this rank's thread, at the latest in `Communicator.awaitPosted`. It gets
+    /// nil if the window is closed.
+    package func send(
+        _ payload: Vector, from place: Int = 0, read: UInt64, below bound: UInt64 = .max,
+        whenAnswered: @escaping (Receipt?) -> Void
+    ) {
+        guard let transport = communicator.processes else { preconditionFailure("the fabric has only one process") }
+        communicator.countPushed(4 * count)
+        transport.send(payload, from: place, to: memory, read: read, bound: bound) {
+            [unowned communicator, memory] answer in
+            communicator.note(version: answer.version + (answer.isUpdate ? 1 : 0), of: memory)
+            whenAnswered(
+                answer.isClosed ? nil : Receipt(t: answer.version, isUpdate: answer.isUpdate, part: Int(answer.detail)))
+        }
+    }
+}

@@ -1,0 +1,93 @@
+// Measures what a rank does when its run spans processes. The rank's thread writes, and the coordinator reads in pauses.
+
+internal import Platform
+package import SwitchModel
+
+/// How long a rank's computations took, and its first events for a timeline.
+package final class RankActivity: @unchecked Sendable {
+    // Sendable: pauses and the end of the run separate the rank's writes from the coordinator's reads.
+
+    /// Times are seconds since the barrier with which the run began.
+    package struct Event: BitwiseCopyable, Sendable {
+        package enum Kind: UInt8, BitwiseCopyable, Sendable { case computed, sent, received, pulled, pushed }
+
+        let kind: Kind
+        let peer: Int
+        let byteCount: Int
+        let start: Double
+        let end: Double
+    }
+
+    /// Reading the processor time is a system call. So of shorter computations, only one in `sparsePeriod` is measured.
+    private static let shortNanoseconds: UInt64 = 50_000
+    private static let sparsePeriod = 16
+
+    /// The real time of all computations, and the part of it in which the rank had a core.
+    package private(set) var seconds = (real: 0.0, onCore: 0.0)
+    package private(set) var events: [Event] = []
+    private var room: Int
+    private var origin: UInt64 = 0
+    /// The number of computations that the next measured one stands for, and how many of them have been made.
+    private var period = 1
+    private var unmeasured = 0
+
+    init(keptEvents: Int) { room = keptEvents }
+
+    func begin() { if origin == 0 { origin = monotonicNanoseconds() } }
+
+    /// Each process continues after a pause at another time, so later events would not be aligned.
+    func endEvents() { room = 0 }
+
+    /// The time now, if events are still recorded.
+    var eventTime: Double { events.count < room ? Double(monotonicNanoseconds() - origin) / 1e9 : 0 }
+
+    func note(_ kind: Event.Kind, peer: Int = 0, byteCount: Int = 0, since start: Double? = nil) {
+        guard events.count < room else { return }
+        let end = eventTime
+        events.append(Event(kind: kind, peer: peer, byteCount: byteCount, start: start ?? end, end: end))
+    }
+
+    func compute<Result>(_ body: () throws -> Result) rethrows -> Result {
+        let begin = eventTime
+        defer { note(.computed, since: begin) }
+        unmeasured += 1
+        if unmeasured < period { return try body() }
+        // The processor time encloses the real time, so that the system calls do not count as time off the core.
+        let (core, start) = (threadSeconds(), monotonicNanoseconds())
+        let result = try body()
+        let nanoseconds = monotonicNanoseconds() - start
+        let real = Double(nanoseconds) / 1e9
+        seconds.real += Double(period) * real
+        seconds.onCore += Double(period) * min(real, threadSeconds() - core)
+        (period, unmeasured) = (nanoseconds < Self.shortNanoseconds ? Self.sparsePeriod : 1, 0)
+        return result
+    }
+
+    /// The timeline of the events of all ranks. A message lasts from its `post` until its receiver takes it.
+    package static func timeline(of ranks: [[Event]]) -> Timeline? {
+        var (passages, work): ([Passage], [RankWork]) = ([], [])
+        func add(_ event: Event, from: Int, to: Int, end: Double) {
+            let posting = Posting(at: event.start, from: from, to: to, megabytes: Double(event.byteCount) / 1e6)
+            // The clocks of two processes differ by up to the latency of the barrier.
+            passages.append(Passage(posting, Switch.Reservation(start: event.start, end: max(event.start, end))))
+        }
+        let received = ranks.map { Dictionary(grouping: $0.filter { $0.kind == .received }, by: \.peer) }
+        for (rank, events) in ranks.enumerated() {
+            for (peer, sent) in Dictionary(grouping: events.filter { $0.kind == .sent }, by: \.peer) {
+                for (event, arrival) in zip(sent, received[peer][rank] ?? []) {
+                    add(event, from: rank, to: peer, end: arrival.end)
+                }
+            }
+            for event in events {
+                switch event.kind {
+                case .computed: work.append(RankWork(rank: rank, start: event.start, end: event.end))
+                case .pulled: add(event, from: event.peer, to: rank, end: event.end)
+                case .pushed: add(event, from: rank, to: event.peer, end: event.end)
+                case .sent, .received: break
+                }
+            }
+        }
+        guard let cost = try? NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0) else { return nil }
+        return Timeline(recorded: passages, work: work, ranks: ranks.count, cost: cost)
+    }
+}

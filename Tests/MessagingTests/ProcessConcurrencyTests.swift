@@ -1,0 +1,152 @@
+import Platform
+import Synchronization
+import TestSupport
+import Testing
+
+@testable import Messaging
+
+/// Fabrics whose ranks are spread over processes, here threads with a link of their own.
+@Suite struct ProcessConcurrencyTests {
+    /// Runs `program` on 5 ranks in processes of 2, 2, 1 and 0 ranks. Returns the outcome of each process.
+    private func outcomes<Value: Sendable>(
+        prepare: @escaping @Sendable (Fabric) throws -> Void = { _ in },
+        _ program: @escaping @Sendable (Communicator) throws -> Value
+    ) throws -> [Result<[Value], any Error>] {
+        try onProcesses(4, ranksEach: 2) { layout in
+            let fabric = try Fabric(count: 5, processes: layout)
+            try prepare(fabric)
+            return try fabric.run(program)
+        }
+    }
+
+    private func results<Value: Sendable>(
+        prepare: @escaping @Sendable (Fabric) throws -> Void = { _ in },
+        _ program: @escaping @Sendable (Communicator) throws -> Value
+    ) throws -> [Value] {
+        try outcomes(prepare: prepare, program).flatMap { try $0.get() }
+    }
+
+    @Test func `messages of all lengths arrive whole and in order, also at a late receiver`() throws {
+        let lengths = [0, 1, 1_088, 1_089, 3_968, 3_969, 70_000]
+        let wrong = try results { communicator in
+            func message(_ number: Int, from rank: Int) -> [UInt8] {
+                Array(repeating: UInt8(number + rank), count: lengths[number % lengths.count])
+            }
+            guard communicator.rank == 0 else {
+                for number in 0..<30 {
+                    try message(number, from: communicator.rank).withUnsafeBytes { bytes in
+                        try communicator.complete(communicator.post(bytes, to: 0))
+                    }
+                }
+                return 0
+            }
+            // The later senders run out of credit before their turn.
+            return try (1..<5).flatMap { peer in
+                try (0..<30).map { number in
+                    try communicator.receive(from: peer) { Array($0) } == message(number, from: peer)
+                }
+            }.count { !$0 }
+        }
+        #expect(wrong == [0, 0, 0, 0, 0])
+    }
+
+    @Test func `a barrier waits for all ranks and spreads the earliest end`() throws {
+        let arrived = PaddedCounter()
+        let seen = try results { communicator in
+            if communicator.rank == 3 { communicator.end(before: 17) }
+            let counts = try (1...5).map { round in
+                arrived.value.add(1, ordering: .relaxed)
+                try communicator.barrier()
+                return arrived.value.load(ordering: .relaxed) >= 5 * round
+            }
+            return !counts.contains(false) && communicator.endsBefore == 17
+        }
+        #expect(seen == Array(repeating: true, count: 5))
+    }
+
+    @Test(arguments: [false, true]) func `waiting for a rank that has ended fails in all processes`(
+        atBarrier: Bool
+    ) throws {
+        let found = try outcomes { communicator in
+            if communicator.rank == 4 { return }
+            if atBarrier { try communicator.barrier() } else { try communicator.receive(from: 4) { _ in } }
+        }
+        for outcome in found {
+            let error = #expect(throws: (any Error).self) { try outcome.get() }
+            #expect("\(error.map { "\($0)" } ?? "")".contains("waits for rank 4, which has ended"))
+        }
+    }
+
+    @Test func `the error of one rank reaches all processes`() throws {
+        let found = try outcomes { communicator in
+            if communicator.rank == 2 { throw InputError(at: "rank two", "gives up") }
+            let bytes = [UInt8](repeating: 1, count: 9_000)
+            // These messages are never read, so the senders wait with posted memory.
+            while true { try bytes.withUnsafeBytes { try communicator.complete(communicator.post($0, to: 2)) } }
+        }
+        for outcome in found {
+            let error = #expect(throws: (any Error).self) { try outcome.get() }
+            #expect("\(error.map { "\($0)" } ?? "")".contains("rank two gives up"))
+        }
+    }
+
+    @Test func `closures on a window are atomic, whichever process owns it`() throws {
+        let found = try results { fabric in
+            try fabric.openWindow(.parameters, on: 2, count: 2_000, serverState: 1)
+        } _: { communicator in
+            let window = communicator.window(.parameters, on: 2)
+            var versions: [UInt64] = []
+            for _ in 0..<20 {
+                let t = try window.push(byteCount: 4) { x, t in
+                    x[1_999] += x[1_999] == Float(t) && window.serverState[0] == Float(2 * t) ? 1 : 1_000
+                    window.serverState[0] += 2
+                }
+                versions.append(t)
+            }
+            let x = try Vector(count: 2_000)
+            try window.pull(into: x) { $0.fewestUpdates(by: 0..<5) >= 20 }
+            return (versions: versions, last: x[1_999])
+        }
+        #expect(found.flatMap(\.versions).sorted() == Array(0..<100))
+        #expect(found.map(\.last) == [100, 100, 100, 100, 100])
+    }
+
+    @Test func `averages between any two windows keep their sum, and all updates are counted once`() throws {
+        let found = try results { fabric in
+            for rank in 0..<5 { try fabric.openWindow(.parameters, on: rank, count: 1)[0] = Float(rank << 20) }
+        } _: { communicator in
+            let own = communicator.window(.parameters, on: communicator.rank)
+            // 20 halvings of multiples of 2^20 are exact.
+            let counted = try (1..<5).map { distance in
+                try communicator.window(.parameters, on: (communicator.rank + distance) % 5).average(with: own)
+                return communicator.countUpdate()
+            }
+            try communicator.barrier()
+            let x = try Vector(count: 1)
+            try own.pull(into: x)
+            return (x: x[0], counted: counted)
+        }
+        #expect(found.map(\.x).reduce(0, +) == Float(10 << 20))
+        #expect(found[0].x > 0)
+        #expect(found.flatMap(\.counted).sorted() == Array(0..<20))
+    }
+
+    @Test func `coordinators share letters, and hear of the error with which one ends`() throws {
+        let found = try onProcesses(3) { layout in
+            let group = layout.group
+            var letter = Letter(group.process)
+            letter.add(all: [Float](repeating: 1, count: 5_000 * group.process))
+            let all = try group.share(letter).map { letter in
+                var letter = letter
+                return letter.take(Int.self) + letter.takeAll(Float.self).count
+            }
+            if group.process == 2 { throw InputError(at: "a file", "is missing") }
+            let error = #expect(throws: InputError.self) { try group.receive(from: 2) }
+            return "\(all) \(error?.description ?? "")"
+        }
+        #expect(
+            try found.prefix(2).map { try $0.get() }.allSatisfy {
+                $0 == "[0, 5001, 10002] process 2: a file is missing"
+            })
+    }
+}
