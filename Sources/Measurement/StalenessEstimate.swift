@@ -12,6 +12,9 @@ public struct StalenessEstimate: Sendable {
     /// some nanoseconds before it writes, and misses an absence between the two. With all updates stamped, this
     /// happened in 9 of 742 absences.
     static let misplaced = 0.012
+    /// The relative error of fe that more windows do not reduce. With all updates stamped, the windows' fe was 1.0 to
+    /// 1.4 percent too low on one virtual machine, and less on others.
+    static let windowBias = 0.01
 
     /// Estimates of f and fe over all windows.
     private var timeShare = RatioEstimate()
@@ -71,7 +74,8 @@ public struct StalenessEstimate: Sendable {
         func root(_ errors: Double...) -> Double { errors.reduce(0) { $0 + $1 * $1 }.squareRoot() }
         let squares = logs.reduce(0) { $0 + f * (1 - f) * $1.squaresAnywhere + Self.misplaced * $1.squaresPlaced }
         let errors = (
-            concurrency: root(perUpdate * updateShare.standardError, interpolation, 0.0015 * perUpdate),
+            concurrency: root(
+                perUpdate * updateShare.standardError, interpolation, 0.0015 * perUpdate, Self.windowBias * concurrency),
             interruption: root(
                 interpolation, 0.0015, 0.005 * interruption, squares.squareRoot() / updates)
         )

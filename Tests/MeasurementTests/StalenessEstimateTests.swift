@@ -68,7 +68,7 @@ import Testing
         func root(_ errors: Double...) -> Double { errors.reduce(0) { $0 + $1 * $1 }.squareRoot() }
         let share = interrupted == nil ? 0.25 : StalenessEstimate.misplaced
         let place = share.squareRoot() * 400 / 1_600
-        #expect(abs(parts.concurrency.standardErrorUpdates - root(interpolation, 0.0015 * 0.75)) < 1e-9)
+        #expect(abs(parts.concurrency.standardErrorUpdates - root(interpolation, 0.0015 * 0.75, 0.01 * 0.45)) < 1e-9)
         let expected = root(interpolation, 0.0015, 0.005 * missed / 1_600, place)
         #expect(abs(parts.interruption.standardErrorUpdates - expected) < 1e-9)
     }
