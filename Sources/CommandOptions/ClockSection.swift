@@ -12,11 +12,15 @@ public struct ClockSection: OptionSection {
     private static let clocked: Set<Verb> = [.train, .staleness, .benchCollectives]
 
     public let clock = choice(
-        "clock", "clock", ["native", "wall", "virtual"],
+        "clock", "clock", ["native", "wall", "virtual", "mpi"],
         """
-        native (real time), wall (real time with the delays of the modelled network) or virtual (simulated time). \
-        Default: native.
+        native (real time), wall (real time with modelled delays), virtual (simulated time) or mpi (processes of \
+        mpirun). Default: native.
         """, clocked)
+
+    public let ranksPerProcess = count(
+        "ranks-per-process", in: 1...65_536,
+        "With --clock mpi: the workers and servers in each process. Default: 1.", clocked, OptionTraits(rare: true))
 
     public let latency = time(
         "latency", "Network latency, added to the transfer time of each message. Default: 50us.", networked,
@@ -65,7 +69,8 @@ public struct ClockSection: OptionSection {
         "network",
         """
         Latency and bandwidth within and between groups of workers, or of single pairs. The file has lines such as \
-        `group 0-7`, `within 50us 10Gbps`, `between 1ms 1Gbps` and `link 0 9 20ms 100Mbps`.
+        `group 0-7`, `within 50us 10Gbps`, `between 1ms 1Gbps` and `link 0 9 20ms 100Mbps`. Or `measured`: the \
+        network that `bench collectives --clock mpi --fit` measured last.
         """, [.train, .staleness, .theory, .advise, .simulate],
         OptionTraits(rareVerbs: [.train, .staleness, .theory, .advise], soughtAs: ["links", "groups"]))
 
@@ -123,6 +128,7 @@ public struct ClockSection: OptionSection {
             ),
         ]
         let needs = [
+            OptionRule(ranksPerProcess.facts, needs: clock.facts, of: ["mpi"]),
             gradientMegabytes.needs(modelMegabytes), modelMegabytes.needs(gradientMegabytes),
             OptionRule(overlap.facts, needs: layers.facts, verbs: [.simulate]),
             OptionRule(layerwise.facts, needs: layers.facts, verbs: [.simulate]),

@@ -59,8 +59,12 @@ public struct FileSection: OptionSection {
         [replay.excludes(recordOrder), replay.excludes(Options.run.seeds)]
             + [stalenessOut.excludes(Options.run.staleness, of: ["off"])]
             + [computeTrace.excludes(Options.clock.clock, of: ["wall", "virtual"])]
-            + [svg.facts, trace.facts].map {
-                OptionRule($0, needs: Options.clock.clock.facts, of: ["virtual"], verbs: [.train, .benchCollectives])
+            + [replay.excludes(Options.clock.clock, of: ["mpi"])]
+            + [svg.facts, trace.facts].flatMap {
+                [
+                    OptionRule($0, needs: Options.clock.clock.facts, of: ["virtual", "mpi"], verbs: [.train]),
+                    OptionRule($0, needs: Options.clock.clock.facts, of: ["virtual"], verbs: [.benchCollectives]),
+                ]
             }
     }
 }

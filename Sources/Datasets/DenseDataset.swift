@@ -245,4 +245,9 @@ public final class DenseDataset: Sendable {
         values.bind(ranges.mapped { $0 * storedWidth })
         labels.buffer.bind(ranges)
     }
+
+    /// Frees the memory of the values of some rows, which must never be read again.
+    package func release(rows: Range<Int>) {
+        values.release(rows.lowerBound * storedWidth..<rows.upperBound * storedWidth)
+    }
 }

@@ -51,6 +51,14 @@ enum DenseValues: Sendable {
         return .floats(ValuePages(narrow))
     }
 
+    func release(_ range: Range<Int>) {
+        switch self {
+        case .bytes(let pages, _): pages.buffer.release(range)
+        case .floats(let pages): pages.buffer.release(range)
+        case .doubles(let pages): pages.buffer.release(range)
+        }
+    }
+
     func bind(_ ranges: NodeRanges) {
         switch self {
         case .bytes(let pages, _): pages.buffer.bind(ranges)

@@ -140,6 +140,9 @@ public final class RatingsDataset: Sendable {
     /// Moves ranges of ratings to the memory nodes of the workers that visit them.
     public func place(_ ranges: NodeRanges) { buffer.bind(ranges) }
 
+    /// Frees the memory of some ratings, which must never be read again.
+    package func release(rows: Range<Int>) { buffer.release(rows) }
+
     /// Holds out every `k`th rating. Users and items without other ratings are unknown in the held-out data.
     ///
     /// Throws if the remaining or the held-out data would be empty.

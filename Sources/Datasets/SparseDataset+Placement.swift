@@ -12,6 +12,13 @@ extension SparseDataset {
         labels.buffer.bind(ranges)
     }
 
+    /// Frees the memory of the nonzeros of some rows, which must never be read again.
+    package func release(rows range: Range<Int>) {
+        let span = unsafe rows.rowOffsets[range.lowerBound]..<rows.rowOffsets[range.upperBound]
+        nonzeros.indices.release(span)
+        nonzeros.values.release(span)
+    }
+
     /// The memory nodes that hold the nonzeros of some rows, according to the kernel; empty without NUMA.
     public func nodes(ofRows range: Range<Int>) -> [Int] {
         let span = unsafe rows.rowOffsets[range.lowerBound]..<rows.rowOffsets[range.upperBound]

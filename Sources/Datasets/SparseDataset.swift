@@ -142,6 +142,14 @@ public final class SparseDataset: Sendable {
         }
     }
 
+    /// The same rows as part of data with `count` features, which must be at least as many.
+    package func widened(to count: Int) -> SparseDataset {
+        precondition(count >= featureCount, "\(count) of \(featureCount) features")
+        return SparseDataset(
+            name: name, featureCount: count, countsFromZero: countsFromZero, classes: classes, classLabels: classLabels,
+            nonzeros: nonzeros, labels: labels, permutation: permutation)
+    }
+
     /// The same nonzeros with other labels, one per row.
     func withLabels(_ labels: LabelPages, classes: BinaryClasses) -> SparseDataset {
         SparseDataset(

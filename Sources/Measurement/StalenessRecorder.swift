@@ -125,6 +125,22 @@ internal import Platform
         for (tau, times) in other.large.sorted(by: { $0.key < $1.key }) { add(min(tau, other.largest), times) }
     }
 
+    /// Everything recorded, for a recorder in another process: `largeSum`, `largest`, then pairs of a value and its count.
+    package var contents: [UInt64] {
+        get {
+            let exact = (0..<Self.exactValues).filter { count(of: $0) > 0 }.flatMap { [$0, count(of: $0)] }
+            return [largeSum, largest] + exact + large.flatMap { [$0.key, $0.value] }
+        }
+        set {
+            unsafe cells.update(repeating: 0, count: Int(Self.exactValues))
+            large = [:]
+            for index in stride(from: 2, to: newValue.count, by: 2) {
+                record(newValue[index], count: newValue[index + 1])
+            }
+            (largeSum, largest) = (newValue[0], newValue[1])
+        }
+    }
+
     /// All recorded values in one histogram.
     var histogram: Histogram<UInt64> {
         var all = Self.emptyHistogram()

@@ -49,6 +49,18 @@ public import Platform
         if count <= capacity { unsafe cells[Int(count)] = t &<< 32 | min(tau, UInt64(UInt32.max)) }
     }
 
+    /// Removes all entries, for a trace in another process. Returns the number of updates, followed by the entries.
+    package func drain() -> [UInt64] {
+        defer { unsafe cells[0] = 0 }
+        return unsafe Array(UnsafeBufferPointer(start: cells, count: count + 1))
+    }
+
+    /// Records the updates that `drain` has returned.
+    package func append(drained words: [UInt64]) {
+        for word in words.dropFirst() { append(t: word >> 32, tau: word & 0xFFFF_FFFF) }
+        unsafe cells[0] += words[0] - UInt64(words.count - 1)
+    }
+
     public var count: Int { unsafe Int(min(cells[0], capacity)) }
     /// Whether the trace has all updates of the segment.
     public var isComplete: Bool { unsafe cells[0] <= capacity }

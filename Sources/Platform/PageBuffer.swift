@@ -93,6 +93,17 @@ internal import Glibc
         count = newCount
     }
 
+    /// Returns the pages that lie wholly within `range` to the kernel. Their elements become zero.
+    package func release(_ range: Range<Int>) {
+        precondition(range.lowerBound >= 0 && range.upperBound <= count, "elements \(range) of a buffer of \(count)")
+        let first = Page.roundUp(range.lowerBound * MemoryLayout<Element>.stride)!
+        let end = range.upperBound * MemoryLayout<Element>.stride / Page.bytes * Page.bytes
+        guard first < end else { return }
+        // The kernel would otherwise join the remaining pages to huge ones again.
+        if hugePages { unsafe madvise(base, mappedBytes, MADV_NOHUGEPAGE) }
+        unsafe madvise(UnsafeMutableRawPointer(base) + first, end - first, MADV_DONTNEED)
+    }
+
     private static func adviseHugePages(_ memory: UnsafeMutableRawPointer, _ bytes: Int) {
         // Only advice: the call fails harmlessly on a kernel without huge pages.
         if bytes >= Page.hugeBytes { unsafe madvise(memory, bytes, MADV_HUGEPAGE) }

@@ -100,10 +100,10 @@ extension RunPlan {
                 at: "\(Options.run.algorithm)", found: "\(facts.name) for \(problem.summary.objective)",
                 expected: "sparse rows and the loss logistic, hinge or squared")
         }
-        if options.clock.kind.isModel {
+        if options.clock.sendsMessages {
             throw InputError(
                 at: "\(Options.clock.clock)",
-                found: "\(options.clock.kind.name) for \(facts.name), whose workers send no messages",
+                found: "\(options.clock.name) for \(facts.name), whose workers send no messages",
                 expected: "native, or \(Options.run.algorithm) " + others.joined(separator: ", "))
         }
     }

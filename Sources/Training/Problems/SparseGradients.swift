@@ -50,7 +50,7 @@ protocol SparseRowProblem: InPlaceProblem {
     static func problem(_ plan: RunPlan) -> (any SparseRowProblem)? {
         let options = plan.options
         guard let problem = plan.problem as? any SparseRowProblem, problem.hasSparseGradients,
-            options.stepRule.clipNorm == nil, !options.keepsComputeTrace, !options.clock.kind.isModel,
+            options.stepRule.clipNorm == nil, !options.keepsComputeTrace, !options.clock.sendsMessages,
             !FabricRunner.keepsLost(plan),
             // Larger minibatches are summed in double precision.
             options.batchSize <= 1_024,

@@ -22,7 +22,7 @@ extension FabricRunner {
         try MemoryCount.add(min(traced, UpdateOrder.mostBytes))
         // x_0, the model that is kept and its copy, and the gradient of an evaluation in double precision.
         try MemoryCount.add(options.gradientNorm == .never ? 12 : 20, times: d)
-        if options.algorithm.facts.evaluates.isMean {
+        if options.algorithm.facts.evaluates.isMean && options.clock.evaluatesHere {
             // The sum, and each worker's model. Under the virtual clock, also the models of all evaluations that the
             // slowest worker has not reached yet.
             let segments = max(1, options.evaluationsPerEpoch)

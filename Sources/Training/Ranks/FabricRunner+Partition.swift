@@ -61,6 +61,7 @@ extension FabricRunner {
         let (options, partitions) = (plan.options, partitions(plan))
         // Asynchronous workers visit their rows as `sgd` does.
         let beginsAnywhere = !options.algorithm.facts.evaluates.countsUpdates
+        if let own = try plan.samplerOfOwnFile(worker: worker, beginsAnywhere: beginsAnywhere) { return own }
         if let rows {
             return try RowSampler(
                 options.order, of: rows, rank: worker, seed: options.seed, batchSize: options.batchSize,

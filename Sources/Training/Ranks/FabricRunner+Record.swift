@@ -5,16 +5,29 @@ internal import Measurement
 internal import Messaging
 internal import SwitchModel
 
+/// What one rank has encoded and decoded: see `CodedMessages`.
+struct CodingTotals {
+    let hasFeedback: Bool
+    let uncompressedBytes: Int
+    let encodedBytes: Int
+    let codecSeconds: Double
+
+    init(_ coded: CodedMessages) {
+        (hasFeedback, codecSeconds) = (coded.hasFeedback, coded.codecSeconds)
+        (uncompressedBytes, encodedBytes) = (coded.uncompressedBytes, coded.encodedBytes)
+    }
+}
+
 extension FabricRunner {
     func exchangeFigures(of state: TrainingState) -> RunRecord.Exchange {
         let (clock, rule) = (plan.options.clock, plan.options.stepRule)
         let cost = clock.kind.cost
-        let coded = workers.compactMap(\.coded)
+        let coded = workers.compactMap(coding)
         let shape = exchange
         var figures = RunRecord.Exchange(
             collective: shape.name, codec: shape.codec, errorFeedback: coded.first?.hasFeedback ?? false,
             momentum: rule.momentum, nesterov: rule.isNesterov, weightDecay: rule.weightDecay, clipNorm: rule.clipNorm,
-            warmUpEpochs: rule.warmUpEpochs, clock: clock.kind.name, latencySeconds: cost?.latencySeconds,
+            warmUpEpochs: rule.warmUpEpochs, clock: clock.name, latencySeconds: cost?.latencySeconds,
             secondsPerMegabyte: cost.map { $0.secondsPerMegabyte / clock.messageScale }, ports: cost?.ports.rawValue,
             straggler: clock.straggler == .none ? nil : clock.straggler.text,
             computeSeconds: clock.straggler.isTrace ? nil : compute.seconds,

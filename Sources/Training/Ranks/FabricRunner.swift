@@ -29,12 +29,13 @@ class FabricRunner: Runner {
     let partitionGradients: [any MinibatchGradients]
     /// Steps per epoch: iterations or, if the parameters are in a window, updates of that window.
     let stepsPerEpoch: Int
-    private let stop: StopRequest
+    let stop: StopRequest
     private let evaluator: any ProblemEvaluator
     /// x_0.
     private(set) var start: [Float] = []
     private(set) var kept: [Float] = []
-    private var gradient: [Double] = []
+    /// The gradient of the latest evaluation that asked for one.
+    var gradient: [Double] = []
     let fabric: Fabric
     /// The chunks of the model and the vectors of their windows, if the model is in windows.
     private let windows: [(chunk: ModelChunk, vector: Vector)]
@@ -47,7 +48,7 @@ class FabricRunner: Runner {
     private var evaluations: [UInt64] = []
     private var run: FabricRun<Void>?
     private var hasEndedWallWaits = false
-    private var schedule: RankSchedule?
+    private(set) var schedule: RankSchedule?
     /// The workers' own models, all after the same step, if their mean is evaluated.
     private(set) var models: [[Float]] = []
     private var mean: [Double] = []
@@ -69,13 +70,14 @@ class FabricRunner: Runner {
         let count = algorithm.ranks(workers: plan.workers)
         rankCount = count
         self.ranks = options.clock.kind.isVirtual ? nil : ranks
-        let places = options.clock.kind.isVirtual ? nil : (ranks ?? evaluators).placement
-        let placement = places?.workers.count == count ? places : nil
+        let processes = options.clock.processes
+        let places = options.clock.kind.isVirtual ? nil : (ranks ?? (processes == nil ? evaluators : nil))?.placement
+        let placement = places?.workers.count == processes?.ranks(among: count).count ?? count ? places : nil
         try Self.countLater(algorithm, exchange, plan, evaluators: evaluators.count)
         // Create the fabric before allocating the workers: with very many ranks, the kernel refuses the stacks.
         fabric = try Fabric(
             count: rankCount, clock: options.clock.kind, straggler: options.clock.straggler,
-            placement: placement, keptEvents: options.keptEvents)
+            placement: placement, keptEvents: options.keptEvents, processes: processes)
         partitions = try plan.partitions()
         evaluator = try Self.makeEvaluator(
             plan, team: evaluators, withGradient: partitions != nil || options.gradientNorm != .never)
@@ -100,7 +102,8 @@ class FabricRunner: Runner {
         if options.algorithm.facts.evaluates == .windows {
             for worker in workers {
                 replicas.append(
-                    try fabric.openWindow(.parameters, on: worker.rank, count: worker.x.count, isCounted: false))
+                    try fabric.openWindow(
+                        .parameters, on: worker.rank, count: plan.problem.parameterCount, isCounted: false))
             }
         }
         for window in algorithm.ownWindows {
@@ -114,20 +117,26 @@ class FabricRunner: Runner {
     }
 
     func fill() throws(InputError) {
-        if ranks == nil && !plan.options.clock.kind.isVirtual {
+        if ranks == nil && !plan.options.clock.kind.isVirtual && plan.options.clock.processes == nil {
             // The ranks keep their threads during pauses, when other threads evaluate on the same cores.
             ranks = try WorkerTeam(placement: evaluators.placement)
         }
-        precondition(ranks.map { $0.count == rankCount } ?? true, "\(ranks!.count) threads for \(rankCount) ranks")
         start = try plan.startParameters()
         for x in workers.map(\.x) + replicas { x.begin(at: start) }
-        try StartSpread(plan)?.scatter(workers.map(\.x), around: start)
+        if let spread = try StartSpread(plan) {
+            // Each model depends on all others, including those of other processes.
+            let all = try workers.map { worker throws(InputError) in
+                fabric.localRanks.contains(worker.rank) ? worker.x : try Vector(count: start.count)
+            }
+            spread.scatter(all, around: start)
+        }
         for (chunk, vector) in windows { vector.begin(at: start, from: chunk.range.lowerBound) }
+        try collect()
         gatherModels(atEndOf: nil)
     }
 
     static func stepsPerEpoch(_ algorithm: any MessageAlgorithm, _ plan: RunPlan) -> Int {
-        max(1, Int((Double(plan.problem.rowCount) / rowsPerStep(algorithm, plan)).rounded()))
+        max(1, Int((Double(plan.rowCount) / rowsPerStep(algorithm, plan)).rounded()))
     }
 
     /// The number of rows whose gradients go into one step.
@@ -137,81 +146,6 @@ class FabricRunner: Runner {
         return Double(gradients) * Double(plan.options.batchSize)
     }
 
-    static func makeWorkers(
-        _ algorithm: any MessageAlgorithm, _ plan: RunPlan, _ rows: RowPartitions?, ranks: Int, placement: Placement?
-    ) throws(InputError) -> [RankWorker] {
-        let options = plan.options
-        var made: [RankWorker] = []
-        var places: [(range: Range<Int>, node: Int)] = []
-        let parameters = plan.problem.parameterCount
-        // Algorithms of other packages may read x_0 in `prepare`. Ours do not, so x can stay untouched until `fill`.
-        let isOurs = Algorithm.builtIn.contains { $0 == type(of: algorithm) }
-        let start = isOurs ? [] : try plan.startParameters()
-        let chunks = options.algorithm.facts.evaluates == .window ? algorithm.chunks(parameters: parameters) : []
-        for rank in 0..<ranks {
-            let partitions = algorithm.partitions(rank: rank, of: ranks, workers: plan.workers)
-            let samplers = try partitions.map { worker throws(InputError) in try sampler(plan, rows, worker: worker) }
-            // Rows that are assigned one by one share memory pages with rows of other workers, so they are not placed.
-            if rows == nil, let node = placement?.workers[rank].memoryNode {
-                // Rows that several ranks read are placed with the rank whose partition they belong to.
-                let own = zip(partitions, samplers).filter { $0.0 % ranks == rank }.map(\.1)
-                places += own.flatMap(\.partition.chunks).map { (range: $0, node: node) }
-            }
-            let worker = try RankWorker(
-                rank: rank, server: ranks > plan.workers ? plan.workers : 0, samplers: samplers,
-                source: samplers.isEmpty ? nil : try makeGradients(plan, batchSize: options.batchSize),
-                parameters: algorithm.hasVectors ? parameters : 0, keepsLost: keepsLost(plan), chunks: chunks,
-                traceCapacity: traceCapacity(algorithm, plan), memoryNode: placement?.workers[rank].memoryNode,
-                plan: plan)
-            if !isOurs { worker.x.begin(at: start) }
-            // The algorithm may also state what its program allocates later.
-            try MemoryCount.counting(atLeast: algorithm.memoryBytes(rank: rank)) { () throws(InputError) in
-                try algorithm.prepare(worker)
-            }
-            made.append(worker)
-        }
-        plan.problem.place(NodeRanges(places))
-        return made
-    }
-
-    static func makeGradients(_ plan: RunPlan, batchSize: Int) throws(InputError) -> any MinibatchGradients {
-        let stated = Int(min(0x1p60, plan.problem.gradientBytes(batchSize: batchSize)))
-        return try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
-            try plan.problem.makeGradients(batchSize: batchSize)
-        }
-    }
-
-    /// `withGradient` says that the run computes the gradient over all rows.
-    static func makeEvaluator(
-        _ plan: RunPlan, team: WorkerTeam, withGradient: Bool
-    ) throws(InputError) -> any ProblemEvaluator {
-        let stated = plan.problem.evaluatorBytes(workers: team.count, withGradient: withGradient)
-        return try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
-            let evaluator = try plan.problem.makeEvaluator(team: team)
-            if withGradient { try evaluator.layOutGradient() }
-            return evaluator
-        }
-    }
-
-    /// How many updates of a segment a worker can record at each window, to reconstruct the order of all updates; 0 if
-    /// no update can be delayed.
-    static func traceCapacity(_ algorithm: any MessageAlgorithm, _ plan: RunPlan) -> Int {
-        let options = plan.options
-        let isDelayed = plan.workers > 1 || (algorithm.exchange.servers?.pipelined ?? 1) > 1
-        guard options.algorithm.facts.evaluates == .window, options.staleness != .off, isDelayed else { return 0 }
-        // Each gradient of an update is recorded.
-        let updates = stepsPerEpoch(algorithm, plan) / max(1, options.evaluationsPerEpoch) + 1
-        return WindowObserver.capacity(
-            steps: min(1 << 40, updates.multiplied(by: algorithm.gradientsPerUpdate)), workers: plan.workers,
-            windows: algorithm.chunks(parameters: plan.problem.parameterCount).count)
-    }
-
-    /// Whether steps contain a multiple of x, from a penalty or weight decay, so that workers keep rounding errors.
-    static func keepsLost(_ plan: RunPlan) -> Bool {
-        !plan.options.algorithm.facts.evaluates.countsUpdates
-            && (plan.problem.hasPenalty || plan.options.stepRule.weightDecay > 0)
-    }
-
     // MARK: Segments
 
     func segmentsPerEpoch(evaluations: Int) -> Int { min(evaluations, stepsPerEpoch) }
@@ -219,7 +153,7 @@ class FabricRunner: Runner {
     func train(
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
-        let (run, ranks) = try begun(segments: count)
+        let ranks = try begun(segments: count).schedule
         // On the native and the wall clock, workers make updates until all ranks have paused. The end of this segment
         // may have been passed in an earlier one.
         let last = ranks.segmentCount - 1
@@ -228,7 +162,6 @@ class FabricRunner: Runner {
             return .goesOn
         }
         if !ranks.standsStill(atEndOf: segment) { return .goesOn }
-        ranks.note(evaluated: segment)
         let begin = state.seconds
         let start = monotonicNanoseconds()
         let isVirtual = plan.options.clock.kind.isVirtual
@@ -238,33 +171,64 @@ class FabricRunner: Runner {
             if stop.isRequested { endWallWaits() }
             progress(state.progress)
         }
-        var isOver = false
-        var finite = true
+        func proceed(_ order: Advance) throws -> Standstill {
+            let standstill = try advance(order, whileWaiting: show)
+            try collect()
+            return standstill
+        }
+        var standstill = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
         var seconds: Double?
-        do {
-            isOver = try !run.advance(whileWaiting: show)
-            // If all updates have been made, or those in flight will be discarded, the run only has to end.
-            while !isOver, hasEndedWallWaits || segment < last && steps >= ranks.end(ofSegment: last) {
-                seconds = seconds ?? ranks.reachedSeconds
-                // Workers with models of their own would otherwise make more updates.
-                if plan.options.algorithm.facts.evaluates.countsUpdates { fabric.closeWindows() }
-                ranks.note(evaluated: last)
-                isOver = try !run.advance(whileWaiting: show)
-            }
-        } catch let error as CodecError {
-            // A sum or a residual overflowed during an exchange. The other ranks have ended, too.
-            switch error {
-            case .notFinite, .tooLarge: (finite, isOver) = (false, true)
-            default: throw error
-            }
+        // If all updates have been made, or those in flight will be discarded, the run only has to end.
+        while standstill == .paused, hasEndedWallWaits || segment < last && steps >= ranks.end(ofSegment: last) {
+            seconds = seconds ?? ranks.reachedSeconds
+            // Workers with models of their own would otherwise make more updates.
+            let closes = plan.options.algorithm.facts.evaluates.countsUpdates
+            standstill = try proceed(Advance(segmentsPerEpoch: count, evaluated: last, closesWindows: closes))
         }
         state.seconds = seconds ?? ranks.reachedSeconds
         note(steps, in: &state)
         evaluations.append(state.updates)
         noteStaleness(updates: state.updates)
-        gatherModels(atEndOf: isOver ? nil : segment)
-        if workers.contains(where: \.sawNonFinite) { finite = false }
-        return finite ? (isOver ? .over : .goesOn) : .notFinite
+        gatherModels(atEndOf: standstill == .paused ? segment : nil)
+        if standstill == .overflowed || workers.contains(where: \.sawNonFinite) { return .notFinite }
+        return standstill == .ended ? .over : .goesOn
+    }
+
+    /// How the ranks are to continue.
+    struct Advance {
+        let segmentsPerEpoch: Int
+        /// The number of segments at whose ends the run need not pause any more.
+        let evaluated: Int
+        var closesWindows = false
+    }
+
+    enum Standstill {
+        case paused, ended
+        /// A sum or a residual overflowed during an exchange. All ranks have ended.
+        case overflowed
+    }
+
+    /// Lets the ranks run until they pause or end.
+    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
+        let (run, schedule) = try begun(segments: order.segmentsPerEpoch)
+        if order.closesWindows { fabric.closeWindows() }
+        schedule.note(evaluated: order.evaluated)
+        do {
+            return try run.advance(whileWaiting: whileWaiting) ? .paused : .ended
+        } catch CodecError.notFinite, CodecError.tooLarge {
+            return .overflowed
+        }
+    }
+
+    /// Brings `workers` and the windows up to date while the ranks stand still. Within one process they always are.
+    func collect() throws(InputError) {}
+
+    /// Ends ranks that have paused.
+    func cancel() { run?.cancel() }
+
+    /// A worker's own model: at the end of `segment` or, if that is nil, as it is now.
+    func model(of worker: RankWorker, atEndOf segment: Int?) -> [Float] {
+        segment.map { worker.pauses.takeModel(atEndOf: $0) } ?? worker.x.elements
     }
 
     /// Cuts all waits for the wall clock short, so that the ranks reach their next step, where they agree to end. What
@@ -278,12 +242,10 @@ class FabricRunner: Runner {
 
     /// Collects the models of the workers and computes their mean: at the end of `segment` or, if that is nil, as they are now.
     private func gatherModels(atEndOf segment: Int?) {
-        guard plan.options.algorithm.facts.evaluates.isMean else { return }
+        guard plan.options.algorithm.facts.evaluates.isMean, plan.options.clock.evaluatesHere else { return }
         models =
             if replicas.isEmpty {
-                workers.filter { !$0.isServer }.map { worker in
-                    segment.map { worker.pauses.takeModel(atEndOf: $0) } ?? worker.x.elements
-                }
+                workers.filter { !$0.isServer }.map { model(of: $0, atEndOf: segment) }
             } else { replicas.map(\.elements) }
         mean = [Double](repeating: 0, count: start.count)
         for model in models { for i in mean.indices { mean[i] += Double(model[i]) } }
@@ -307,11 +269,11 @@ class FabricRunner: Runner {
 
     private func note(_ steps: UInt64, in state: inout TrainingState) {
         state.updates = steps
-        state.epochs = Double(steps) * Self.rowsPerStep(algorithm, plan) / Double(plan.problem.rowCount)
+        state.epochs = Double(steps) * Self.rowsPerStep(algorithm, plan) / Double(plan.rowCount)
     }
 
     /// The fabric's run and its schedule, which the first segment creates.
-    private func begun(segments: Int) throws -> (FabricRun<Void>, RankSchedule) {
+    private func begun(segments: Int) throws -> (run: FabricRun<Void>, schedule: RankSchedule) {
         if let run, let schedule { return (run, schedule) }
         if plan.options.clock.kind.isModel && compute.seconds == nil {
             compute = (try measuredComputeSeconds(), true)
@@ -326,6 +288,13 @@ class FabricRunner: Runner {
             evaluates: plan.options.algorithm.facts.evaluates, stop: stop,
             ownStepsPerEpoch: algorithm.countsOwnSteps
                 ? max(1, stepsPerEpoch * algorithm.gradientsPerUpdate / plan.workers) : nil)
+        if plan.options.clock.processes != nil, let algorithm = algorithm as? any ReplayableAlgorithm {
+            for (index, window) in windows.enumerated() {
+                let owner = workers[0].owner(of: window.chunk)
+                guard fabric.localRanks.contains(owner) else { continue }
+                try fabric.setRule(ServerRule(algorithm, schedule), of: .parameters(chunk: index), on: owner)
+            }
+        }
         let run = try FabricRun(fabric, on: ranks) { [algorithm, workers] communicator in
             let worker = workers[communicator.rank]
             let begin = try communicator.beginTogether()
@@ -395,8 +364,7 @@ class FabricRunner: Runner {
     var isFinite: Bool { parameters.allSatisfy(\.isFinite) }
 
     func figures(_ wanted: EvaluationFigures, ofKept: Bool) throws(InputError) -> ModelFigures {
-        if wanted.contains(.gradient), gradient.isEmpty { gradient = [Double](repeating: 0, count: start.count) }
-        let found = try evaluator.evaluate((ofKept ? kept : parameters).span, wanted, gradient: &gradient)
+        let found = try evaluate(ofKept ? kept : parameters, wanted)
         return ModelFigures(
             train: found.train, test: found.test, penalty: found.penalty,
             gradientNormSquared: wanted.contains(.gradient) ? gradient.reduce(0) { $0 + $1 * $1 } : nil,
@@ -404,10 +372,16 @@ class FabricRunner: Runner {
             bytesSent: ofKept ? nil : traffic.bytes)
     }
 
+    typealias RowsEvaluation = (train: Evaluation?, test: Evaluation?, penalty: Double)
+
+    func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
+        if wanted.contains(.gradient), gradient.isEmpty { gradient = [Double](repeating: 0, count: start.count) }
+        return try evaluator.evaluate(x.span, wanted, gradient: &gradient)
+    }
+
     /// f'(x), over all training rows.
     func gradient(at x: [Float]) throws(InputError) -> [Double] {
-        if gradient.isEmpty { gradient = [Double](repeating: 0, count: start.count) }
-        _ = try evaluator.evaluate(x.span, .gradient, gradient: &gradient)
+        _ = try evaluate(x, .gradient)
         return gradient
     }
 
@@ -428,7 +402,7 @@ class FabricRunner: Runner {
         for k in 0..<count {
             // Includes the first and the last worker, which differ most if the rows are sorted.
             let model = models[k * (models.count - 1) / (count - 1)]
-            let found = try evaluator.evaluate(model.span, figures, gradient: &gradient)
+            let found = try evaluate(model, figures)
             losses.append((rows == nil ? found.train : found.test)?.loss ?? .nan)
         }
         return RunRecord.WorkerLosses(losses)
@@ -437,36 +411,40 @@ class FabricRunner: Runner {
     // MARK: The end
 
     func finish(_ state: TrainingState, _ status: RunStatus) throws -> RunnerResult {
-        run?.cancel()
-        let options = plan.options
-        let facts = options.algorithm.facts
-        let isVirtual = options.clock.kind.isVirtual
-        // If virtual time uses measured durations, the seed does not determine it.
-        let figures = exchangeFigures(of: state)
+        cancel()
+        var result = result(state)
         let evaluation = monotonicNanoseconds()
-        let (partition, losses) = (try partitionFigures(), try workerLosses(status))
-        let evaluationSeconds = Double(monotonicNanoseconds() - evaluation) / 1e9
+        (result.partition, result.workerLosses) = (try partitionFigures(), try workerLosses(status))
+        result.evaluationSeconds = Double(monotonicNanoseconds() - evaluation) / 1e9
+        if let ranks { result.placement.cpus = ranks.pinnedCPUs() }
+        result.figures = algorithm.figures(of: workers)
+        if plan.options.keepsUpdateLog {
+            // Exclude gradients that were collected for an unfinished update.
+            result.updateLog = workers.flatMap { $0.log.dropLast(Int($0.recorder.collected(at: state.updates))) }
+        }
+        result.order = try recordedOrder()
+        result.computeTrace = workers.filter { !$0.isServer }.map(\.minibatches.seconds)
+        result.timeline = fabric.timeline
+        return result
+    }
+
+    /// The part of the result that is known in every pause.
+    func result(_ state: TrainingState) -> RunnerResult {
+        let options = plan.options
+        let isVirtual = options.clock.kind.isVirtual
+        let figures = exchangeFigures(of: state)
+        // If virtual time uses measured durations, the seed does not determine it.
         let wasMeasured = compute.wasMeasured || figures.codecTime == CodecTime.measured.description
         return RunnerResult(
             parameters: kept,
-            placement: (
-                (ranks ?? evaluators).placement.policy.description,
-                ranks?.pinnedCPUs() ?? Array(repeating: nil, count: rankCount)
-            ),
+            placement: ((ranks ?? evaluators).placement.policy.description, Array(repeating: nil, count: rankCount)),
             workers: plan.workers, batchSize: options.batchSize,
             samples: UInt64(Double(state.updates) * Self.rowsPerStep(algorithm, plan))
                 - workers.reduce(0) { $0 + $1.stoppedSteps } * UInt64(options.batchSize),
-            variesBy: !facts.isRacing || plan.workers == 1 || isVirtual && !wasMeasured
+            variesBy: !options.algorithm.facts.isRacing || plan.workers == 1 || isVirtual && !wasMeasured
                 ? nil : isVirtual ? .measuredTime : .threads,
             hasExactTime: isVirtual && !wasMeasured, staleness: staleness(updates: state.updates), exchange: figures,
-            evaluationSeconds: evaluationSeconds, workerLosses: losses,
-            partition: partition, figures: algorithm.figures(of: workers),
-            // Exclude gradients that were collected for an unfinished update.
-            updateLog: options.keepsUpdateLog
-                ? workers.flatMap { worker in worker.log.dropLast(Int(worker.recorder.collected(at: state.updates))) }
-                : [],
-            order: try recordedOrder(),
-            computeTrace: workers.filter { !$0.isServer }.map(\.minibatches.seconds), timeline: fabric.timeline)
+            updateLog: [])
     }
 
     /// The order of updates, if the run was asked to record it.
@@ -477,12 +455,14 @@ class FabricRunner: Runner {
 
     func traffic(of rank: Int) -> Communicator.AllTraffic? { run?.traffic(of: rank) }
 
+    func coding(of worker: RankWorker) -> CodingTotals? { worker.coded.map(CodingTotals.init) }
+
     /// What all ranks have sent.
     var traffic: (bytes: Int, messages: Int) {
         (0..<rankCount).reduce((0, 0)) { sum, rank in
             guard let own = traffic(of: rank) else { return sum }
             // In shared memory workers access a window in place, so nothing is sent.
-            let all = [own.sent] + (plan.options.clock.kind.isModel ? [own.pushed, own.pulled] : [])
+            let all = [own.sent] + (plan.options.clock.sendsMessages ? [own.pushed, own.pulled] : [])
             return (sum.0 + all.reduce(0) { $0 + $1.bytes }, sum.1 + all.reduce(0) { $0 + $1.messages })
         }
     }

@@ -14,11 +14,18 @@ struct InterruptedUpdates {
     private var isInterrupted = false
 
     /// Whether interruptions are noticed.
-    var isKnown: Bool { mark != nil }
+    private(set) var isKnown = false
+
+    /// The three figures above, which one process reports to another.
+    var counts: (count: UInt64, sum: UInt64, isKnown: Bool) {
+        get { (count, sum, isKnown) }
+        set { (count, sum, isKnown) = newValue }
+    }
 
     /// Call this on the rank's thread, before its first update.
     mutating func begin() {
         mark = InterruptionMark()
+        isKnown = mark != nil
         switchesSeen = threadInterruptions()
     }
 

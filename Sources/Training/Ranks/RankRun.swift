@@ -60,9 +60,10 @@ internal import Synchronization
 
     /// The `StepHorizon` for a rank at `step`. Unlimited if messages spread a stop request quickly enough.
     @inline(never) func horizon(at step: UInt64) -> UInt64 {
-        guard let latency = schedule.stopLatency, latency > 4 * StepHorizon.stride, !schedule.serverEnds else {
-            return .max
-        }
+        // Ranks in other processes would not see the horizon.
+        guard let latency = schedule.stopLatency, latency > 4 * StepHorizon.stride, !schedule.serverEnds,
+            !communicator.spansProcesses
+        else { return .max }
         return schedule.horizon.extend(beyond: step, isStopping: schedule.stop.isRequested)
     }
 

@@ -16,6 +16,8 @@ public final class RankWorker: @unchecked Sendable {
     public let workers: Int
     /// The rank of the server, or of the first of several; 0 if there is no dedicated server.
     public let server: Int
+    /// Whether this rank is a server, which computes no gradients.
+    public let isServer: Bool
     /// This worker's parameters, d floats. They start as the run's x_0.
     public let x: Vector
     /// The result of `computeGradient`, d floats.
@@ -43,7 +45,7 @@ public final class RankWorker: @unchecked Sendable {
     private var stepSizes = StepSizes()
     /// Steps that this rank has begun, and how many of these it has ended.
     private var begun: UInt64 = 0
-    private(set) var ended: UInt64 = 0
+    var ended: UInt64 = 0
     /// The `StepHorizon` as this rank last saw it.
     private var horizon: UInt64 = 0
     /// The size of the latest step.
@@ -56,7 +58,7 @@ public final class RankWorker: @unchecked Sendable {
     /// The number of steps in which this rank computed nothing, because of a fault or because it was not sampled.
     var stoppedSteps: UInt64 = 0
     /// Whether a gradient was not finite.
-    private(set) var sawNonFinite = false
+    var sawNonFinite = false
     /// An error that this rank could not throw where it happened. Its next step throws it.
     private var failure: (any Error)?
 
@@ -70,14 +72,16 @@ public final class RankWorker: @unchecked Sendable {
     }
 
     init(
-        rank: Int, server: Int, samplers: [RowSampler], source: (any MinibatchGradients)?, parameters: Int,
-        keepsLost: Bool, chunks: [ModelChunk], traceCapacity: Int, memoryNode: Int? = nil, plan: RunPlan
+        rank: Int, server: Int, isServer: Bool, samplers: [RowSampler], source: (any MinibatchGradients)?,
+        parameters: Int, keepsLost: Bool, chunks: [ModelChunk], traceCapacity: Int, memoryNode: Int? = nil,
+        plan: RunPlan
     ) throws(InputError) {
         self.rank = rank
         self.server = server
         self.chunks = chunks
+        self.isServer = isServer
         workers = plan.workers
-        let (options, isServer) = (plan.options, samplers.isEmpty)
+        let options = plan.options
         // A rank that only owns windows computes nothing.
         let d = isServer && !chunks.isEmpty ? 0 : parameters
         x = try Vector(count: d)
@@ -93,9 +97,6 @@ public final class RankWorker: @unchecked Sendable {
         // The coordinator fills x, and may run on another memory node, so the pages are placed first.
         if let memoryNode { for vector in [x, gradient] { vector.place(onNodes: [memoryNode]) } }
     }
-
-    /// Whether this rank is a server, which computes no gradients.
-    public var isServer: Bool { minibatches.samplers.isEmpty }
 
     // MARK: The loop
 

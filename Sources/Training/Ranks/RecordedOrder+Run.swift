@@ -36,7 +36,7 @@ extension RecordedOrder {
         of plan: RunPlan, _ algorithm: any ReplayableAlgorithm, _ stepSize: StepSize
     ) throws(InputError) -> [Fact] {
         let (options, summary) = (plan.options, plan.problem.summary)
-        let isSparse = plan.problem is LinearProblem && !options.clock.kind.isModel
+        let isSparse = plan.problem is LinearProblem && !options.clock.sendsMessages
         let start = try plan.startParameters()
         let startSum = unsafe start.withUnsafeBytes { unsafe Checksum.of($0) }
         let table = algorithm.delayed.tableChecksum

@@ -59,8 +59,9 @@ extension ReplayableAlgorithm {
     func connect(_ worker: RankWorker, over communicator: Communicator) -> ServerLink {
         if let order = plan.options.replay { return ReplayLink(self, worker, order, over: communicator) }
         if let steps = worker.sparse { return SparseLink(self, worker, steps, over: communicator) }
-        return layout.isPlain
-            ? ServerLink(self, worker, over: communicator) : StreamLink(self, worker, over: communicator)
+        if !layout.isPlain { return StreamLink(self, worker, over: communicator) }
+        return communicator.spansProcesses
+            ? RemoteLink(self, worker, over: communicator) : ServerLink(self, worker, over: communicator)
     }
 }
 

@@ -63,7 +63,9 @@ public final class RowSampler: @unchecked Sendable {
     }
 
     /// The weight of this worker's mean gradient in the mean over the workers: N times its share of the rows, about 1.
-    public var weight: Double { schedule.weight }
+    public var weight: Double { schedule.weight * weightOfFile }
+    /// If each process has a file of its own: the weight of this process's workers on average.
+    var weightOfFile = 1.0
 
     /// The rows that this worker visits, or positions in its own rows if `--partition` assigns them.
     var partition: Partition { schedule.partition }

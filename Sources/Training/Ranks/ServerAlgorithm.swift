@@ -7,8 +7,8 @@ public import SwitchModel
 
 /// An asynchronous algorithm whose model is in a window on a server. The run evaluates that window.
 ///
-/// Under the native clock the window is in shared memory, protected by a lock. On a modelled clock it belongs to an
-/// extra rank, which is passive.
+/// Under the native clock the window is in shared memory, protected by a lock. On a modelled clock and across
+/// processes it belongs to an extra rank, which is passive.
 public protocol ServerAlgorithm: MessageAlgorithm {
     /// The run that the algorithm was created for.
     var plan: RunPlan { get }
@@ -31,7 +31,7 @@ extension AlgorithmFacts {
 }
 
 extension ServerAlgorithm {
-    var isNative: Bool { !plan.options.clock.kind.isModel }
+    var isNative: Bool { !plan.options.clock.sendsMessages }
 
     public func ranks(workers: Int) -> Int { isNative ? workers : workers + 1 }
     /// Workers do not wait for each other. `stopLatency` calls this, unless an algorithm implements that.

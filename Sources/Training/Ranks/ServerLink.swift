@@ -18,7 +18,7 @@ class ServerLink {
     /// Nil if whole vectors are sent.
     private let rows: SparseGradients?
     /// D(t).
-    fileprivate final var read: UInt64 = 0
+    final var read: UInt64 = 0
     /// The number of floats of a message.
     private var count: Int
 
@@ -59,6 +59,11 @@ class ServerLink {
             descend(x, along: worker.gradient, worker.stepSize(ofUpdate: t), tau: t - read)
             return part == group - 1
         }
+        record(part: part, of: t, isUpdate, below: bound)
+    }
+
+    /// Records a gradient that has reached the server at version `t`.
+    @inline(__always) final func record(part: Int, of t: UInt64, _ isUpdate: Bool, below bound: UInt64) {
         if group > 1 && t - read < bound { worker.recordPart(part, of: t) } else { record(read: read, t, isUpdate) }
     }
 
@@ -119,6 +124,7 @@ final class StreamLink: ServerLink {
     /// Pushes the parts of the gradient one right after the other. With several gradients in flight, the worker
     /// continues before they have arrived.
     override func push(below bound: UInt64) throws {
+        if communicator.spansProcesses { return try sendParts() }
         var gradient = worker.gradient
         if pipelined > 1 {
             // Gradients in flight must not change, so each has a buffer of its own.
@@ -143,6 +149,19 @@ final class StreamLink: ServerLink {
         }
         minibatch += 1
         try communicator.awaitPosted(atMost: (pipelined - 1) * servers.count)
+    }
+
+    /// Like `push`, for servers that apply the parts by their `ServerRule`.
+    private func sendParts() throws {
+        for (chunk, window) in servers.joined() {
+            let (worker, minibatch, read) = (worker, minibatch, reads[chunk])
+            window.send(worker.gradient, from: worker.chunks[chunk].range.lowerBound, read: read) { receipt in
+                guard let t = receipt?.t else { return }
+                worker.recordUpdate(chunk: chunk, minibatch: minibatch, read: read, readSeconds: 0, t: t, seconds: 0)
+            }
+        }
+        minibatch += 1
+        try communicator.awaitPosted(atMost: (pipelined - 1) * reads.count)
     }
 
     /// If a limit or a signal ends the run, an update that has reached one server still has to reach all.

@@ -165,6 +165,33 @@ final class UpdateRecorder: @unchecked Sendable {
         lockWaits.record(ticks: waitedTicks, tau: tau)
         waitedTicks = 0
     }
+
+    // MARK: Other processes
+
+    /// Adds everything recorded so far to a letter. The traces are cleared, because each letter adds to the earlier ones.
+    func addCounts(to letter: inout Letter, withLog: Bool) {
+        letter.add((dropped, collected, interrupted.counts))
+        letter.add(all: lags.map { ($0.key, $0.value) })
+        letter.add(all: readSpan.contents)
+        for observer in observers {
+            letter.add(all: observer.staleness.contents)
+            letter.add(all: observer.trace?.drain() ?? [])
+            letter.add(all: withLog ? observer.log : [])
+        }
+    }
+
+    /// Takes over what the recorder of the same rank in another process has recorded.
+    func takeCounts(from letter: inout Letter) {
+        (dropped, collected, interrupted.counts) = letter.take((UInt64, (UInt64, UInt64), (UInt64, UInt64, Bool)).self)
+        lags = Dictionary(uniqueKeysWithValues: letter.takeAll((Int, NeighbourLag).self))
+        readSpan.contents = letter.takeAll()
+        for observer in observers {
+            observer.staleness.contents = letter.takeAll()
+            let entries = letter.takeAll(UInt64.self)
+            observer.trace?.append(drained: entries)
+            observer.log = letter.takeAll()
+        }
+    }
 }
 
 /// By how many iterations a neighbour's models were behind the worker's own.

@@ -26,7 +26,7 @@ struct VarianceReduction: Sendable {
     var sharesMemory: Bool {
         let options = plan.options
         return rows != nil && options.batchSize == 1 && options.partitioning == nil
-            && options.exchange.collective == nil && !options.clock.kind.isModel && options.stepRule.isPlain
+            && options.exchange.collective == nil && !options.clock.sendsMessages && options.stepRule.isPlain
     }
 
     /// 1 / (3 L), with the L of the longest row (Defazio et al. 2014); nil if the model is not linear.

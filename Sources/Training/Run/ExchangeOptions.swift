@@ -58,6 +58,15 @@ public struct ClockOptions: Sendable {
     public private(set) var pricedParameters: Int?
     /// The factor on the time that a byte takes on the network; `price` changes it.
     private(set) var messageScale = 1.0
+    /// The processes among which the ranks are divided; nil for this process alone. `kind` must then be native.
+    package var processes: RankLayout?
+
+    /// Whether ranks share no memory: on a modelled clock, and across processes.
+    var sendsMessages: Bool { kind.isModel || processes != nil }
+    /// Whether this process evaluates the model. Of several processes, only process 0 does.
+    var evaluatesHere: Bool { processes?.group.isLeader ?? true }
+    /// The value of `--clock`.
+    var name: String { processes == nil ? kind.name : "mpi" }
 
     public init() {}
 

@@ -2,6 +2,7 @@
 
 public import CommandOptions
 public import Datasets
+internal import Measurement
 public import Messaging
 public import Platform
 
@@ -108,6 +109,10 @@ public struct TrainingOptions: Sendable {
     public var clock = ClockOptions()
     /// Simulated faults: lost messages and stopped workers.
     public var faults = Faults.none
+    /// The training rows of each process, if each has a file of its own.
+    package var files: [ProblemSummary.Rows]?
+    /// Whether nothing but this run reads the rows. A process may then free the rows of other processes.
+    package var isOnlyRun = false
     /// See `FormerTrainers.swift`.
     var former = FormerOptions()
 

@@ -50,6 +50,8 @@ public final class TrainingRun {
     private let estimatedMemoryBytes: Int
     /// Called with true when training begins or continues, and with false when it pauses for an evaluation or ends.
     var timing: ((_ isTraining: Bool) -> Void)?
+    /// Across processes: called after each evaluation with the record that the run would have if it were interrupted there.
+    package var checkpoint: ((RunRecord) -> Void)?
 
     /// Prepares a run of N workers, which `run` starts.
     ///
@@ -63,14 +65,16 @@ public final class TrainingRun {
         problem: any MinibatchProblem, workers: Int, team: WorkerTeam, ranks: WorkerTeam? = nil,
         options: TrainingOptions, stop: StopRequest = StopRequest()
     ) throws(InputError) {
-        let asked = try RunPlan.checked(problem, workers: workers, options)
+        let checked = try RunPlan.checked(problem, workers: workers, options)
+        let (asked, stepSize) = try checked.agreeing(on: checked.checkAlgorithm())
         self.stop = stop
-        stepSize = try asked.checkAlgorithm()
+        self.stepSize = stepSize
         // Moving many rows is slow, so check first that the run fits into memory.
         if asked.movedBytes >= 1 << 26 { _ = try asked.layOut(stepSize, team: team, ranks: ranks, stop: stop) }
         let start = monotonicNanoseconds()
         plan = try asked.movingRows(team: team)
         shuffleSeconds = plan.options.order != plan.order ? Double(monotonicNanoseconds() - start) / 1e9 : nil
+        if shuffleSeconds != nil && asked.releasesRows { asked.releaseRows(except: []) }
         (runner, estimatedMemoryBytes) = try plan.layOut(stepSize, team: team, ranks: ranks, stop: stop)
         try runner.fill()
     }
@@ -134,6 +138,7 @@ public final class TrainingRun {
             options: options, hasHeldOutRows: plan.problem.summary.test != nil, evaluated)
         progress(state.progressWithPoint)
         let segments = runner.segmentsPerEpoch(evaluations: max(1, options.evaluationsPerEpoch))
+        saveCheckpoint(state)
         var status = state.hasReachedTarget ? RunStatus.targetReached : nil
         var segment = 0
         while status == nil && segment < options.epochs * segments {
@@ -148,9 +153,21 @@ public final class TrainingRun {
                 keep: runner.keep, evaluated)
             progress(state.points.count > seen ? state.progressWithPoint : state.progress)
             if end == .over { status = status ?? .completed }
+            if state.points.count > seen { saveCheckpoint(state) }
         }
         let end = try state.status(status ?? .completed, changed: runner.hasChanged, evaluated)
         return try result(state, end, runner.finish(state, end))
+    }
+
+    /// Takes part in the run that process 0 makes with `run`. Only for the other processes.
+    package func follow() throws {
+        guard let runner = runner as? ProcessRunner else { preconditionFailure("the run has only one process") }
+        try runner.follow()
+    }
+
+    private func saveCheckpoint(_ state: TrainingState) {
+        guard let checkpoint, let runner = runner as? ProcessRunner else { return }
+        checkpoint(result(state, .interrupted, runner.result(state)).record)
     }
 
     private func result(_ state: TrainingState, _ status: RunStatus, _ result: RunnerResult) -> TrainingResult {
@@ -167,7 +184,7 @@ public final class TrainingRun {
         let end: RunRecord.Variation? =
             status == .interrupted ? .signal : status == .timeLimit && !result.hasExactTime ? .clock : nil
         var record = RunRecord(
-            settings: settings, train: summary.train, test: summary.test,
+            settings: settings, train: plan.trainingRows, test: summary.test,
             variesBy: result.variesBy ?? end, status: status, points: state.points,
             keptPoint: state.keptPoint, updates: state.updates, samples: result.samples, seconds: state.seconds,
             orderSeconds: state.orderSeconds, staleness: result.staleness, exchange: result.exchange)
@@ -248,6 +265,9 @@ extension RunPlan {
             if let order = options.replay, let replayed = algorithm as? any ReplayableAlgorithm {
                 return try ReplayRunner(replayed, self, order, stepSize, evaluators: team, stop: stop)
             }
+            if let layout = options.clock.processes {
+                return try ProcessRunner(algorithm, self, layout, stepSize, ranks: ranks, evaluators: team, stop: stop)
+            }
             return try FabricRunner(algorithm, self, stepSize, ranks: ranks, evaluators: team, stop: stop)
         }
         return (made, max(residentMemoryBytes() + bytes, peakMemoryBytes()))
@@ -278,7 +298,7 @@ extension RunPlan {
         let stepsInPlace = (problem as? any InPlaceProblem)?.hasSparseSteps ?? false
         let dividesRows =
             workers > 1 || options.partitioning != nil && options.algorithm.facts.options.contains(.partition)
-        let needsMessages = dividesRows || !stepsInPlace || options.clock.kind.isModel || !options.stepRule.isPlain
+        let needsMessages = dividesRows || !stepsInPlace || options.clock.sendsMessages || !options.stepRule.isPlain
         return needsMessages && algorithm is any MessageAlgorithm ? nil : shared
     }
 

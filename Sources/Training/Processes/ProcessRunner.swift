@@ -1,0 +1,229 @@
+// Runs a message algorithm whose ranks are spread over processes. The coordinator's thread of each process uses it.
+
+internal import Measurement
+internal import Messaging
+internal import Objectives
+internal import Platform
+internal import SwitchModel
+
+/// Process 0 runs the ordinary `TrainingRun`, and the other processes follow its commands.
+///
+/// Every process has a `RankWorker` for every rank, but those of other processes have no buffers. Whenever the ranks
+/// stand still, process 0 fills them with the reports of their processes. The record is then made as in a single process.
+final class ProcessRunner: FabricRunner {
+    private enum Command: UInt8 {
+        case advance, evaluate
+        /// Ends the ranks, and asks for the last report.
+        case end
+        /// Lets `follow` return.
+        case leave
+    }
+
+    /// How the ranks of one process have stopped.
+    private enum Outcome: UInt8 { case paused, ended, overflowed, failed }
+
+    private let layout: RankLayout
+    private var group: ProcessGroup { layout.group }
+    /// On process 0: the latest reports on the ranks of the other processes.
+    private var reports: [Int: RankReport] = [:]
+    /// The processor seconds of each service thread while the ranks ran, and the real seconds of that.
+    private var polling: [(seconds: Double, of: Double)]
+
+    init(
+        _ algorithm: any MessageAlgorithm, _ plan: RunPlan, _ layout: RankLayout, _ stepSize: StepSize,
+        ranks: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest
+    ) throws(InputError) {
+        try plan.check(algorithm, in: layout)
+        self.layout = layout
+        polling = Array(repeating: (0, 0), count: layout.group.count)
+        try super.init(algorithm, plan, stepSize, ranks: ranks, evaluators: evaluators, stop: stop)
+        fabric.share(stop)
+    }
+
+    override func fill() throws(InputError) {
+        if plan.releasesRows { plan.releaseRows(except: workers[fabric.localRanks].flatMap(\.minibatches.samplers)) }
+        try super.fill()
+    }
+
+    // MARK: Process 0
+
+    override func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
+        var letter = Letter(Command.advance)
+        letter.add(order)
+        try group.broadcast(letter)
+        return try advanceTogether(order, whileWaiting: whileWaiting)
+    }
+
+    override func collect() throws(InputError) { try exchangeReports(isLast: false) }
+
+    override func model(of worker: RankWorker, atEndOf segment: Int?) -> [Float] {
+        reports[worker.rank]?.model ?? super.model(of: worker, atEndOf: segment)
+    }
+
+    override func traffic(of rank: Int) -> Communicator.AllTraffic? {
+        reports[rank]?.traffic ?? super.traffic(of: rank)
+    }
+
+    override func coding(of worker: RankWorker) -> CodingTotals? {
+        reports[worker.rank]?.coding ?? super.coding(of: worker)
+    }
+
+    /// If each process has a file of its own, the figures of the training rows are means over the files.
+    override func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
+        let shared = wanted.intersection([.training, .gradient, .sample])
+        guard let shares = plan.sharesOfFiles, !shared.subtracting(.sample).isEmpty else {
+            return try super.evaluate(x, wanted)
+        }
+        var letter = Letter(Command.evaluate)
+        letter.add(shared.rawValue)
+        letter.add(all: x)
+        try group.broadcast(letter)
+        var found = try super.evaluate(x, wanted)
+        let parts = try group.gather(Letter(found.train, gradient: wanted.contains(.gradient) ? gradient : []))
+        let mean = Letter.mean(of: parts, weights: shares)
+        found.train = mean.train
+        if wanted.contains(.gradient) { gradient = mean.gradient }
+        return found
+    }
+
+    override func finish(_ state: TrainingState, _ status: RunStatus) throws -> RunnerResult {
+        try group.broadcast(Letter(Command.end))
+        try endTogether()
+        var result = try super.finish(state, status)
+        try group.broadcast(Letter(Command.leave))
+        // Only this process's pinning is known.
+        result.placement.cpus += Array(repeating: nil, count: rankCount - result.placement.cpus.count)
+        let all = (0..<rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
+        result.computeTrace = zip(workers, all).filter { !$0.0.isServer }.map(\.1.computeSeconds)
+        if plan.options.keptEvents > 0 { result.timeline = RankActivity.timeline(of: all.map(\.events)) }
+        result.figures += ProcessFigures(layout, polling: polling, ranks: all).all
+        return result
+    }
+
+    // MARK: The other processes
+
+    /// Carries out the commands of process 0 until the run is over.
+    func follow() throws {
+        while true {
+            var letter = try group.receive(from: 0)
+            switch letter.take(Command.self) {
+            case .advance:
+                _ = try advanceTogether(letter.take(), whileWaiting: {})
+                try collect()
+            case .evaluate:
+                let wanted = EvaluationFigures(rawValue: letter.take())
+                let found = try super.evaluate(letter.takeAll(), wanted)
+                try group.gather(Letter(found.train, gradient: wanted.contains(.gradient) ? gradient : []))
+            case .end: try endTogether()
+            case .leave: return
+            }
+        }
+    }
+
+    // MARK: All processes
+
+    /// Lets the ranks of this process continue, and returns once those of all processes stand still. Until then, other
+    /// processes may still change the windows of this one.
+    private func advanceTogether(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
+        let before = (core: group.pollingSeconds, real: monotonicNanoseconds())
+        let outcome: Outcome
+        var failure: (any Error)?
+        do {
+            switch try super.advance(order, whileWaiting: whileWaiting) {
+            case .paused: outcome = .paused
+            case .ended: outcome = .ended
+            case .overflowed: outcome = .overflowed
+            }
+        } catch { (outcome, failure) = (.failed, error) }
+        let outcomes = try group.share(Letter(outcome)).map { $0.first(Outcome.self) }
+        polling[group.process].seconds += group.pollingSeconds - before.core
+        polling[group.process].of += Double(monotonicNanoseconds() - before.real) / 1e9
+        if outcomes.contains(.overflowed) {
+            cancel()
+            return .overflowed
+        }
+        if let failure { throw failure }
+        // The process that has failed now says why, and this call throws its error.
+        if let failed = outcomes.firstIndex(of: .failed) { _ = try group.receive(from: failed) }
+        return outcomes.contains(.paused) ? .paused : .ended
+    }
+
+    private func endTogether() throws(InputError) {
+        cancel()
+        try exchangeReports(isLast: true)
+    }
+
+    private func report(of worker: RankWorker, hasModel: Bool, isLast: Bool) -> RankReport {
+        RankReport(
+            worker, traffic: super.traffic(of: worker.rank),
+            activity: fabric.activities[worker.rank - fabric.localRanks.lowerBound], hasModel: hasModel, isLast: isLast)
+    }
+
+    private func exchangeReports(isLast: Bool) throws(InputError) {
+        var letter = Letter()
+        if !group.isLeader { addReport(to: &letter, isLast: isLast) }
+        for (process, var letter) in try group.gather(letter).enumerated().dropFirst() {
+            takeReport(of: process, from: &letter, isLast: isLast)
+        }
+    }
+
+    private func addReport(to letter: inout Letter, isLast: Bool) {
+        letter.add(schedule?.reachedSeconds ?? 0)
+        letter.add(stop.isRequested)
+        letter.add(polling[group.process])
+        // Before the first step, all processes have the same windows.
+        if !isLast && schedule != nil { fabric.addWindows(to: &letter) }
+        let hasModel = !isLast && plan.options.algorithm.facts.evaluates == .mean
+        let own = workers[fabric.localRanks]
+        for worker in own {
+            report(of: worker, hasModel: hasModel, isLast: isLast).add(to: &letter)
+            worker.addCounts(to: &letter, isLast: isLast)
+        }
+        if isLast { ProcessResiduals(of: own).add(to: &letter) }
+    }
+
+    private func takeReport(of process: Int, from letter: inout Letter, isLast: Bool) {
+        let (seconds, ranks) = (letter.take(Double.self), layout.ranks(of: process, among: rankCount))
+        schedule?.note(reached: seconds)
+        if letter.take(Bool.self) { stop.request() }
+        polling[process] = letter.take()
+        if !isLast && schedule != nil { fabric.takeWindows(of: ranks, from: &letter) }
+        for worker in workers[ranks] {
+            reports[worker.rank] = RankReport(from: &letter)
+            worker.takeCounts(from: &letter, isLast: isLast)
+        }
+        if isLast, case let residuals = ProcessResiduals(from: &letter), !residuals.sum.isEmpty {
+            workers[ranks.lowerBound].state = residuals
+        }
+    }
+}
+
+extension StopRequest: SharedStop {}
+
+extension Letter {
+    /// The figures of one process's training rows.
+    fileprivate init(_ train: Evaluation?, gradient: [Double]) {
+        self.init(train?.loss)
+        add(train?.accuracy)
+        add(train?.sampledRows)
+        add(all: gradient)
+    }
+
+    /// The weighted mean of such letters. AUC and R2 are no means over rows, so they are left out.
+    fileprivate static func mean(of parts: [Letter], weights: [Double]) -> (train: Evaluation?, gradient: [Double]) {
+        var (train, gradient): (Evaluation?, [Double]) = (nil, [])
+        for (var part, weight) in zip(parts, weights) where weight > 0 {
+            let (loss, accuracy, sampled): (Double?, Double?, Int?) = (part.take(), part.take(), part.take())
+            if let loss {
+                var sum = train ?? Evaluation(loss: 0)
+                sum.loss += weight * loss
+                sum.accuracy = accuracy.map { (sum.accuracy ?? 0) + weight * $0 }
+                sum.sampledRows = sampled.map { (sum.sampledRows ?? 0) + $0 }
+                train = sum
+            }
+            let own = part.takeAll(Double.self)
+            gradient = gradient.isEmpty ? own.map { weight * $0 } : zip(gradient, own).map { $0 + weight * $1 }
+        }
+        return (train, gradient)
+    }
+}

@@ -1,0 +1,102 @@
+// Defines what a process tells process 0 about its ranks. The coordinators' threads use it while the ranks stand still.
+
+internal import Collectives
+internal import Measurement
+internal import Messaging
+
+/// What process 0 needs to know about a rank of another process, besides the counts in its `RankWorker`.
+struct RankReport {
+    let traffic: Communicator.AllTraffic?
+    let coding: CodingTotals?
+    /// See `RankActivity.seconds`.
+    let seconds: (real: Double, onCore: Double)
+    /// x, if the mean of all models is evaluated.
+    let model: [Float]
+    /// Only the last report has these two.
+    let computeSeconds: [Double]
+    let events: [RankActivity.Event]
+
+    init(
+        _ worker: RankWorker, traffic: Communicator.AllTraffic?, activity: RankActivity, hasModel: Bool, isLast: Bool
+    ) {
+        self.traffic = traffic
+        coding = worker.coded.map(CodingTotals.init)
+        seconds = activity.seconds
+        model = hasModel && !worker.isServer ? worker.x.elements : []
+        computeSeconds = isLast ? worker.minibatches.seconds : []
+        events = isLast ? activity.events : []
+    }
+
+    init(from letter: inout Letter) {
+        (traffic, coding, seconds) = (letter.take(), letter.take(), letter.take())
+        (model, computeSeconds, events) = (letter.takeAll(), letter.takeAll(), letter.takeAll())
+    }
+
+    func add(to letter: inout Letter) {
+        letter.add(traffic)
+        letter.add(coding)
+        letter.add(seconds)
+        letter.add(all: model)
+        letter.add(all: computeSeconds)
+        letter.add(all: events)
+    }
+}
+
+extension RankWorker {
+    /// Adds what this rank has counted. Of `state`, only the types that `figures(of:)` reads on all ranks travel.
+    func addCounts(to letter: inout Letter, isLast: Bool) {
+        letter.add((ended, stoppedSteps, sawNonFinite))
+        recorder.addCounts(to: &letter, withLog: isLast)
+        letter.add(state as? Double)
+        letter.add(state as? MixingWatch)
+    }
+
+    /// Takes over the counts of the rank that this object stands for.
+    func takeCounts(from letter: inout Letter, isLast: Bool) {
+        (ended, stoppedSteps, sawNonFinite) = letter.take((UInt64, UInt64, Bool).self)
+        recorder.takeCounts(from: &letter)
+        let (number, watch) = (letter.take(Double?.self), letter.take(MixingWatch?.self))
+        if let number { state = number } else if let watch { state = watch }
+    }
+}
+
+/// The sum of the error-feedback residuals of one process's ranks; empty without error feedback.
+struct ProcessResiduals: Sendable {
+    private(set) var sum: [Double] = []
+
+    init(of workers: some Sequence<RankWorker>) {
+        for case let average? in workers.map(\.average) where average.hasFeedback {
+            if sum.isEmpty { sum = Array(repeating: 0, count: average.elements) }
+            average.addResiduals(to: &sum)
+        }
+    }
+
+    init(from letter: inout Letter) { sum = letter.takeAll() }
+
+    func add(to letter: inout Letter) { letter.add(all: sum) }
+}
+
+/// The processes of a run, and what their service threads have cost.
+struct ProcessFigures {
+    let all: [AlgorithmFigure]
+
+    /// `polling` has, for each process, the processor seconds of its service thread and the real seconds.
+    init(_ layout: RankLayout, polling: [(seconds: Double, of: Double)], ranks: [RankReport]) {
+        func share(_ parts: [(Double, Double)]) -> Double {
+            parts.reduce(0) { $0 + $1.0 } / max(1e-9, parts.reduce(0) { $0 + $1.1 })
+        }
+        let core = share(polling.map { ($0.seconds, $0.of) })
+        let lost = share(ranks.map { ($0.seconds.real - $0.seconds.onCore, $0.seconds.real) })
+        all = [
+            AlgorithmFigure("processes", layout.group.count, in: .exchange),
+            AlgorithmFigure("ranksPerProcess", layout.ranksPerProcess, in: .exchange),
+            AlgorithmFigure("pollingCoreShare", core, in: .exchange),
+            AlgorithmFigure(
+                "computeLostShare", lost, in: .exchange,
+                text: """
+                    each polling thread used \(.share(core)) of a core; workers spent \(.share(lost)) of their \
+                    computing time waiting for a core
+                    """, isRemark: true),
+        ]
+    }
+}

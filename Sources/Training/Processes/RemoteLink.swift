@@ -1,0 +1,50 @@
+// Connects a worker to a server in another process. The worker's thread sends, and the server's service thread applies.
+
+internal import Messaging
+internal import Platform
+
+/// The link to one server whose updates are atomic. A closure cannot travel, so the server has a `ServerRule`.
+final class RemoteLink: ServerLink {
+    private let communicator: Communicator
+
+    override init(_ algorithm: any ReplayableAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
+        self.communicator = communicator
+        super.init(algorithm, worker, over: communicator)
+    }
+
+    override func push(below bound: UInt64) throws {
+        var receipt: Window.Receipt?
+        server.send(worker.gradient, read: read, below: bound) { receipt = $0 }
+        try communicator.awaitPosted(atMost: 0)
+        guard let receipt else { throw FabricError.windowClosed }
+        record(part: receipt.part, of: receipt.t, receipt.isUpdate, below: bound)
+    }
+}
+
+/// The server's part of an update, as in `ServerLink.push`.
+struct ServerRule: WindowRule {
+    private let algorithm: any ReplayableAlgorithm
+    private let schedule: RankSchedule
+    /// The model that each worker has read last; empty if the algorithm does not look at it.
+    private let reads: [Vector]
+
+    init(_ algorithm: any ReplayableAlgorithm, _ schedule: RankSchedule) throws(InputError) {
+        self.algorithm = algorithm
+        self.schedule = schedule
+        let count = algorithm.needsVectors && algorithm.gradientsPerUpdate == 1 ? schedule.workers : 0
+        reads = try (0..<count).map { _ throws(InputError) in try Vector(count: algorithm.plan.problem.parameterCount) }
+    }
+
+    func noteRead(of x: Vector, by rank: Int) { if !reads.isEmpty { reads[rank].copy(from: x) } }
+
+    func apply(
+        _ g: Vector, from rank: Int, to x: Vector, serverState: Vector, t: UInt64, tau: UInt64
+    ) -> (isUpdate: Bool, part: Int) {
+        let group = algorithm.gradientsPerUpdate
+        let part = group > 1 ? algorithm.collectedGradients(in: serverState) : 0
+        algorithm.apply(
+            g, of: reads.isEmpty ? x : reads[rank], to: x, serverState: serverState, schedule.stepSize(ofUpdate: t),
+            tau: tau)
+        return (part == group - 1, part)
+    }
+}

@@ -1,0 +1,109 @@
+// Adapts the plan of a run to several processes: its checks, and the rows of each process. The coordinator's thread uses it.
+
+internal import CommandOptions
+internal import Datasets
+internal import Measurement
+internal import Messaging
+internal import Platform
+
+extension RunPlan {
+    /// Throws if the ranks of `algorithm` do not fit into the processes, or cannot train on a file for each process.
+    func check(_ algorithm: any MessageAlgorithm, in layout: RankLayout) throws(InputError) {
+        let (count, name) = (algorithm.ranks(workers: workers), options.algorithm.name)
+        if count > layout.capacity {
+            throw InputError(
+                at: name,
+                "needs \(count) ranks for \(workers) worker\(workers == 1 ? "" : "s"), but the processes have only "
+                    + "\(layout.capacity); start more processes, or raise \(Options.clock.ranksPerProcess)")
+        }
+        guard options.files != nil else { return }
+        let readsOthers = (0..<count).contains { rank in
+            algorithm.partitions(rank: rank, of: count, workers: workers).contains { $0 != rank }
+        }
+        // svrg weights its rows by the size of the problem, which here is only that of one file.
+        if readsOthers || algorithm is SVRG {
+            throw InputError(at: name, "needs all rows in every process, so the name of the data cannot have %d")
+        }
+    }
+
+    /// Returns this plan and its step size as all processes have agreed on them. Files of their own can give them
+    /// different automatic values. Throws if they would start from different models.
+    func agreeing(on stepSize: StepSize) throws(InputError) -> (RunPlan, StepSize) {
+        guard let group = options.clock.processes?.group else { return (self, stepSize) }
+        let checksum = unsafe try startParameters().withUnsafeBytes { unsafe Checksum.of($0) }
+        let own = (step: stepSize.start ?? 0, epochs: options.epochsPerEvaluation, checksum: checksum)
+        let all = try group.share(Letter(own)).map { $0.first(type(of: own)) }
+        if let other = all.firstIndex(where: { $0.checksum != all[0].checksum }) {
+            throw InputError(
+                at: "process \(other)", found: "other initial parameters",
+                expected: "those of process 0; is \(Options.files.modelIn) the same file everywhere?")
+        }
+        var (options, stepSize) = (options, stepSize)
+        stepSize.start = all.map(\.step).min()
+        options.epochsPerEvaluation = all[0].epochs
+        return (RunPlan(problem: problem, workers: workers, options: options), stepSize)
+    }
+
+    // MARK: A file for each process
+
+    /// The files of the processes that run workers; nil if all processes read the same file.
+    private var usedFiles: ArraySlice<ProblemSummary.Rows>? {
+        options.clock.processes.flatMap { options.files?.prefix($0.process(of: workers - 1) + 1) }
+    }
+
+    /// The training rows of all processes together.
+    var trainingRows: ProblemSummary.Rows {
+        var all = problem.summary.train
+        guard let usedFiles else { return all }
+        (all.rows, all.nonzeros) = usedFiles.reduce((0, 0)) { ($0.0 + $1.rows, $0.1 + $1.nonzeros) }
+        return all
+    }
+
+    /// M, the number of training rows of all processes together.
+    var rowCount: Int { usedFiles == nil ? problem.rowCount : trainingRows.rows }
+
+    /// Each process's share of the training rows, without the last processes if they run no workers.
+    var sharesOfFiles: [Double]? { usedFiles?.map { Double($0.rows) / Double(rowCount) } }
+
+    /// The sampler of one of this process's workers, which divide its file among themselves. Nil if all processes read
+    /// the same file.
+    func samplerOfOwnFile(worker: Int, beginsAnywhere: Bool) throws(InputError) -> RowSampler? {
+        guard let layout = options.clock.processes, let shares = sharesOfFiles else { return nil }
+        let (own, process) = (layout.ranks(among: workers), layout.group.process)
+        let sampler = try RowSampler(
+            options.order, rowCount: problem.rowCount, rank: worker - own.lowerBound, workers: own.count,
+            seed: options.seed &+ UInt64(process) << 32, batchSize: options.batchSize, name: problem.summary.train.name,
+            beginsAnywhere: beginsAnywhere)
+        sampler.weightOfFile = shares[process] * Double(workers) / Double(own.count)
+        return sampler.following(self)
+    }
+
+    // MARK: One file for all processes
+
+    /// Whether this process frees the rows that its ranks do not visit. Process 0 needs all of them for evaluations.
+    var releasesRows: Bool {
+        options.isOnlyRun && options.files == nil && !options.clock.evaluatesHere
+    }
+
+    /// Frees the memory pages that hold no row of `samplers`. Their rows must never be read again.
+    func releaseRows(except samplers: [RowSampler]) {
+        guard let rows = problem as? any ReleasableRows, !samplers.contains(where: \.drawsFromAllRows) else { return }
+        var isKept = [Bool](repeating: false, count: problem.rowCount)
+        for sampler in samplers { for row in sampler.ownRows { isKept[row] = true } }
+        var next = 0
+        while let first = isKept[next...].firstIndex(of: false) {
+            next = isKept[first...].firstIndex(of: true) ?? isKept.count
+            rows.release(rows: first..<next)
+        }
+    }
+}
+
+/// A problem that can free the memory of training rows.
+private protocol ReleasableRows {
+    func release(rows: Range<Int>)
+}
+
+extension LinearProblem: ReleasableRows { fileprivate func release(rows: Range<Int>) { train.release(rows: rows) } }
+extension SoftmaxProblem: ReleasableRows { fileprivate func release(rows: Range<Int>) { train.release(rows: rows) } }
+extension DenseProblem: ReleasableRows { fileprivate func release(rows: Range<Int>) { train.release(rows: rows) } }
+extension RatingsProblem: ReleasableRows { fileprivate func release(rows: Range<Int>) { train.release(rows: rows) } }

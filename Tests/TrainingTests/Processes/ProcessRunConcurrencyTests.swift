@@ -1,0 +1,55 @@
+import Measurement
+import Messaging
+import Platform
+import SwitchModel
+import Testing
+
+@testable import Training
+
+/// Servers whose workers are in other processes, and in their own.
+@Suite struct ProcessRunConcurrencyTests {
+    @Test(arguments: ["asgd", "ssp:bound=0", "ringmaster-asgd:bound=2", "rennala-sgd:batch=2", "dc-asgd:adaptive=yes"])
+    func `a replay in one process gives the same bits and the same staleness`(algorithm: String) throws {
+        var options = try ProcessRunTests.options(algorithm)
+        (options.evaluationsPerEpoch, options.recordsOrder) = (3, true)
+        let recorded = try ProcessRunTests.result(options)
+        (options.recordsOrder, options.replay) = (false, recorded.order)
+        // As on a modelled clock, workers have sent whole vectors.
+        options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+        let replayed = try trainingRun(ProcessRunTests.problem(), workers: 4, options).run()
+        #expect(replayed.parameters == recorded.parameters)
+        #expect(replayed.record.staleness.all.mean == recorded.record.staleness.all.mean)
+        #expect(replayed.record.staleness.delayedBy == recorded.record.staleness.delayedBy)
+    }
+
+    /// Process 2 runs the server of asgd, and no rank of the others.
+    @Test(arguments: ["asgd", "ad-psgd", "dsgd"]) func `a stop request in any process ends the run`(algorithm: String)
+        throws
+    {
+        var options = try ProcessRunTests.options(algorithm)
+        (options.epochs, options.evaluationsPerEpoch) = (1_000_000, 0)
+        let found = try ProcessRunTests.result(options, stopping: 2)
+        #expect(found.record.status == .interrupted)
+        #expect(found.record.points.last!.epoch < 1_000_000)
+    }
+
+    @Test(arguments: ["asgd", "asgd:servers=2,pipelined=2", "easgd:period=1"])
+    func `every version is written once, and the delays add up to the staleness`(algorithm: String) throws {
+        var options = try ProcessRunTests.options(algorithm)
+        (options.evaluationsPerEpoch, options.keepsUpdateLog) = (3, true)
+        let found = try ProcessRunTests.result(options)
+        let staleness = found.record.staleness
+        // No gradient was dropped.
+        for log in Dictionary(grouping: found.updateLog.filter { $0.chunk == 0 }, by: \.worker).values {
+            #expect(log.map(\.minibatch) == Array(0..<UInt64(log.count)))
+        }
+        for chunk in Set(found.updateLog.map(\.chunk)) {
+            #expect(found.updateLog.filter { $0.chunk == chunk }.map(\.writeVersion).sorted() == Array(0..<64))
+        }
+        #expect(staleness.all.count == UInt64(found.updateLog.count) && found.record.updates == 64)
+        for (worker, row) in try #require(staleness.delayedBy).enumerated() {
+            let taus = found.updateLog.filter { $0.worker == worker }.map { $0.writeVersion - $0.readVersion }
+            #expect(row.reduce(0, +) == taus.reduce(0, +))
+        }
+    }
+}
