@@ -92,7 +92,7 @@ extension TrainingTables {
     /// Whether seconds are real or simulated, and the times that the modelled clock charges.
     private static func clock(_ figures: RunRecord.Exchange) -> String {
         guard let latency = figures.latencySeconds, let transfer = figures.secondsPerMegabyte else {
-            return "seconds are real time on this machine"
+            return figures.clock == "mpi" ? "seconds are real time, over MPI" : "seconds are real time on this machine"
         }
         var line = "seconds are "
         line += figures.clock == "wall" ? "real time with the delays of" : "simulated time on"

@@ -88,7 +88,11 @@ enum Interruption {
     /// Throws the exit code if the runs did not all succeed: 128 plus the signal's number after a signal, or 1 if a run
     /// diverged or no update changed its model. For 1 it also prints an error.
     static func endOfRuns(_ records: [RunRecord], stop: StopRequest) throws {
-        if stop.isRequested { throw ExitCode(128 + firstSignal.load(ordering: .sequentiallyConsistent)) }
+        if stop.isRequested {
+            // Without a signal here, another process of `--clock mpi` has had one.
+            let signal = firstSignal.load(ordering: .sequentiallyConsistent)
+            throw ExitCode(128 + (signal == 0 ? SIGTERM : signal))
+        }
         func distinct(_ records: [RunRecord], _ name: (RunRecord.Settings) -> String) -> [String] {
             records.map { name($0.settings) }.reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
         }

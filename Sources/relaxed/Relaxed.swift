@@ -33,7 +33,9 @@ import Reporting
             // This ends the threads of BLAS, because they would disturb measurements. An error does not matter here:
             // verbs that need BLAS report it.
             try? MatrixProducts.prepare()
+            try Processes.start(ifAskedBy: words)
             command = try self.command(words)
+            if let command = command as? any VerbCommand { try command.requireSameInAllProcesses() }
         } catch {
             end(error, code: 2, words)
         }
@@ -42,6 +44,7 @@ import Reporting
         } catch {
             end(error, code: code(of: error), words)
         }
+        Processes.end()
         // Some output may still be in a buffer, and writing it can fail.
         if !RunningOutput.isAllWritten() {
             say("error: standard output could not be written")
@@ -95,15 +98,22 @@ import Reporting
     }
 
     private static func end(_ error: any Error, code: Int32, _ words: [String]) -> Never {
-        if let own = error as? ExitCode { exit(withError: own) }
+        if let own = error as? ExitCode {
+            Processes.end()
+            exit(withError: own)
+        }
         // ArgumentParser also throws to print the help or the version.
         if exitCode(for: error) == .success {
             let text = fullMessage(for: error)
-            print(text.contains("USAGE: ") ? text.withSections : text)
+            if !Processes.isFollower { print(text.contains("USAGE: ") ? text.withSections : text) }
+            Processes.end()
             exit()
         }
-        say("error: \(line(of: error, in: words))")
-        exit(withError: ExitCode(code))
+        let line = line(of: error, in: words)
+        if !Processes.isFollower { say("error: \(line)") }
+        Processes.end(error: line)
+        // mpirun returns the first exit code that is not 0, and kills the processes that have not ended by then.
+        exit(withError: ExitCode(Processes.isFollower ? 0 : code))
     }
 
     static func say(_ error: any Error) { say("error: \(line(of: error))") }

@@ -25,7 +25,7 @@ enum ProgressAxis: String, CaseIterable {
 
     /// The position of an evaluation on the axis; nil if the run has no such figure.
     func value(_ point: TrainingPoint, of run: RunRecord) -> Double? {
-        let isModelled = run.exchange.map { $0.clock != "native" } ?? false
+        let isModelled = run.exchange.map { $0.clock != "native" && $0.clock != "mpi" } ?? false
         switch self {
         case .epochs: return point.epoch
         case .seconds: return isModelled ? nil : point.seconds

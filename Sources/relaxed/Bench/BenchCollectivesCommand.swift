@@ -16,15 +16,15 @@ struct BenchCollectivesCommand: VerbCommand {
         more: """
             algbw is size / time. busbw is the bus bandwidth of nccl-tests, the least that each worker must move per \
             second: algbw * 2 (N - 1) / N for AllReduce. --algorithm takes \(SweptCollective.names). Default: every \
-            AllReduce algorithm.
+            AllReduce algorithm; with --clock mpi, ring-allreduce and mpi-allreduce.
             """)
 
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
         let cost = try given.networkCost()
-        let isModel = given.clockKind != .native
-        let sizes = try given.sizes(unit: 4, largest: "64M")
+        let isModel = given.clockKind.isModel
+        let sizes = try given.sizes(unit: 4, largest: given.clockKind == .mpi ? "4M" : "64M")
         let collectives = try named()
         let output = try OutputPlan(given)
         if let option = [Options.files.svg, Options.files.trace].first(where: { given.has($0.facts) }),
@@ -32,16 +32,17 @@ struct BenchCollectivesCommand: VerbCommand {
         {
             throw InputError(at: "\(option)", "needs one \(Options.run.algorithm), not \(collectives.count)")
         }
-        let (placement, notices) = try given.place(workers: given.workerCount())
+        let (placement, notices) = try given.place(workers: workersOfProcesses(collectives) ?? given.workerCount())
         let workers = placement.workers.count
         let straggler = try straggler(workers: workers)
         let plan = try planned(
             collectives, workers: workers, sizes: sizes, over: cost, straggler: straggler,
             keptEvents: output.keptEvents)
         // On the virtual clock all workers share one thread, so their placement does not matter.
-        if given.clockKind != .virtual { output.note(notices) }
+        if given.clockKind == .native || given.clockKind == .wall { output.note(notices) }
+        if let note = given.processes?.bindingNote { output.note(note) }
 
-        let pingPong = isModel || workers < 2 ? nil : try pingPongSeconds()
+        let pingPong = given.clockKind != .native || workers < 2 ? nil : try pingPongSeconds()
         var rows: [CollectiveRow] = []
         var fits: [CollectiveFit] = []
         let running = output.running()
@@ -51,17 +52,36 @@ struct BenchCollectivesCommand: VerbCommand {
         for (index, (swept, predicted)) in plan.enumerated() {
             let collective = swept.collective
             line.update(.init(label: collective.name, fraction: Double(index) / Double(plan.count)))
-            let place = try given.place(workers: collective.ranks(workers: workers)).placement
+            let ranks = collective.ranks(workers: workers)
+            let own = given.processes?.ranks(among: ranks).count ?? ranks
+            let place = own == 0 ? nil : try given.place(workers: own).placement
             let (found, timeline) = try swept.run(placement: place, predicted: predicted)
             if let timeline { try output.write(timeline, title: collective.name, workers: workers) }
             rows += found
             if output.isDetailed { for row in found { running?.show(table.line(row)) } }
-            if given.fit != nil { fits.append(CollectiveFit(of: found, ports: cost.ports)) }
+            if given.fit != nil && !found.isEmpty && collective != .library {
+                fits.append(CollectiveFit(of: found, ports: cost.ports, sharesMemory: given.processes == nil))
+            }
         }
+        if Processes.isFollower { return }
         line.clear()
         running?.show(output.isDetailed ? table.rest : CollectiveRow.outline(rows))
         if let pingPong { running?.show("ping-pong: a round trip of 8 bytes takes \(Quantity.seconds(pingPong))\n") }
         for fit in fits { running?.show((output.isDetailed ? fit.line : fit.line.wrapped()) + "\n") }
+        running?.show(CollectiveRow.againstLibrary(rows).wrapped())
+        let measured = given.processes == nil ? nil : fits.compactMap(\.fit).first { $0.secondsPerMegabyte > 0 }
+        if let measured {
+            let (latency, bandwidth) = MeasuredNetwork.texts(of: measured)
+            running?.show("this network: \(Options.clock.latency) \(latency) \(Options.clock.bandwidth) \(bandwidth), ")
+            running?.show("or \(Options.clock.network) \(MeasuredNetwork.name)\n")
+            if sizes[sizes.count - 1] < 1 << 20 {
+                output.note("buffers can make the bandwidth look too high; \(Options.sweep.e) 4M measures it better")
+            }
+        }
+        if measured == nil && given.fit != nil && given.processes != nil {
+            output.note(
+                "these times give no bandwidth, so \(Options.clock.network) \(MeasuredNetwork.name) is unchanged")
+        }
         for row in rows where row.isLate {
             output.note(
                 "\(row.algorithm.name) at \(Quantity.bytes(row.bytes)): measured times are too long, "
@@ -79,6 +99,24 @@ struct BenchCollectivesCommand: VerbCommand {
             ],
             RunEnvironment(
                 seed: straggler.isDrawn ? given.seed ?? 1 : nil, isReproducible: given.clockKind == .virtual), running)
+        if let measured { try MeasuredNetwork.save(measured) }
+    }
+
+    /// The number of workers with `--clock mpi`, by default as many as fit; nil on other clocks.
+    private func workersOfProcesses(_ collectives: [SweptCollective]) throws(InputError) -> Int? {
+        guard let layout = given.processes else { return nil }
+        let servers = collectives.map { $0.ranks(workers: 2) - 2 }.max() ?? 0
+        let workers = try given.workerCount() ?? max(1, layout.capacity - servers)
+        if workers + servers > layout.capacity {
+            throw InputError(
+                at: "\(Options.run.workers)", found: "\(workers)" + (servers > 0 ? " and a server" : ""),
+                expected: "at most \(Quantity.plural(layout.capacity, "rank")): start more processes, or raise "
+                    + "\(Options.clock.ranksPerProcess)")
+        }
+        if collectives.contains(.library) && (layout.ranksPerProcess > 1 || workers != layout.capacity) {
+            throw InputError(at: SweptCollective.library.name, "needs exactly one worker in each process")
+        }
+        return workers
     }
 
     /// The median time of a message of eight bytes between two workers and its answer, in seconds.
@@ -110,12 +148,20 @@ struct BenchCollectivesCommand: VerbCommand {
     private func named() throws(InputError) -> [SweptCollective] {
         let option = Options.run.algorithm
         guard let algorithm = given.algorithm else {
+            if let layout = given.processes {
+                let workers = try given.workerCount() ?? layout.capacity
+                let isOneEach = layout.ranksPerProcess == 1 && workers == layout.capacity
+                return [.allReduce(.ring)] + (isOneEach ? [.library] : [])
+            }
             return AllReduceAlgorithm.allCases.filter { given.clockKind == .native || $0 != .direct }
                 .map(SweptCollective.allReduce)
         }
         let found = try GivenOptions.list(
             algorithm, of: SweptCollective.allCases, at: option, "algorithm", name: \.name)
-        if given.clockKind != .native, let silent = found.first(where: { $0.pattern == nil }) {
+        if given.clockKind != .mpi && found.contains(.library) {
+            throw InputError(at: "\(option) \(SweptCollective.library.name)", "needs \(Options.clock.clock) mpi")
+        }
+        if given.clockKind.isModel, let silent = found.first(where: { $0.pattern == nil }) {
             throw InputError(
                 at: "\(option) \(silent.name)", "needs \(Options.clock.clock) native, because it sends no messages")
         }
@@ -164,6 +210,7 @@ extension BenchCollectivesCommand {
                 collective: collective, workers: workers, clock: clock, computeSeconds: given.compute ?? 0,
                 straggler: straggler, sizes: sizes, warmups: clock.isModel ? min(given.warmUps, 1) : given.warmUps,
                 isChecked: given.checksResults, keptEvents: keptEvents)
+            swept.processes = given.processes
             // On a busy machine an iteration can take a thousand times as long as planned.
             if given.n == nil && !clock.isModel { swept.secondsPerSize = 0.2 }
             let first = modelled.map { pattern in

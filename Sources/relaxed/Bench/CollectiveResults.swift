@@ -1,5 +1,6 @@
 // Formats the results of `relaxed bench collectives` as tables and as JSON. The main thread uses it.
 
+import Collectives
 import Platform
 import Reporting
 import SwitchModel
@@ -76,6 +77,22 @@ struct CollectiveRow: BenchRow {
                     .number("p50/predicted") { $0.p50OverPredicted.map { Quantity.fixed($0, decimals: 4) } ?? "-" },
                     time("late", unit: "us") { $0.lateP50Seconds },
                 ] : [.number("memcpy", unit: "GB/s") { gigabytes($0.copyBytesPerSecond) }])
+    }
+
+    /// Lines that compare each AllReduce with that of MPI; empty if that was not measured.
+    static func againstLibrary(_ rows: [Self]) -> String {
+        let library = rows.filter { $0.algorithm == .library }
+        return AllReduceAlgorithm.allCases.map { algorithm in
+            let pairs = zip(rows.filter { $0.algorithm == .allReduce(algorithm) }, library)
+            let ratios = pairs.map { (bytes: $0.bytes, time: $0.seconds.p50Seconds / $1.seconds.p50Seconds) }
+            guard let first = ratios.first else { return "" }
+            let rates = ratios.filter { $0.bytes >= 1 << 20 }.map {
+                "\(Quantity.number(1 / $0.time, digits: 2)) at \(Quantity.bytes($0.bytes))"
+            }
+            return "\(algorithm.rawValue) / \(SweptCollective.library.name): time "
+                + "\(Quantity.number(first.time, digits: 2)) at \(Quantity.bytes(first.bytes))"
+                + (rates.isEmpty ? "" : "; bus bandwidth " + rates.joined(separator: ", ")) + "\n"
+        }.joined()
     }
 
     /// The number of sizes for which a table of 80 columns has room.
@@ -163,12 +180,15 @@ struct CollectiveFit: Encodable {
     let fit: NetworkFit?
     let reason: String?
 
-    /// Fits the rows of one algorithm. `direct`, which sends no messages, counts as one message of the vector's size.
-    init(of rows: [CollectiveRow], ports: PortSemantics) {
+    /// Fits the rows of one algorithm. In shared memory, `direct` counts as one message of the vector's size.
+    init(of rows: [CollectiveRow], ports: PortSemantics, sharesMemory: Bool = true) {
         let (algorithm, workers) = (rows[0].algorithm, rows[0].workers)
+        // On real networks, buffers and changes of protocol make the middle sizes deviate from any straight line.
+        let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
+        let rows = sharesMemory ? rows : ends
         let samples = rows.compactMap { row in
             let (seconds, megabytes) = (row.seconds.p50Seconds, Double(row.bytes) / 1e6)
-            guard let pattern = algorithm.pattern else {
+            guard let pattern = algorithm.pattern ?? (sharesMemory ? nil : .multiServer) else {
                 return NetworkFit.Sample(seconds: seconds, latencies: 1, megabytes: megabytes)
             }
             return NetworkFit.Sample(

@@ -24,6 +24,8 @@ struct CollectiveSweep {
     let keptEvents: Int
     /// After this time and five iterations, the remaining iterations of a size are skipped.
     var secondsPerSize = Double.infinity
+    /// The processes among which the ranks are divided; nil for this process alone.
+    var processes: RankLayout?
 
     /// The last iteration of one size. Relaxed: rank 0 sets it before the barrier that begins this iteration.
     private final class LastIteration: Sendable { let number = Atomic(Int.max) }
@@ -35,6 +37,17 @@ struct CollectiveSweep {
         var late: [Double] = []
         var copySeconds: [Double] = []
         var wrong = 0
+
+        init() {}
+
+        init(from letter: inout Letter) {
+            (starts, ends, copySeconds, wrong) = (letter.takeAll(), letter.takeAll(), letter.takeAll(), letter.take())
+        }
+
+        func add(to letter: inout Letter) {
+            for values in [starts, ends, copySeconds] { letter.add(all: values) }
+            letter.add(wrong)
+        }
     }
 
     /// The steps of the straggler model that belong to the timed iterations of `sizes[size]`.
@@ -50,7 +63,8 @@ struct CollectiveSweep {
     /// The approximate memory for the ranks' vectors and the messages between them.
     var memoryBytes: Int {
         let vectors = 1 + others + (clock.isModel ? 1 : 0)
-        return collective.ranks(workers: workers) * vectors * (sizes.max() ?? 0)
+        return min(collective.ranks(workers: workers), processes?.ranksPerProcess ?? .max) * vectors
+            * (sizes.max() ?? 0)
     }
 
     /// Predicts with the switch model how long each of these steps of the straggler model takes, in seconds. It lasts
@@ -67,14 +81,15 @@ struct CollectiveSweep {
         return straggler.isDrawn ? steps.map(seconds) : Array(repeating: seconds(0), count: steps.count)
     }
 
-    /// Runs all sizes. `predicted` has the predicted median time of each; nil on the native clock.
-    func run(placement: Placement, predicted: [Double]?) throws -> (rows: [CollectiveRow], timeline: Timeline?) {
-        let ranks = placement.workers.count
+    /// Runs all sizes. `predicted` has the predicted median time of each; nil on the native clock. `placement` is
+    /// that of this process's ranks; nil if it has none. Of several processes, only process 0 gets rows.
+    func run(placement: Placement?, predicted: [Double]?) throws -> (rows: [CollectiveRow], timeline: Timeline?) {
         let fabric = try Fabric(
-            count: ranks, clock: clock, straggler: straggler, placement: placement, keptEvents: keptEvents)
-        let team: WorkerTeam? = clock.isVirtual ? nil : try WorkerTeam(placement: placement)
+            count: collective.ranks(workers: workers), clock: clock, straggler: straggler, placement: placement,
+            keptEvents: keptEvents, processes: processes)
+        let team = try clock.isVirtual ? nil : placement.map(WorkerTeam.init)
         let lasts = sizes.map { _ in LastIteration() }
-        let times = try fabric.run(on: team) { communicator in
+        var times = try fabric.run(on: team) { communicator in
             var times: [Times] = []
             let vector = try PageBuffer<Float>(count: sizes.max()! / 4, hugePages: true)
             let room = try PageBuffer<Float>(count: others * (sizes.max()! / 4), hugePages: true)
@@ -94,6 +109,15 @@ struct CollectiveSweep {
                 times.append(time)
             }
             return times
+        }
+        if let group = processes?.group {
+            var letter = Letter(times.count)
+            for time in times.joined() { time.add(to: &letter) }
+            times = try group.gather(letter).flatMap { letter in
+                var letter = letter
+                return (0..<letter.take(Int.self)).map { _ in sizes.map { _ in Times(from: &letter) } }
+            }
+            if !group.isLeader { return ([], nil) }
         }
         let rows = sizes.indices.map { i in
             row(of: times.map { $0[i] }, bytes: sizes[i], predictedSeconds: predicted?[i])
@@ -130,15 +154,25 @@ struct CollectiveSweep {
             // processors to meet the modelled times.
             if clock.isModel { try communicator.barrier() }
             unsafe vector.update(repeating: Float((communicator.rank + 1) * (1 + (iteration & 7))))
-            if communicator.rank == 0, iteration >= 4, times.ends[iteration - 1] - times.starts[0] > secondsPerSize {
+            if processes != nil {
+                if iteration == 4 { try agree(on: last, after: times, communicator) }
+            } else if communicator.rank == 0, iteration >= 4,
+                times.ends[iteration - 1] - times.starts[0] > secondsPerSize
+            {
                 last.number.store(iteration, ordering: .relaxed)
             }
             let start = try communicator.beginTogether()
             if computeSeconds > 0, communicator.rank < workers {
                 try communicator.compute(seconds: computeSeconds) {}
             }
-            try unsafe collective.perform(communicator, vector, neighbours: neighbours)
-            let end = communicator.now
+            let end: Double
+            if collective == .library {
+                // Only the call itself counts, not the way to the service thread and back.
+                end = start + (unsafe communicator.libraryAllReduce(vector))
+            } else {
+                try unsafe collective.perform(communicator, vector, neighbours: neighbours)
+                end = communicator.now
+            }
             if iteration < 0 { continue }
             times.starts.append(start)
             times.ends.append(end)
@@ -146,6 +180,14 @@ struct CollectiveSweep {
             if iteration >= last.number.load(ordering: .relaxed) { break }
         }
         return times
+    }
+
+    /// Across processes, rank 0 chooses the last iteration from the times of the first ones, and sends it to all.
+    private func agree(on last: LastIteration, after times: Times, _ communicator: Communicator) throws {
+        let each = (times.ends[times.ends.count - 1] - times.starts[0]) / Double(times.ends.count)
+        var number = [Float(min(secondsPerSize / each, 1e7))]
+        try unsafe number.withUnsafeMutableBufferPointer { try unsafe communicator.broadcast($0) }
+        last.number.store(Int(number[0]), ordering: .relaxed)
     }
 
     /// Times a memcpy of the vector, the limit for a collective, while all workers copy.

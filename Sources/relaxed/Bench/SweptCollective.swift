@@ -10,16 +10,18 @@ import SwitchModel
 enum SweptCollective: Hashable {
     case allReduce(AllReduceAlgorithm)
     case reduceScatter, allGather, broadcast, ringExchange
+    /// `MPI_Allreduce`, for comparison. Only `--clock mpi` has it.
+    case library
 
     static let allCases =
         AllReduceAlgorithm.allCases.map(Self.allReduce) + [
-            .reduceScatter, .allGather, .broadcast, .ringExchange,
+            .reduceScatter, .allGather, .broadcast, .ringExchange, .library,
         ]
 
     /// All names as text: `a, b or c`.
     static var names: String { allCases.map(\.name).listed("or") }
 
-    /// The pattern with which the switch model predicts times; nil for `direct`, which sends no messages.
+    /// The pattern with which the switch model predicts times; nil for `direct` and the library's AllReduce.
     var pattern: Pattern? {
         switch self {
         case .allReduce(let algorithm): algorithm.pattern
@@ -27,10 +29,11 @@ enum SweptCollective: Hashable {
         case .allGather: .allGather
         case .broadcast: .broadcast
         case .ringExchange: .ringExchange
+        case .library: nil
         }
     }
 
-    var name: String { pattern?.rawValue ?? AllReduceAlgorithm.direct.rawValue }
+    var name: String { self == .library ? "mpi-allreduce" : pattern?.rawValue ?? AllReduceAlgorithm.direct.rawValue }
 
     func ranks(workers: Int) -> Int { pattern?.ranks(workers: workers) ?? workers }
 
@@ -39,7 +42,7 @@ enum SweptCollective: Hashable {
     func busFactor(workers: Int) -> Double {
         let others = Double(workers - 1) / Double(workers)
         return switch self {
-        case .allReduce: 2 * others
+        case .allReduce, .library: 2 * others
         case .reduceScatter, .allGather: others
         case .broadcast: workers == 1 ? 0 : 1
         case .ringExchange: workers == 1 ? 0 : 2
@@ -56,6 +59,7 @@ enum SweptCollective: Hashable {
         case .reduceScatter: try unsafe communicator.reduceScatter(vector)
         case .allGather: try unsafe communicator.allGather(vector)
         case .broadcast: try unsafe communicator.broadcast(vector)
+        case .library: _ = unsafe communicator.libraryAllReduce(vector)
         case .ringExchange:
             try unsafe communicator.ringExchange(UnsafeBufferPointer(vector)) { side, found in
                 if unsafe neighbours.isEmpty || found.isEmpty { return }

@@ -54,6 +54,9 @@ struct AlgorithmUse {
     static func check(_ algorithms: [Algorithm], _ given: GivenOptions, of names: [String]? = nil) throws(InputError) {
         guard let use = missing(algorithms, given), names?.contains(use.facts.name) ?? true else { return }
         let other = (use.isForAll ? algorithms.filter { !use.suits($0) }.prefix(1) : algorithms[...]).map(\.description)
+        if use.uses == [.clock] && given.clockKind == .mpi {
+            throw InputError(at: other.joined(), "needs shared memory, so it cannot run with \(use.facts) mpi")
+        }
         throw InputError(
             at: use.facts.description,
             "cannot be combined with \(Options.run.algorithm) \(other.joined(separator: ",")); "

@@ -10,7 +10,10 @@ import Training
 
 /// The kinds of clock, by their names on the command line.
 enum ClockKind: String, CaseIterable {
-    case native, wall, virtual
+    case native, wall, virtual, mpi
+
+    /// Whether the switch model determines how long messages take.
+    var isModel: Bool { self == .wall || self == .virtual }
 }
 
 extension GivenOptions {
@@ -19,7 +22,7 @@ extension GivenOptions {
     /// The clock for the fabric that connects the ranks.
     func fabricClock() throws(InputError) -> FabricClock {
         switch clockKind {
-        case .native: .native
+        case .native, .mpi: .native
         case .wall: .wall(try networkCost())
         case .virtual: .virtual(try networkCost())
         }
@@ -27,6 +30,11 @@ extension GivenOptions {
 
     /// The modelled network: latency, transfer time and behaviour of ports.
     func networkCost() throws(InputError) -> NetworkCost {
+        if self.network == MeasuredNetwork.name {
+            let link = try MeasuredNetwork.read()
+            return try NetworkCost(
+                latencySeconds: link.latencySeconds, secondsPerMegabyte: link.secondsPerMegabyte, ports: portSemantics)
+        }
         if let links = try links() { return NetworkCost(links, ports: portSemantics) }
         try checkNetwork()
         return try networkCost(secondsPerMegabyte: secondsPerMegabyte(self.bandwidth))
@@ -54,7 +62,7 @@ extension GivenOptions {
         guard let path = self.network else { return nil }
         // Each run reads the file, and standard input can be read only once.
         if path == "-" { throw InputError(at: "\(Options.clock.network)", "needs a file, not standard input") }
-        return try NetworkLinks(reading: path)
+        return try NetworkLinks(reading: path == MeasuredNetwork.name ? MeasuredNetwork.path : path)
     }
 
     /// The sizes of --gradient-megabytes and --model-megabytes; nil without them.
@@ -96,6 +104,7 @@ extension GivenOptions {
     func clockOptions(workers: Int, computing: Int?, seed: UInt64) throws(InputError) -> ClockOptions {
         var options = ClockOptions()
         options.kind = try fabricClock()
+        options.processes = processes
         options.computeSeconds = self.compute
         options.straggler = try stragglers(workers: workers, computing: computing, seed: seed)
         if options.straggler.isTrace && self.compute != nil {

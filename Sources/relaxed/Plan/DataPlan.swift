@@ -54,6 +54,7 @@ struct DataPlan {
             throw InputError(
                 at: "\(Options.data.positive)", "cannot be combined with \(Options.model.objective) \(objective)")
         }
+        try checkOwnFiles()
     }
 
     private static func widths(_ text: String) throws(InputError) -> [Int] {
@@ -69,10 +70,10 @@ struct DataPlan {
     var hasTestRows: Bool { path == nil || given.test != nil || given.holdOut != nil }
 
     /// The files that the verb reads.
-    var inputs: [String?] { [path, given.test] }
+    var inputs: [String?] { [path.map(ofThisProcess), given.test] }
 
     func trainPath() throws(InputError) -> String {
-        if let path { return path }
+        if let path { return ofThisProcess(path) }
         return try BundledData.flightsLateTrain()
     }
 
@@ -136,7 +137,7 @@ struct DataPlan {
     /// How dense rows are read.
     var denseOptions: DenseReader.Options {
         var options = DenseReader.Options()
-        options.label = given.label
+        options.label = given.label.map(ofThisProcess)
         options.array = given.array
         options.header = given.header.flatMap(DenseReader.Header.init) ?? .automatic
         options.ignored = Self.list(given.ignore)
@@ -211,7 +212,7 @@ struct DataPlan {
         DatasetFile(
             input.path, cache: given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource),
             countsFromZero: fromZero || given.zeroBased != nil,
-            labels: input.isSparseMatrix ? labels ?? given.label : nil)
+            labels: input.isSparseMatrix ? (labels ?? given.label).map(ofThisProcess) : nil)
     }
 
     /// Reads the training rows for verbs that analyse a problem. Also returns the team of threads that read them.
@@ -231,6 +232,14 @@ struct DataPlan {
     func read(
         _ input: DataInput, like start: StartingModel? = nil, team: WorkerTeam, output: OutputPlan
     ) throws -> any TrainingRows {
+        // The processes go different ways from here.
+        try Processes.requireSame([("format", "data in the format \(input.format.rawValue)")])
+        if hasOwnFile, input.format == .ratings {
+            throw InputError(at: input.path, "has ratings, so its name cannot have %d")
+        }
+        if hasOwnFile, input.format.isDense, let group = Processes.group {
+            return try readOwnDenseFile(input, like: start?.dense, team: team, group)
+        }
         if input.format == .ratings { return try RatingsTrainingData(input, self, like: start?.ratings, team: team) }
         if input.format.isDense { return try DenseTrainingData.read(input, self, like: start?.dense, team: team) }
         return try SparseTrainingData(input, self, like: start, team: team, output: output)

@@ -26,6 +26,8 @@ struct OutputPlan {
     /// Only --model-out may write the file of --model-in: the trained model then replaces the initial one.
     init(_ given: GivenOptions, inputs: [String?] = []) throws(InputError) {
         self.given = given
+        // Only process 0 writes. The folders need not exist on other machines.
+        if Processes.isFollower { return }
         var named = Self.outputs.map { (option: $0.description, path: given.text(of: $0.facts)) }
         if given.out == nil { named.append((Options.tools.figure.description, given.figure.map { $0 + ".svg" })) }
         for (option, path) in named {
@@ -52,7 +54,7 @@ struct OutputPlan {
         }
     }
 
-    var isQuiet: Bool { given.quiet != nil }
+    var isQuiet: Bool { given.quiet != nil || Processes.isFollower }
     /// Whether to print all results, not only as much as fits on a screen.
     var isDetailed: Bool { given.details != nil }
 
@@ -89,7 +91,11 @@ struct OutputPlan {
             let head = "\(title), \(workers) workers: the first \(Quantity.seconds(drawn.end - drawn.begin))"
             try drawn.writeSVG(title: head, to: svg, rank: name)
         }
-        if let trace = given.trace { try timeline.writeChromeTrace(to: trace, rank: name) }
+        let aligned = given.clockKind == .mpi ? " (clock aligned at a barrier)" : ""
+        if let trace = given.trace { try timeline.writeChromeTrace(to: trace) { name($0) + aligned } }
+        if given.clockKind == .mpi {
+            note("the timeline ends at the first evaluation; the clocks of the processes are aligned at a barrier")
+        }
     }
 
     /// Writes the timeline to --svg and --trace. `name` returns the label of a rank.
@@ -128,16 +134,17 @@ extension DenseDataset {
 }
 
 extension GivenOptions {
-    /// Prints a note on standard error, unless quiet.
-    func note(_ line: String) {
-        if self.quiet == nil { Relaxed.say("note: \(line)") }
+    /// Prints a note on standard error, unless quiet. Of several processes, only process 0 does so, unless the note
+    /// `isOwn`: about a file that only this process reads.
+    func note(_ line: String, isOwn: Bool = false) {
+        if self.quiet == nil && (isOwn || !Processes.isFollower) { Relaxed.say("note: \(line)") }
     }
 }
 
 extension DenseReader.Loaded {
     /// Returns the data set, after printing the notes to standard error unless `--quiet` is given.
-    func noted(_ given: GivenOptions) -> DenseDataset {
-        for note in notes { given.note("\(dataset.name): \(note)") }
+    func noted(_ given: GivenOptions, isOwn: Bool = false) -> DenseDataset {
+        for note in notes { given.note("\(dataset.name): \(note)", isOwn: isOwn) }
         return dataset
     }
 }

@@ -21,7 +21,7 @@ struct TrainingPlan {
     /// suits the format of the data.
     private let standard: [Algorithm]
     /// Whether the plan is for `staleness`, which runs each algorithm with several worker counts.
-    private let isSweep: Bool
+    let isSweep: Bool
 
     /// Throws if an option is invalid, as far as this can be checked without data.
     init(_ given: GivenOptions, data path: String?, isSweep: Bool = false) throws(InputError) {
@@ -141,7 +141,7 @@ struct TrainingPlan {
                 options.clock = try given.clockOptions(
                     workers: workers, computing: algorithm.facts.isSerial ? 1 : nil, seed: seed)
                 try options.check()
-                jobs.append(TrainingJob(options: options, workers: workers))
+                jobs.append(TrainingJob(options: options, workers: workers, index: jobs.count))
             }
         }
         return jobs
@@ -229,7 +229,8 @@ extension GivenOptions {
     }
 
     func placementPolicy() throws(InputError) -> PlacementPolicy {
-        try PlacementPolicy(parsing: self.placement ?? "physical-first")
+        // Processes on one machine would all choose the same cores, so by default their launcher places them.
+        try PlacementPolicy(parsing: self.placement ?? (clockKind == .mpi ? "none" : "physical-first"))
     }
 
     /// Where `workers` workers are pinned on this machine, by default one on each usable core.

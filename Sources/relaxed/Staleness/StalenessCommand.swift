@@ -27,14 +27,29 @@ struct StalenessCommand: VerbCommand {
         if given.staleness == "off" {
             throw InputError(at: "\(Options.run.staleness)", found: "off", expected: "sampled or exact")
         }
+        if plan.data.hasOwnFile, try given.workerCounts()?.count != 1 {
+            throw InputError(
+                at: data ?? "", "needs one number of \(Options.run.workers): fewer workers would read fewer files")
+        }
         let all = try given.place(workers: nil)
-        let counts = try given.workerCounts() ?? Self.usualCounts(of: all.placement.workers.count)
-        // In virtual time one thread runs all workers.
-        let isVirtual = given.clockKind == .virtual
-        let places = try counts.map { count throws(InputError) in isVirtual ? all : try given.place(workers: count) }
+        var counts = try given.workerCounts() ?? Self.usualCounts(of: all.placement.workers.count)
+        // In virtual time and across processes, these threads only evaluate.
+        let isApart = given.clockKind == .virtual || given.clockKind == .mpi
+        var places = try counts.map { count throws(InputError) in isApart ? all : try given.place(workers: count) }
 
         let environment = RunEnvironment(seed: plan.seeds[0])
         let session = try TrainingSession(plan, team: WorkerTeam(placement: all.placement), workers: counts[0])
+        if Processes.isFollower { return try session.follow(team: WorkerTeam(placement: all.placement)) }
+        if let layout = given.processes {
+            if given.workers == nil {
+                let most = try session.mostWorkers(in: layout)
+                counts = Self.usualCounts(of: most).filter { $0 <= most }
+                places = counts.map { _ in all }
+            }
+            // If the largest run does not fit into the processes, this says so before the smaller ones run.
+            _ = try session.jobs(workers: counts.max() ?? 1, evaluators: all.placement.workers.count)
+            output.note(session.processNotes(workers: counts.max() ?? 1))
+        }
         let stop = Interruption.stopRequest()
         var notices: Set<String> = []
         for notice in places.flatMap(\.notices) where notices.insert(notice).inserted { output.note(notice) }
@@ -53,7 +68,9 @@ struct StalenessCommand: VerbCommand {
                 let jobs = try session.jobs(workers: workers, evaluators: team.count)[first..<first + plan.seeds.count]
                 var runs: [RunRecord] = []
                 for job in jobs where records.isEmpty || !stop.isRequested {
-                    runs.append(try job.run(in: session, team: team, stop: stop, after: records).record)
+                    let checkpoint = session.checkpoint(environment, after: records, isList: true)
+                    runs.append(
+                        try job.run(in: session, team: team, stop: stop, after: records, checkpoint: checkpoint).record)
                     records.append(runs[runs.count - 1])
                 }
                 display.show(runs)

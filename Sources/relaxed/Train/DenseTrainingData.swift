@@ -45,7 +45,7 @@ struct DenseTrainingData: TrainingRows {
         var options = plan.denseOptions
         options.like = model?.columns
         options.usualLabel = model?.labelName
-        var train = try DenseReader(team: team, options: options).read(input).noted(plan.given)
+        var train = try DenseReader(team: team, options: options).read(input).noted(plan.given, isOwn: plan.hasOwnFile)
         let loss = objective ?? (train.hasClassLabels ? .softmax : .squared)
         train = loss == .softmax ? try train.classified(as: model?.classNames) : try train.measured()
         var test: DenseDataset?

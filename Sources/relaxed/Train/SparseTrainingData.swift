@@ -28,7 +28,7 @@ struct SparseTrainingData: TrainingRows {
     /// neither is given, the labels decide.
     init(_ input: DataInput, _ plan: DataPlan, like start: StartingModel?, team: WorkerTeam, output: OutputPlan) throws
     {
-        let rule: PositiveRule =
+        var rule: PositiveRule =
             plan.positive ?? start?.linear.map { .model(positive: $0.positiveLabel, negative: $0.negativeLabel) }
             ?? .conventional
         let begin = monotonicNanoseconds()
@@ -42,21 +42,38 @@ struct SparseTrainingData: TrainingRows {
             }
             let loaded = try plan.file(input, labels: labels, fromZero: fromZero).load(team: team, from: input)
             output.note(ofCache: loaded)
-            output.note(loaded.notes)
+            for note in loaded.notes { plan.given.note(note, isOwn: plan.hasOwnFile && input.path != plan.given.test) }
             return loaded.dataset
         }
         var train = try rows(input, labels: Options.data.label, plan.given.label)
         fromZero = train.countsFromZero
+        // The rows whose labels determine the loss and the classes.
+        var labelled = train
+        if plan.hasOwnFile, let group = Processes.group {
+            fromZero = try SparseUnion.countsFromZero(train, in: group)
+            if fromZero != train.countsFromZero {
+                train = try rows(plan.open(), labels: Options.data.label, plan.given.label)
+            }
+            let union = try SparseUnion(train, name: plan.path ?? "", in: group)
+            train = train.widened(to: union.featureCount)
+            labelled = union.labelled ?? train
+        }
         countsFromZero = fromZero
         let loss =
             plan.sparseLoss ?? start?.sparseLoss
-            ?? (plan.positive == nil && train.hasManyClasses ? .softmax : .logistic)
+            ?? (plan.positive == nil && labelled.hasManyClasses ? .softmax : .logistic)
         self.loss = loss
         switch loss {
         case .logistic, .hinge:
-            train = try train.binary(positive: rule)
-            try train.refuseOneClass()
-        case .softmax: train = try train.classified(as: start?.softmax?.labels)
+            let all = try labelled.binary(positive: rule)
+            try all.refuseOneClass()
+            if labelled !== train, plan.positive == nil, let labels = all.classes?.modelLabels {
+                rule = .model(positive: labels.positive, negative: labels.negative)
+            }
+            train = labelled === train ? all : try train.binary(positive: rule)
+        case .softmax:
+            let all = try labelled.classified(as: start?.softmax?.labels)
+            train = labelled === train ? all : try train.classified(as: all.classLabels)
         case .squared: break
         }
         if let warning = try train.scaleWarning() { output.note(warning) }

@@ -3,6 +3,7 @@
 import ArgumentParser
 import CommandOptions
 import Measurement
+import Messaging
 import Platform
 import Reporting
 import Training
@@ -27,30 +28,35 @@ struct TrainCommand: VerbCommand {
         let plan = try TrainingPlan(given, data: data)
         let output = plan.output
         let workers = try given.workerCount()
-        // Under the virtual clock one thread runs all workers. Reading and evaluation then use all cores.
-        let (placement, notices) = try given.place(workers: given.clockKind == .virtual ? nil : workers)
-        let count = workers ?? placement.workers.count
+        // Reading and evaluation use all cores if these are not the workers' threads: under the virtual clock, where
+        // one thread runs all workers, and across processes.
+        let isApart = given.clockKind == .virtual || given.clockKind == .mpi
+        let (placement, notices) = try given.place(workers: isApart ? nil : workers)
+        var count = workers ?? given.processes?.capacity ?? placement.workers.count
         let team = try WorkerTeam(placement: placement)
         let environment = RunEnvironment(seed: plan.seeds[0])
         let session = try TrainingSession(plan, team: team, workers: count)
+        if Processes.isFollower { return try session.follow(team: team) }
+        if workers == nil, let layout = given.processes { count = try session.mostWorkers(in: layout) }
         let jobs = try session.jobs(workers: count, evaluators: team.count)
         let stop = Interruption.stopRequest()
         session.note(notices, jobs)
         let display = TrainingDisplay(
             output.running(), jobs, algorithms: session.algorithms.map(\.description),
             seeds: plan.seeds.count, isDetailed: output.isDetailed)
-        display.begin(session.rows, placement)
+        display.begin(session.rows, placement, session.processLine(workers: count))
 
         var records: [RunRecord] = []
         var failures: [any Error] = []
         // The first run starts even after a stop request, so that there is always a record and a model.
         for (index, job) in jobs.enumerated() where index == 0 || !stop.isRequested {
             let trained = try job.run(
-                in: session, team: team, stop: stop, after: records, show: display.evaluations(of: job, session.rows))
+                in: session, team: team, stop: stop, after: records,
+                checkpoint: session.checkpoint(environment, after: records, isList: jobs.count > 1),
+                show: display.evaluations(of: job, session.rows))
             records.append(trained.record)
-            // In virtual time, one thread runs all workers, and the record has no CPUs.
             for (worker, cpu) in zip(placement.workers, trained.record.settings.cpus)
-            where cpu == nil && given.clockKind != .virtual {
+            where cpu == nil && !isApart {
                 if let lost = worker.cpu, count == placement.workers.count {
                     output.note("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")
                 }

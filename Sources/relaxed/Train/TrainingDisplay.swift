@@ -36,13 +36,14 @@ final class TrainingDisplay {
     }
 
     /// Prints the data and the model, and the loss if it was not given.
-    func begin(_ rows: any TrainingRows, _ placement: Placement) {
+    func begin(_ rows: any TrainingRows, _ placement: Placement, _ processes: String) {
         let given = jobs.first?.options.given
         let source =
             given?.modelIn == nil
             ? "chosen from the labels; \(Options.model.objective) changes it" : "from the saved model"
         let loss = given?.objective == nil ? rows.lossName.map { "loss   \($0), \(source)\n" } : nil
-        running?.show(rows.description(placement: placement) + (loss ?? "") + "\n")
+        let reader = processes.isEmpty ? "worker" : "thread"
+        running?.show(rows.description(placement: placement, reader: reader) + (loss ?? "") + processes + "\n")
     }
 
     /// Returns the function that prints the evaluations of a run; nil if they are not shown.

@@ -16,6 +16,8 @@ struct TrainingJob {
     var options: TrainingOptions
     /// N, the number of workers.
     let workers: Int
+    /// The place of this run among all runs with N workers.
+    let index: Int
     /// The path of the saved model that the run continues.
     var model: String?
     /// The theorem that determined the step size.
@@ -34,27 +36,33 @@ struct TrainingJob {
     /// exchange messages get threads of their own. Under the virtual clock one thread runs all ranks.
     func run(
         in session: TrainingSession, team: WorkerTeam, stop: StopRequest, after earlier: [RunRecord] = [],
-        show: ((TrainingPoint) -> Void)? = nil
+        checkpoint: ((RunRecord) -> Void)? = nil, show: ((TrainingPoint) -> Void)? = nil
     ) throws -> TrainedModel {
-        let (rows, problem, given) = (session.rows, session.rows.problem, options.given)
-        var options = options
+        let (rows, given) = (session.rows, options.given)
+        var job = self
         // Reuses an earlier run's measured compute time for this batch size, so that the comparison is fair.
         let alike = earlier.first {
             $0.settings.batchSize == options.batchSize && $0.exchange?.computeWasMeasured == true
         }
         if let alike {
-            options.clock.computeSeconds = alike.exchange?.computeSeconds
-            options.clock.computeWasMeasured = true
+            job.options.clock.computeSeconds = alike.exchange?.computeSeconds
+            job.options.clock.computeWasMeasured = true
         }
         let isQuiet = session.plan.output.isQuiet
         // With `--quiet` and without `--json`, nobody would see the measured cost of recording.
-        if isQuiet && session.plan.given.json == nil { options.recordingCost = .never }
-        let ranks = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)
-        let own = try ranks.map { count throws(InputError) in
-            try WorkerTeam(placement: given.place(workers: count).placement)
+        if isQuiet && session.plan.given.json == nil { job.options.recordingCost = .never }
+        // The other processes wait for this in `TrainingSession.follow`.
+        try given.processes?.group.broadcast(Letter((workers, index)))
+        let training = try job.prepared(in: session, team: team, stop: stop)
+        func completed(_ record: RunRecord) -> RunRecord {
+            var record = record
+            (record.modelIn, record.network, record.theory) = (model, rows.networkRecord, theory)
+            let texts = given.all.map { ($0.option.name, $0.text) }
+            record.settings.options = texts.isEmpty ? nil : Dictionary(uniqueKeysWithValues: texts)
+            if session.files != nil, let path = session.plan.data.path { record.train.name = path }
+            return record
         }
-        let training = try TrainingRun(
-            problem: problem, workers: workers, team: team, ranks: own, options: options, stop: stop)
+        if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
         var line = ProgressLine(isQuiet: isQuiet)
         let result = try training.run { progress in
             if let show, let point = progress.point {
@@ -71,11 +79,16 @@ struct TrainingJob {
                     updatesPerSecond: progress.seconds > 0 ? Double(progress.updates) / progress.seconds : nil))
         }
         line.clear()
-        var record = result.record
-        (record.modelIn, record.network, record.theory) = (model, rows.networkRecord, theory)
-        let texts = given.all.map { ($0.option.name, $0.text) }
-        record.settings.options = texts.isEmpty ? nil : Dictionary(uniqueKeysWithValues: texts)
-        return TrainedModel(record: record, result: result, rows: rows, team: team)
+        return TrainedModel(record: completed(result.record), result: result, rows: rows, team: team)
+    }
+
+    /// The run, ready to start.
+    func prepared(in session: TrainingSession, team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
+        let problem = session.rows.problem
+        let count = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)
+        return try TrainingRun(
+            problem: problem, workers: workers, team: team, ranks: try count.flatMap(options.given.team),
+            options: options, stop: stop)
     }
 }
 

@@ -34,12 +34,12 @@ extension TrainingRows {
     var networkRecord: RunRecord.Network? { nil }
 
     /// Returns the lines to print before the run: the data, the model, and how the data were read.
-    func description(placement: Placement) -> String {
+    func description(placement: Placement, reader: String = "worker") -> String {
         // Each CPU is listed once, in the order of the ranks, even if several workers share it.
         var seen: Set<Int> = []
         let cpus = placement.workers.compactMap(\.cpu).filter { seen.insert($0).inserted }
         return describe()
-            + "read in \(Quantity.seconds(readSeconds)) by \(Quantity.plural(placement.workers.count, "worker"))"
+            + "read in \(Quantity.seconds(readSeconds)) by \(Quantity.plural(placement.workers.count, reader))"
             + (cpus.isEmpty ? ", not pinned\n" : " on CPUs \(CPUList.format(cpus)) (\(placement.policy))\n")
     }
 

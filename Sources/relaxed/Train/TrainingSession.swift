@@ -13,6 +13,8 @@ struct TrainingSession {
     let plan: TrainingPlan
     let rows: any TrainingRows
     let algorithms: [Algorithm]
+    /// The rows of each process, if each has a file of its own.
+    let files: [ProblemSummary.Rows]?
     private let start: StartingModel?
     private let format: DataFormat
     private let survey: ProblemSurvey?
@@ -29,6 +31,7 @@ struct TrainingSession {
         _ = try plan.jobs(on: format, workers: workers)
         rows = try plan.data.read(input, like: start, team: team, output: plan.output)
         try start?.check(rows)
+        files = try Self.compare(rows, plan.data)
         let seed = plan.seeds[0]
         survey =
             plan.stepsByTheory
@@ -42,7 +45,7 @@ struct TrainingSession {
         self.rows = rows
         format = rows.format
         algorithms = plan.algorithms(for: format)
-        (start, survey) = (nil, nil)
+        (start, survey, files) = (nil, nil, nil)
     }
 
     /// Returns the runs with `workers` workers, after checking each against the data. `evaluators` is the number of
@@ -50,8 +53,11 @@ struct TrainingSession {
     func jobs(workers: Int, evaluators: Int) throws -> [TrainingJob] {
         let (problem, priced) = (rows.problem, plan.given.asParameters)
         if let priced { try plan.given.checkNetwork(scale: Double(priced) / Double(problem.parameterCount)) }
-        return try plan.jobs(on: format, workers: workers).map { job in
+        let all = try jobsWithoutChecks(workers: workers)
+        return try all.map { job in
             var job = job
+            job.options.files = files
+            job.options.isOnlyRun = all.count == 1 && !plan.isSweep
             if let start {
                 job.model = start.path
                 job.options.startParameters = start.parameters(for: rows, seed: job.options.seed)
@@ -68,9 +74,11 @@ struct TrainingSession {
         }
     }
 
+    func jobsWithoutChecks(workers: Int) throws -> [TrainingJob] { try plan.jobs(on: format, workers: workers) }
+
     /// Prints `notices`, and notes on the data that the user should know before the runs.
     func note(_ notices: [String], _ jobs: [TrainingJob]) {
-        plan.output.note(notices + rows.notes)
+        plan.output.note(notices + rows.notes + processNotes(workers: jobs.first?.workers ?? 1))
         if jobs.contains(where: { $0.options.order == .blocks }), rows.liesByLabel {
             plan.output.note(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; "

@@ -1,0 +1,82 @@
+// Makes the files of all processes fit one model, if `%d` gives each process its own. The main thread uses it.
+
+import CommandOptions
+import Datasets
+import Messaging
+import Objectives
+import Platform
+
+extension DataPlan {
+    /// Whether each process reads a file of its own.
+    var hasOwnFile: Bool { given.clockKind == .mpi && path?.contains("%d") == true }
+
+    /// Throws for files that not every process can read, and for options that need all rows in one process.
+    func checkOwnFiles() throws(InputError) {
+        if given.clockKind == .mpi, given.test?.contains("%d") == true {
+            throw InputError(at: "\(Options.data.test)", "cannot have %d: process 0 evaluates on one test file")
+        }
+        if given.clockKind == .mpi, [path, given.test, given.modelIn].contains("-") {
+            throw InputError(at: "\(Options.clock.clock) mpi", "needs files, because only process 0 has standard input")
+        }
+        guard hasOwnFile else { return }
+        let (run, data, files) = (Options.run, Options.data, Options.files)
+        let others = [
+            data.holdOut.facts, data.cacheFile.facts, run.partition.facts, Options.model.factors.facts,
+            files.gradientOut.facts, files.recordOrder.facts,
+        ]
+        let other =
+            others.first(where: given.has)?.description
+            ?? (given.stepSize == "theory" ? "\(run.stepSize) theory" : nil)
+            ?? (given.order == "importance" ? "\(run.order) importance" : nil)
+        if let other { throw InputError(at: other, "cannot be combined with %d in the name of the data") }
+    }
+
+    /// The name of this process's file.
+    func ofThisProcess(_ path: String) -> String {
+        hasOwnFile ? path.replacing("%d", with: "\(Processes.group?.process ?? 0)") : path
+    }
+
+    /// Reads dense rows. The file of process 0 determines the columns, the classes and the standardisation.
+    func readOwnDenseFile(
+        _ input: DataInput, like start: DenseModel?, team: WorkerTeam, _ group: ProcessGroup
+    ) throws -> DenseTrainingData {
+        var letter = Letter()
+        if group.isLeader {
+            let rows = try DenseTrainingData.read(input, self, like: start, team: team)
+            let model = rows.model(parameters: Array(repeating: 0, count: rows.network.parameterCount))
+            letter.add(all: try model.safeTensors().bytes())
+            try group.broadcast(letter)
+            return rows
+        }
+        letter = try group.receive(from: 0)
+        let name = "the model of process 0"
+        let model = try DenseModel(SafeTensors(parsing: letter.takeAll(UInt8.self)[...], name: name), name: name)
+        return try DenseTrainingData.read(input, self, like: model, team: team)
+    }
+}
+
+/// What the sparse files of all processes have together.
+struct SparseUnion {
+    let featureCount: Int
+    /// Two empty rows for each distinct label; nil if the labels of a file are real numbers.
+    let labelled: SparseDataset?
+
+    /// Returns whether any process's file counts its features from 0.
+    static func countsFromZero(_ own: SparseDataset, in group: ProcessGroup) throws(InputError) -> Bool {
+        try group.share(Letter(own.countsFromZero)).contains { $0.first(Bool.self) }
+    }
+
+    init(_ own: SparseDataset, name: String, in group: ProcessGroup) throws(InputError) {
+        var labels: [Double] = []
+        if case .distinct(let counts) = own.labelSummary() { labels = counts.map(\.label.value) }
+        var letter = Letter(own.featureCount)
+        letter.add(all: labels)
+        let all = try group.share(letter).map { letter in
+            var letter = letter
+            return (features: letter.take(Int.self), labels: letter.takeAll(Double.self))
+        }
+        featureCount = all.map(\.features).max() ?? 0
+        let rows = Set(all.flatMap(\.labels)).map { (label: Float($0), features: [(UInt32, Float)]()) }
+        labelled = all.contains(where: \.labels.isEmpty) ? nil : try SparseDataset(name: name, rows: rows + rows)
+    }
+}

@@ -1,0 +1,49 @@
+import CommandOptions
+import Platform
+import Testing
+
+@testable import relaxed
+
+/// What `--clock mpi` does without MPI. `Tests/MPI/run` tests the rest.
+@Suite struct ProcessesTests {
+    @Test(arguments: [
+        ("train --clock mpi", true), ("bench collectives --clock=mpi", true), ("train --clock mpi --clock wall", false),
+        ("train --clock mpi --help", false), ("theory --clock mpi", false), ("train mpi --clock", false),
+    ])
+    func `MPI starts only for a run on its clock`(line: String, isAsked: Bool) {
+        #expect(Processes.isAsked(by: line.split(separator: " ").map(String.init)) == isAsked)
+    }
+
+    @Test func `processes may differ in paths and output, but in nothing else`() throws {
+        func difference(_ first: [String: String], _ second: [String: String]) throws -> String? {
+            Processes.disagreement(
+                try [first, first, second].map { Processes.sharedOptions(try GivenOptions($0, for: .train)) })?
+                .description
+        }
+        #expect(try difference(["test": "a", "json": "out", "seed": "2"], ["test": "b", "seed": "2"]) == nil)
+        #expect(
+            try difference(["seed": "2"], ["seed": "3"])
+                == "process 2: found --seed 3, expected --seed 2, as in process 0")
+        #expect(try difference([:], ["test": "b"]) == "process 2: found --test, expected no --test, as in process 0")
+    }
+
+    @Test func `the measured network is used as if its numbers had been typed`() throws {
+        let workspace = try Workspace()
+        let advise = "relaxed advise --parameters 1M --compute 10ms --codec-time none"
+        let state = "export XDG_STATE_HOME=\"$PWD\""
+        let missing = try workspace.shell("\(state); \(advise) --network measured")
+        #expect(missing.code == 2 && missing.errors.contains("needs a measurement first"))
+        let measured = try workspace.shell(
+            "\(state); mkdir relaxed; echo between 70us 95Mbps >relaxed/measured-network; \(advise) --network measured --csv -"
+        )
+        #expect(measured.code == 0)
+        #expect(measured.output == (try workspace.shell("\(advise) --latency 70us --bandwidth 95Mbps --csv -").output))
+    }
+
+    #if !MPI
+        @Test func `a build without MPI says how to get it`() throws {
+            let outcome = try Workspace().relaxed("train --clock mpi")
+            #expect(outcome.code == 2 && outcome.errorLines.count == 1 && outcome.errors.contains("--traits MPI"))
+        }
+    #endif
+}
