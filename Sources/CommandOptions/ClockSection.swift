@@ -3,7 +3,7 @@
 
 import Platform
 
-public struct ClockSection: OptionSection {
+public final class ClockSection: OptionSection {
     public let title = "Clock and network"
     private static let networked: Set<Verb> = [
         .train, .staleness, .theory, .advise, .simulate, .topology, .benchCollectives,

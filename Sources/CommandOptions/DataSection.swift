@@ -2,7 +2,7 @@
 
 import Platform
 
-public struct DataSection: OptionSection {
+public final class DataSection: OptionSection {
     public let title = "Data"
 
     /// Verbs that evaluate test rows. `theory` uses only the training rows.

@@ -2,7 +2,7 @@
 
 import Platform
 
-public struct ExchangeSection: OptionSection {
+public final class ExchangeSection: OptionSection {
     public let title = "Exchange"
     private static let verbs: Set<Verb> = [.train, .staleness, .theory]
 

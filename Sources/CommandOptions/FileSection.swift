@@ -2,7 +2,7 @@
 
 import Platform
 
-public struct FileSection: OptionSection {
+public final class FileSection: OptionSection {
     public let title = "Files"
 
     public let modelOut = file(

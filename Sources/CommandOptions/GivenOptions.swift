@@ -3,7 +3,10 @@
 public import Platform
 
 /// A group of options under one heading of the help. Its stored properties are the options, in the order of the help.
-public protocol OptionSection: Sendable {
+///
+/// Sections are classes, because reflection and key paths copy a whole struct for each option that they read. That
+/// took a fifth of the time of a short command.
+public protocol OptionSection: AnyObject, Sendable {
     var title: String { get }
     /// Which options exclude or need each other, including options of other sections.
     var rules: [OptionRule] { get }

@@ -2,7 +2,7 @@
 
 import Platform
 
-public struct ModelSection: OptionSection {
+public final class ModelSection: OptionSection {
     public let title = "Model"
 
     public let objective = text(

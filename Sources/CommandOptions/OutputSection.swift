@@ -2,7 +2,7 @@
 
 import Platform
 
-public struct OutputSection: OptionSection {
+public final class OutputSection: OptionSection {
     public let title = "Output"
 
     public let json = file(

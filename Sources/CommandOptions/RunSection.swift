@@ -6,7 +6,7 @@ import Platform
 private let onePerCore = "N, the number of workers. Default: one per core."
 private let eight = "N, the number of workers. Default: 8."
 
-public struct RunSection: OptionSection {
+public final class RunSection: OptionSection {
     public let title = "Run"
 
     public let algorithm = text(

@@ -3,7 +3,7 @@
 
 import Platform
 
-public struct SweepSection: OptionSection {
+public final class SweepSection: OptionSection {
     public let title = "Benchmark"
 
     public let b = text(

@@ -3,7 +3,7 @@
 
 import Platform
 
-public struct ToolSection: OptionSection {
+public final class ToolSection: OptionSection {
     public let title = "Main"
 
     // For `relaxed simulate`.
