@@ -9,7 +9,7 @@ public import Messaging
 extension Communicator {
     /// Replaces every rank's vector by the sum of all, added in the order of the ranks. All ranks must call it with the same number of elements.
     ///
-    /// Works only on the native clock. On the others it throws `FabricError.needsNativeClock`.
+    /// Across processes it sends messages. On a modelled clock it throws `FabricError.needsNativeClock`.
     public func directAllReduce(_ vector: FloatVector) throws(FabricError) {
         if spansProcesses { return try unsafe sumChunksByMessages(vector) }
         let isDone = try unsafe withCopies(of: UnsafeMutableRawBufferPointer(vector), operation: "direct") { copy in
@@ -50,7 +50,7 @@ extension Communicator {
         }
         for distance in 1..<count { try unsafe lend(chunk(right(by: distance)), to: right(by: distance)) }
         let own = unsafe chunk(rank)
-        // The sum of the earlier ranks must be complete before this rank's chunk is added. For one term that is no work.
+        // The earlier ranks are summed first, to keep the order. Ranks 0 and 1 need no buffer, because a + b = b + a.
         if rank > 1 {
             var earlier = [Float](repeating: 0, count: own.count)
             try unsafe earlier.withUnsafeMutableBufferPointer { sum throws(FabricError) in

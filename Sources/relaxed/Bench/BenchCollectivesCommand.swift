@@ -60,7 +60,7 @@ struct BenchCollectivesCommand: VerbCommand {
             rows += found
             if output.isDetailed { for row in found { running?.show(table.line(row)) } }
             if given.fit != nil && !found.isEmpty && collective != .library {
-                fits.append(CollectiveFit(of: found, ports: cost.ports, sharesMemory: given.processes == nil))
+                fits.append(CollectiveFit(of: found, ports: cost.ports, isOverMPI: given.processes != nil))
             }
         }
         if Processes.isFollower { return }

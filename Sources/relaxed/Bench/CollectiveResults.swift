@@ -181,14 +181,14 @@ struct CollectiveFit: Encodable {
     let reason: String?
 
     /// Fits the rows of one algorithm. In shared memory, `direct` counts as one message of the vector's size.
-    init(of rows: [CollectiveRow], ports: PortSemantics, sharesMemory: Bool = true) {
+    init(of rows: [CollectiveRow], ports: PortSemantics, isOverMPI: Bool = false) {
         let (algorithm, workers) = (rows[0].algorithm, rows[0].workers)
         // On real networks, buffers and changes of protocol make the middle sizes deviate from any straight line.
         let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
-        let rows = sharesMemory ? rows : ends
+        let rows = isOverMPI ? ends : rows
         let samples = rows.compactMap { row in
             let (seconds, megabytes) = (row.seconds.p50Seconds, Double(row.bytes) / 1e6)
-            guard let pattern = algorithm.pattern ?? (sharesMemory ? nil : .multiServer) else {
+            guard let pattern = algorithm.pattern ?? (isOverMPI ? .multiServer : nil) else {
                 return NetworkFit.Sample(seconds: seconds, latencies: 1, megabytes: megabytes)
             }
             return NetworkFit.Sample(

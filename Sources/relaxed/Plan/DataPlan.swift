@@ -54,7 +54,7 @@ struct DataPlan {
             throw InputError(
                 at: "\(Options.data.positive)", "cannot be combined with \(Options.model.objective) \(objective)")
         }
-        try checkOwnFiles()
+        try checkForProcesses()
     }
 
     private static func widths(_ text: String) throws(InputError) -> [Int] {
@@ -232,7 +232,7 @@ struct DataPlan {
     func read(
         _ input: DataInput, like start: StartingModel? = nil, team: WorkerTeam, output: OutputPlan
     ) throws -> any TrainingRows {
-        // The processes go different ways from here.
+        // Each format exchanges other letters below, so processes with different formats would wait for each other.
         try Processes.requireSame([("format", "data in the format \(input.format.rawValue)")])
         if hasOwnFile, input.format == .ratings {
             throw InputError(at: input.path, "has ratings, so its name cannot have %d")

@@ -11,7 +11,7 @@ extension DataPlan {
     var hasOwnFile: Bool { given.clockKind == .mpi && path?.contains("%d") == true }
 
     /// Throws for files that not every process can read, and for options that need all rows in one process.
-    func checkOwnFiles() throws(InputError) {
+    func checkForProcesses() throws(InputError) {
         if given.clockKind == .mpi, given.test?.contains("%d") == true {
             throw InputError(at: "\(Options.data.test)", "cannot have %d: process 0 evaluates on one test file")
         }

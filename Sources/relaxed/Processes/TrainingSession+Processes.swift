@@ -33,7 +33,7 @@ extension TrainingSession {
     /// The default number of workers: as many as fit into the processes next to the servers of the algorithms.
     func mostWorkers(in layout: RankLayout) throws -> Int {
         func ranks(workers: Int) throws -> Int {
-            try jobsWithoutChecks(workers: workers).map {
+            try plan.jobs(on: format, workers: workers).map {
                 try TrainingRun.rankCount(problem: rows.problem, workers: workers, options: $0.options) ?? workers
             }.max() ?? workers
         }
@@ -90,17 +90,20 @@ extension TrainingSession {
         var file = stat()
         guard unsafe stat(json, &file) != 0 || file.st_mode & S_IFMT == S_IFREG else { return nil }
         return { record in
-            // Each write has all points and all earlier runs. If evaluations follow each other quickly, some are skipped.
+            // Each write has all points and all earlier runs. So writing may take at most 0.2 s plus a tenth of the
+            // time; beyond that, evaluations are skipped.
             let start = monotonicNanoseconds()
-            guard checkpoints.withLock({ $0.spent <= 200_000_000 + (monotonicNanoseconds() - $0.since) / 10 }) else {
+            guard
+                checkpoints.withLock({ $0.spentNanoseconds <= 200_000_000 + (monotonicNanoseconds() - $0.since) / 10 })
+            else {
                 return
             }
             // If this fails, so does the last write, which reports the error.
             try? RunRecords(earlier + [record], isList: isList).write(environment, to: json)
-            checkpoints.withLock { $0.spent += monotonicNanoseconds() - start }
+            checkpoints.withLock { $0.spentNanoseconds += monotonicNanoseconds() - start }
         }
     }
 }
 
 /// When the first record was saved during a run, and the nanoseconds that all such writes have taken.
-private let checkpoints = Locked((since: monotonicNanoseconds(), spent: UInt64(0)))
+private let checkpoints = Locked((since: monotonicNanoseconds(), spentNanoseconds: UInt64(0)))

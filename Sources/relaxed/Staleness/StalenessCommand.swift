@@ -34,8 +34,10 @@ struct StalenessCommand: VerbCommand {
         let all = try given.place(workers: nil)
         var counts = try given.workerCounts() ?? Self.usualCounts(of: all.placement.workers.count)
         // In virtual time and across processes, these threads only evaluate.
-        let isApart = given.clockKind == .virtual || given.clockKind == .mpi
-        var places = try counts.map { count throws(InputError) in isApart ? all : try given.place(workers: count) }
+        let workersRunElsewhere = given.clockKind == .virtual || given.clockKind == .mpi
+        var places = try counts.map { count throws(InputError) in
+            workersRunElsewhere ? all : try given.place(workers: count)
+        }
 
         let environment = RunEnvironment(seed: plan.seeds[0])
         let session = try TrainingSession(plan, team: WorkerTeam(placement: all.placement), workers: counts[0])

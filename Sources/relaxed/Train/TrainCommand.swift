@@ -30,8 +30,8 @@ struct TrainCommand: VerbCommand {
         let workers = try given.workerCount()
         // Reading and evaluation use all cores if these are not the workers' threads: under the virtual clock, where
         // one thread runs all workers, and across processes.
-        let isApart = given.clockKind == .virtual || given.clockKind == .mpi
-        let (placement, notices) = try given.place(workers: isApart ? nil : workers)
+        let workersRunElsewhere = given.clockKind == .virtual || given.clockKind == .mpi
+        let (placement, notices) = try given.place(workers: workersRunElsewhere ? nil : workers)
         var count = workers ?? given.processes?.capacity ?? placement.workers.count
         let team = try WorkerTeam(placement: placement)
         let environment = RunEnvironment(seed: plan.seeds[0])
@@ -56,7 +56,7 @@ struct TrainCommand: VerbCommand {
                 show: display.evaluations(of: job, session.rows))
             records.append(trained.record)
             for (worker, cpu) in zip(placement.workers, trained.record.settings.cpus)
-            where cpu == nil && !isApart {
+            where cpu == nil && !workersRunElsewhere {
                 if let lost = worker.cpu, count == placement.workers.count {
                     output.note("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")
                 }

@@ -16,7 +16,7 @@ struct TrainingSession {
     /// The rows of each process, if each has a file of its own.
     let files: [ProblemSummary.Rows]?
     private let start: StartingModel?
-    private let format: DataFormat
+    let format: DataFormat
     private let survey: ProblemSurvey?
 
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take
@@ -53,7 +53,7 @@ struct TrainingSession {
     func jobs(workers: Int, evaluators: Int) throws -> [TrainingJob] {
         let (problem, priced) = (rows.problem, plan.given.asParameters)
         if let priced { try plan.given.checkNetwork(scale: Double(priced) / Double(problem.parameterCount)) }
-        let all = try jobsWithoutChecks(workers: workers)
+        let all = try plan.jobs(on: format, workers: workers)
         return try all.map { job in
             var job = job
             job.options.files = files
@@ -73,8 +73,6 @@ struct TrainingSession {
             return job
         }
     }
-
-    func jobsWithoutChecks(workers: Int) throws -> [TrainingJob] { try plan.jobs(on: format, workers: workers) }
 
     /// Prints `notices`, and notes on the data that the user should know before the runs.
     func note(_ notices: [String], _ jobs: [TrainingJob]) {
