@@ -378,6 +378,8 @@ internal import SwitchModel
                     read(window.vector)
                 }
             }
+            // The condition may hold only because ranks have ended.
+            if condition != nil { end(before: signals.endKnownToLeavers) }
         }
         note(version: version, of: window)
         return version

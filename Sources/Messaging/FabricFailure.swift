@@ -79,8 +79,12 @@ final class FabricFailure: Sendable {
     /// Records that `rank` has left the run: it sends nothing more and reads no peer's memory. Wakes the ranks that wait for it, and passes on its
     /// `endsBefore`.
     func leave(_ rank: Int, endsBefore: UInt64 = .max) {
-        // Relaxed: released with the flag below.
-        unsafe leaversEnd.pointee.max(~endsBefore, ordering: .relaxed)
+        // Relaxed: released with the flag below. Not `Atomic.max`, which in Swift 6.3 compares as signed numbers.
+        var known: UInt64 = 0
+        while known < ~endsBefore {
+            known = unsafe leaversEnd.pointee.compareExchange(expected: known, desired: ~endsBefore, ordering: .relaxed)
+                .original
+        }
         // Releases the rank's sends and reads: pairs with the acquire in `hasLeft`.
         unsafe flag(128 + rank).pointee.store(true, ordering: .releasing)
         sleepers.wakeAll(awaiting: rank)

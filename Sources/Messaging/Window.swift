@@ -174,7 +174,7 @@ public struct Window {
     let owner: Int
     let vector: Vector
     let serverState: Vector
-    private let signals: FailureSignals
+    let signals: FailureSignals
     /// A fair lock, so that a rank that has just pushed cannot push again before a rank that is already waiting.
     private let lock: FairLock
     /// Each rank's updates so far, on a cache line of its own. Only that rank writes it.

@@ -111,6 +111,46 @@ import Testing
         #expect(found.map(\.last) == [100, 100, 100, 100, 100])
     }
 
+    @Test func `a rank that hears of an end before the window's owner does goes on waiting`() throws {
+        let isDelayed = Locked(false)
+        let found = try onProcesses(3, isDelayed: { from, to in (from, to) == (1, 2) && isDelayed.withLock { $0 } }) {
+            let fabric = try Fabric(count: 3, processes: $0)
+            try fabric.openWindow(.parameters, on: 2, count: 1)
+            return try fabric.run { communicator -> UInt64 in
+                try communicator.barrier()
+                switch communicator.rank {
+                case 2: try [UInt8(0)].withUnsafeBytes { try communicator.complete(communicator.post($0, to: 1)) }
+                case 1:
+                    try communicator.receive(from: 2) { _ in }
+                    isDelayed.withLock { $0 = true }
+                    communicator.end(before: 17)
+                default:
+                    defer { isDelayed.withLock { $0 = false } }
+                    var looksAlone = 0
+                    try communicator.window(.parameters, on: 2).pull(into: Vector(count: 1)) { state in
+                        if fabric.failure.signals.isAlone(0, of: 3) { looksAlone += 1 }
+                        if looksAlone == 5 { isDelayed.withLock { $0 = false } }
+                        return state.hasEnded(1)
+                    }
+                }
+                return communicator.endsBefore
+            }
+        }
+        let ends = try found.flatMap { try $0.get() }
+        #expect(ends == [17, 17, .max])
+    }
+
+    @Test func `waiting for a window that no rank is left to change is a deadlock`() throws {
+        let found = try outcomes { fabric in
+            try fabric.openWindow(.parameters, on: 4, count: 1)
+        } _: { communicator in
+            guard communicator.rank == 0 else { return }
+            try communicator.window(.parameters, on: 4).pull(into: Vector(count: 1)) { $0.version > 0 }
+        }
+        let error = #expect(throws: (any Error).self) { try found[0].get() }
+        #expect("\(error.map { "\($0)" } ?? "")".contains("deadlock: rank 0 waits for a window to change"))
+    }
+
     @Test func `averages between any two windows keep their sum, and all updates are counted once`() throws {
         let found = try results { fabric in
             for rank in 0..<5 { try fabric.openWindow(.parameters, on: rank, count: 1)[0] = Float(rank << 20) }

@@ -252,17 +252,18 @@ import Testing
                 try communicator.compute(seconds: 1e-4) {}
                 try window.push(byteCount: 4) { _ in }
             }
-            // This comes after the rank's last message, so only ranks that wait for its end can learn it.
-            communicator.end(before: UInt64(100 - communicator.rank))
-            // Waits for all other ranks, which end one after the other.
             if communicator.rank == workers - 1 {
+                // Waits for all other ranks, which end one after the other.
                 try window.pull(into: own) { state in (0..<workers - 1).allSatisfy(state.hasEnded) }
+            } else {
+                // This comes after the rank's last message, so only ranks that wait for its end can learn it.
+                communicator.end(before: communicator.rank == 0 ? .max - 1 : UInt64(96 + communicator.rank))
             }
             return (communicator.rank, communicator.endsBefore)
         }
         let state = fabric.state(of: .parameters, on: workers)
         #expect(state.version == 10 && (0..<workers).allSatisfy { state.updates(by: $0) == UInt64($0) })
-        #expect(found[workers - 1].end <= 97)
+        #expect(found[workers - 1].end == 97)
     }
 
     @Test(arguments: clocks) func `the end of a rank is enough to wake the ranks that wait for it at any window`(

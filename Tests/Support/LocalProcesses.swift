@@ -4,11 +4,13 @@ import Platform
 /// Runs `body` on `count` threads, each of which stands for a process, and returns their results.
 ///
 /// The link between them needs no MPI. Like MPI at its slowest, it reads a message only when the receiver asks for it,
-/// and often reports complete transfers late.
+/// and often reports complete transfers late. Nothing arrives from one process at another while `isDelayed` says so.
 package func onProcesses<Value: Sendable>(
-    _ count: Int, ranksEach: Int = 1, _ body: @escaping @Sendable (RankLayout) throws -> Value
+    _ count: Int, ranksEach: Int = 1,
+    isDelayed: @escaping @Sendable (_ from: Int, _ to: Int) -> Bool = { _, _ in false },
+    _ body: @escaping @Sendable (RankLayout) throws -> Value
 ) throws -> [Result<Value, any Error>] {
-    let network = Network()
+    let network = Network(isDelayed: isDelayed)
     let results = Locked<[Result<Value, any Error>?]>(Array(repeating: nil, count: count))
     try WorkerTeam(placement: .unpinned(workers: count)).run { process in
         let result = Result {
@@ -52,10 +54,11 @@ private final class Network: Sendable {
         }
 
         /// Carries out the receives of `process` that have a matching send, oldest first.
-        mutating func deliver(to process: Int) {
+        mutating func deliver(to process: Int, from senders: [Int]) {
             for receive in receives where receive.to == process {
                 let found = sends.firstIndex {
                     $0.to == process && $0.lane == receive.lane && (receive.from ?? $0.from) == $0.from
+                        && senders.contains($0.from!)
                 }
                 guard let send = found.map({ sends.remove(at: $0) }) else { continue }
                 precondition(send.byteCount <= receive.byteCount, "\(send.byteCount) bytes into \(receive.byteCount)")
@@ -68,6 +71,9 @@ private final class Network: Sendable {
     }
 
     let state = Locked(State())
+    let isDelayed: @Sendable (_ from: Int, _ to: Int) -> Bool
+
+    init(isDelayed: @escaping @Sendable (Int, Int) -> Bool) { self.isDelayed = isDelayed }
 }
 
 private final class LocalLink: ProcessLink {
@@ -102,7 +108,7 @@ private final class LocalLink: ProcessLink {
     func isComplete(_ transfer: LinkTransfer) -> Bool {
         if random.next().isMultiple(of: 4) { return false }
         return network.state.withLock { state in
-            state.deliver(to: process)
+            state.deliver(to: process, from: (0..<count).filter { !network.isDelayed($0, process) })
             return state.complete.remove(transfer.bits) != nil
         }
     }

@@ -27,18 +27,19 @@ extension ProcessTransport {
     ) throws(FabricError) {
         if try tryRead(window, .vector, when: condition, read) { return }
         var backoff = Backoff(threads: .max)
+        var isHopeless = false
+        func holds(_ state: WindowState) -> Bool {
+            // Only the owner's state can tell: this process may hear that a rank has ended before the owner does.
+            isHopeless = state.ended.indices.allSatisfy { $0 == rank || state.ended[$0] }
+            return condition?(state) ?? true
+        }
         while true {
-            // Read this before the state, so that the state has the final update of the last rank to leave.
-            let isHopeless = context.signals.isAlone(rank, of: context.count)
-            if try tryRead(window, [], when: condition, {}), try tryRead(window, .vector, when: condition, read) {
-                break
-            }
+            if try tryRead(window, [], when: holds, {}), try tryRead(window, .vector, when: holds, read) { return }
             if isHopeless { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
             // The ranks that could make the condition true may have paused.
             if isPauseDue { try pause() } else { backoff.pause() }
             try context.check()
         }
-        endsBefore = min(endsBefore, context.signals.endKnownToLeavers)
     }
 
     /// Calls `read` if the condition holds, and returns whether it does.

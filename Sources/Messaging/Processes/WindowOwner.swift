@@ -88,9 +88,11 @@ extension WindowMemory {
     }
 
     private func copy(_ parts: WindowParts, for rank: Int, _ header: PacketHeader) -> Packet {
-        var tail = Letter()
+        var (header, tail) = (header, Letter())
         if parts.contains(.state) {
             let state = state
+            // The reader's own process may not know yet why ranks have ended.
+            header.endsBefore = min(header.endsBefore, signals.endKnownToLeavers)
             tail.add(all: state.updates)
             tail.add(all: state.ended)
             tail.add(state.slowest)

@@ -153,7 +153,6 @@ internal import Synchronization
         window.waiters.value.subtract(1, ordering: .relaxed)
         try context.check()
         if isHopeless { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
-        endsBefore = min(endsBefore, signals.endKnownToLeavers)
     }
 
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) {

@@ -92,7 +92,6 @@ final class VirtualTransport: Transport {
             while let condition, !condition(window.state) {
                 scheduler.wait(rank, for: condition, of: window)
                 try context.check()
-                endsBefore = min(endsBefore, context.signals.endKnownToLeavers)
             }
             let passage =
                 window.owner == rank
