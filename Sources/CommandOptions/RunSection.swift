@@ -169,7 +169,10 @@ public final class RunSection: OptionSection {
 
     public let placement = text(
         "placement", "policy",
-        "How to pin workers: physical-first, compact, scatter, none, or CPUs such as 0-3,8. Default: physical-first.",
+        """
+        How to pin workers: physical-first, compact, scatter, none, or CPUs such as 0-3,8. Default: physical-first; \
+        with --clock mpi, none.
+        """,
         .training.union(Set<Verb>.benchmarks).union([.machine]),
         OptionTraits(rare: true, soughtAs: ["pin", "affinity", "cpus"]),
         example: "none")

@@ -15,6 +15,14 @@ import Testing
         let processSeconds: Double?
         let processorSeconds: Double?
     }
+    /// The figures of `--clock mpi`, for which this build cannot write an example.
+    private struct OverMPI: Decodable {
+        struct Figures: Decodable {
+            let processes, ranksPerProcess: Int?
+            let pollingCoreShare, computeLostShare: Double?
+        }
+        let exchange: Figures?
+    }
     private struct Runs: Decodable {
         let runs: [RunRecord]
         let summary: [RunSummary]?
@@ -37,7 +45,7 @@ import Testing
     private static var records: [(name: String, types: [any Decodable.Type], examples: [String])] {
         [
             (
-                "train", [RunRecord.self],
+                "train", [OverMPI.self, RunRecord.self],
                 ["hogwild:layout=shared", "cyclades", "buckwild"].map { "train sparse --epochs 1 --algorithm \($0)" }
                     + exchanging.map { "train sparse --epochs 1 --workers 4 --batch-size 8 --algorithm \($0)" }
             ), ("runs", [Runs.self], ["train sparse --epochs 1 --algorithm hogwild:layout=shared,cyclades,buckwild"]),
