@@ -28,19 +28,17 @@ final class GuardedBytes {
 
     convenience init(bytes: [UInt8]) {
         self.init(byteCount: bytes.count)
-        for (i, byte) in bytes.enumerated() { start.storeBytes(of: byte, toByteOffset: i, as: UInt8.self) }
+        UnsafeMutableRawBufferPointer(start: start, count: byteCount).copyBytes(from: bytes)
     }
 
     deinit { base.deallocate() }
 
     var floats: [Float] { (0..<byteCount / 4).map { start.load(fromByteOffset: 4 * $0, as: Float.self) } }
 
-    var bytes: [UInt8] { (0..<byteCount).map { start.load(fromByteOffset: $0, as: UInt8.self) } }
+    var bytes: [UInt8] { Array(UnsafeRawBufferPointer(start: start, count: byteCount)) }
 
     var isUnharmed: Bool {
-        (0..<Self.guardBytes).allSatisfy {
-            start.load(fromByteOffset: -1 - $0, as: UInt8.self) == Self.pattern
-                && start.load(fromByteOffset: byteCount + $0, as: UInt8.self) == Self.pattern
-        }
+        let (count, intact) = (Self.guardBytes, [UInt8](repeating: Self.pattern, count: Self.guardBytes))
+        return memcmp(start - count, intact, count) == 0 && memcmp(start + byteCount, intact, count) == 0
     }
 }

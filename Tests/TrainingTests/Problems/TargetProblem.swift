@@ -59,27 +59,32 @@ final class TargetProblem: MinibatchProblem {
 
     private final class Figures: ProblemEvaluator {
         private let problem: TargetProblem
+        /// The moments of the targets. With them an evaluation need not visit the rows, which is slow in a debug build.
+        private let columns: [(mean: Double, variance: Double)]
 
-        init(problem: TargetProblem) { self.problem = problem }
+        init(problem: TargetProblem) {
+            self.problem = problem
+            var (sums, squares) = (problem.start.map { _ in 0.0 }, problem.start.map { _ in 0.0 })
+            for target in problem.targets {
+                for i in target.indices {
+                    sums[i] += Double(target[i])
+                    squares[i] += Double(target[i]) * Double(target[i])
+                }
+            }
+            let rows = Double(problem.rowCount)
+            columns = zip(sums, squares).map { ($0 / rows, $1 / rows - $0 * $0 / (rows * rows)) }
+        }
 
         func evaluate(
             _ x: Span<Float>, _ figures: EvaluationFigures, gradient: inout [Double]
         ) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
-            let parameters = x.indices.map { Double(x[$0]) }
-            if figures.contains(.gradient) {
-                for i in gradient.indices {
-                    gradient[i] =
-                        (0..<problem.rowCount).reduce(0) { $0 + problem.gradient(of: $1, at: parameters, i) }
-                        / Double(problem.rowCount)
-                }
+            var loss = 0.0
+            for (i, column) in columns.enumerated() {
+                let (curvature, difference) = (Double(problem.curvatures[i]), Double(x[i]) - column.mean)
+                if figures.contains(.gradient) { gradient[i] = curvature * difference }
+                loss += 0.5 * curvature * (difference * difference + column.variance)
             }
-            let loss = problem.targets.reduce(0.0) { sum, target in
-                parameters.indices.reduce(sum) {
-                    let difference = parameters[$1] - Double(target[$1])
-                    return $0 + 0.5 * Double(problem.curvatures[$1]) * difference * difference
-                }
-            }
-            return (Evaluation(loss: loss / Double(problem.rowCount)), nil, 0)
+            return (Evaluation(loss: loss), nil, 0)
         }
     }
 }
