@@ -113,7 +113,8 @@ import Testing
 
     @Test func `a rank that hears of an end before the window's owner does goes on waiting`() throws {
         let isDelayed = Locked(false)
-        let found = try onProcesses(3, isDelayed: { from, to in (from, to) == (1, 2) && isDelayed.withLock { $0 } }) {
+        @Sendable func delays(from: Int, to: Int) -> Bool { (from, to) == (1, 2) && isDelayed.withLock { $0 } }
+        let found = try onProcesses(3, isDelayed: delays) {
             let fabric = try Fabric(count: 3, processes: $0)
             try fabric.openWindow(.parameters, on: 2, count: 1)
             return try fabric.run { communicator -> UInt64 in
