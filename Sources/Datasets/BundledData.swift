@@ -1,6 +1,6 @@
 // Finds the real data set that ships with the project. Any thread may use it.
 
-internal import Foundation
+internal import FoundationEssentials
 public import Platform
 
 /// The flights-late data: flights from New York in 2013, labelled +1 if they were more than 15 minutes late. There are 263,149 training rows, 64,197

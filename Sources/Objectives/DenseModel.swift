@@ -1,5 +1,5 @@
 public import Datasets
-internal import Foundation
+internal import FoundationEssentials
 public import Platform
 
 /// A trained perceptron with everything needed to apply it to raw rows.

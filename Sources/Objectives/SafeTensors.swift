@@ -1,5 +1,5 @@
 internal import Datasets
-internal import Foundation
+internal import FoundationEssentials
 public import Platform
 
 /// Named tensors of 32- and 64-bit floats with text metadata, in the format of https://github.com/huggingface/safetensors.
