@@ -13,6 +13,10 @@ let tests: [SwiftSetting] = [
 /// audit.
 let strict = tests + [.strictMemorySafety()]
 
+/// Settings for targets that only declare options, check them and print. To optimise them takes four times as long.
+/// Their loops that are timed belong in Benchmarks, and those that grow with the data in CommandLoops.
+let cold = strict + [.unsafeFlags(["-Onone"])]
+
 /// Settings for targets with hot loops. They are compiled for AVX2, FMA (x86-64-v3) and AES, because Swift's default,
 /// SSE2, is up to 40 times slower. The command checks the processor before it calls them. On arm64 the default target
 /// is sufficient.
@@ -25,6 +29,10 @@ let strict = tests + [.strictMemorySafety()]
 #else
     let hot = strict
 #endif
+
+/// Settings for Kernels, which is optimised in debug builds, too, because tests spend much of their time in it. For
+/// AddressSanitizer, `RELAXED_PLAIN_KERNELS=1` turns this off, so that every access stays as it is written.
+let kernels = hot + (Context.environment["RELAXED_PLAIN_KERNELS"] == "1" ? [] : [.unsafeFlags(["-O"])])
 
 /// The wide kernels, compiled a second time for AVX-512. They run only if the processor supports it.
 ///
@@ -73,11 +81,10 @@ let package = Package(
         .systemLibrary(name: "CMPI", pkgConfig: mpi, providers: [.apt(["libopenmpi-dev"])]),
         .target(name: "CPlatformShims"),
         .target(name: "Platform", dependencies: ["CNUMA", "CPlatformShims"], swiftSettings: strict),
-        // This module only declares options. Optimising it takes four times as long, and most other modules wait for it.
-        .target(name: "CommandOptions", dependencies: ["Platform"], swiftSettings: strict + [.unsafeFlags(["-Onone"])]),
+        .target(name: "CommandOptions", dependencies: ["Platform"], swiftSettings: cold),
         .target(
             name: "Kernels", dependencies: ["Platform", "CPlatformShims"] + wide.map { .target(name: $0.name) },
-            swiftSettings: hot),
+            swiftSettings: kernels),
         .target(
             name: "Datasets", dependencies: ["CommandOptions", "Kernels", "Platform", "CArchive", "CZlib"],
             resources: [.copy("Resources")], swiftSettings: hot),
@@ -138,16 +145,41 @@ let package = Package(
                 "Datasets", "Measurement", "Reporting", "Kernels", "Platform",
             ],
             swiftSettings: strict),
-        .executableTarget(
-            name: "relaxed",
+        .target(
+            name: "Benchmarks",
             dependencies: [
-                "Theory", "Training", "Collectives", "Messaging", "Graphs", "SwitchModel", "Compression", "Objectives",
-                "Measurement", "Datasets", "Kernels", "Platform", "Reporting", "CommandOptions", "MPILink",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "Collectives", "Messaging", "SwitchModel", "Compression", "Measurement", "Datasets", "Kernels",
+                "Platform", "Reporting",
             ],
             swiftSettings: strict),
         .target(
+            name: "CommandLoops",
+            dependencies: [
+                "Training", "Graphs", "SwitchModel", "Objectives", "Datasets", "Kernels", "Platform", "Reporting",
+                "CommandOptions",
+            ],
+            swiftSettings: strict),
+        .target(
+            name: "Command",
+            dependencies: [
+                "Benchmarks", "CommandLoops", "Theory", "Training", "Collectives", "Messaging", "Graphs", "SwitchModel",
+                "Compression", "Objectives", "Measurement", "Datasets", "Kernels", "Platform", "Reporting",
+                "CommandOptions", "MPILink", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+            ],
+            swiftSettings: cold),
+        .executableTarget(name: "relaxed", dependencies: ["Command", "Platform"], swiftSettings: strict),
+        .target(
             name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Support", swiftSettings: tests),
+        .target(
+            name: "RatingFixtures", dependencies: ["Objectives", "Datasets", "Kernels", "Platform"],
+            path: "Tests/Fixtures/Ratings", swiftSettings: hot),
+        .target(
+            name: "RateFixtures",
+            dependencies: [
+                "Theory", "Training", "Compression", "Collectives", "Messaging", "SwitchModel", "Objectives",
+                "Measurement", "Datasets", "Kernels", "Platform",
+            ],
+            path: "Tests/Fixtures/Rates", swiftSettings: hot),
         .testTarget(
             name: "CommandOptionsTests", dependencies: ["CommandOptions", "Platform"], swiftSettings: tests),
         .testTarget(name: "PlatformTests", dependencies: ["TestSupport", "Platform"], swiftSettings: tests),
@@ -165,7 +197,9 @@ let package = Package(
             swiftSettings: tests),
         .testTarget(
             name: "CollectivesTests",
-            dependencies: ["Collectives", "Compression", "Messaging", "SwitchModel", "Kernels", "Platform"],
+            dependencies: [
+                "TestSupport", "Collectives", "Compression", "Messaging", "SwitchModel", "Kernels", "Platform",
+            ],
             swiftSettings: tests),
         .testTarget(
             name: "MeasurementTests", dependencies: ["TestSupport", "Measurement", "Platform"], swiftSettings: tests),
@@ -173,7 +207,7 @@ let package = Package(
             name: "TrainingTests",
             dependencies: [
                 "TestSupport",
-                "RateExperiments", "RatingExperiments", "Training", "Collectives", "Compression", "Messaging", "Graphs",
+                "RateFixtures", "RatingFixtures", "Training", "Collectives", "Compression", "Messaging", "Graphs",
                 "SwitchModel",
                 "Objectives", "Measurement", "Datasets", "Kernels", "Platform",
             ],
@@ -181,7 +215,7 @@ let package = Package(
         .testTarget(
             name: "TheoryTests",
             dependencies: [
-                "RateExperiments", "Theory", "Training", "Collectives", "Compression", "Messaging", "Graphs",
+                "RateFixtures", "Theory", "Training", "Collectives", "Compression", "Messaging", "Graphs",
                 "SwitchModel", "Objectives", "Measurement", "Datasets", "Kernels", "Platform",
             ],
             swiftSettings: tests),
@@ -195,81 +229,15 @@ let package = Package(
         .testTarget(
             name: "CommandTests",
             dependencies: [
-                "TestSupport", "relaxed", "Measurement", "Objectives", "Datasets", "Platform",
+                "TestSupport", "relaxed", "Command", "Training", "Measurement", "Objectives", "Datasets", "Platform",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: tests),
         .testTarget(
             name: "DocumentationTests",
             dependencies: [
-                "CommandOptions", "relaxed", "Training", "Compression", "Measurement", "Platform", "Reporting",
+                "CommandOptions", "Command", "Training", "Compression", "Measurement", "Platform", "Reporting",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: tests),
-        .target(
-            name: "BenchSupport", dependencies: ["Platform", "Reporting"], path: "Bench/Support",
-            swiftSettings: strict),
-        .executableTarget(
-            name: "bench-sparse-sgd",
-            dependencies: [
-                "BenchSupport", "Training", "Objectives", "Measurement", "Datasets", "Platform", "Reporting",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Bench/SparseSGD", swiftSettings: strict),
-        .executableTarget(
-            name: "bench-staleness",
-            dependencies: [
-                "BenchSupport", "Training", "Measurement", "Objectives", "Datasets", "Kernels", "Platform", "Reporting",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Bench/Staleness", swiftSettings: hot),
-        .executableTarget(
-            name: "bench-collectives",
-            dependencies: [
-                "BenchSupport", "Training", "Graphs", "Collectives", "Messaging", "SwitchModel", "Platform",
-                "Reporting",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Bench/Collectives", swiftSettings: strict),
-        .executableTarget(
-            name: "bench-codecs",
-            dependencies: [
-                "BenchSupport", "Compression", "Kernels", "Platform", "Reporting",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Bench/Codecs", swiftSettings: strict),
-        .executableTarget(
-            name: "bench-parsing",
-            dependencies: [
-                "BenchSupport", "Datasets", "Platform", "Reporting",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Bench/Parsing", swiftSettings: hot),
-        .target(
-            name: "RatingExperiments", dependencies: ["Objectives", "Datasets", "Kernels", "Platform"],
-            path: "Bench/RatingExperiments", swiftSettings: hot),
-        .target(
-            name: "RateExperiments",
-            dependencies: [
-                "Theory", "Training", "Compression", "Collectives", "Messaging", "SwitchModel", "Objectives",
-                "Measurement", "Datasets", "Kernels", "Platform",
-            ],
-            path: "Bench/RateExperiments", swiftSettings: hot),
-        .executableTarget(
-            name: "bench-ratings",
-            dependencies: [
-                "RatingExperiments", "BenchSupport", "Training", "Measurement", "Objectives", "Datasets", "Kernels",
-                "Platform", "Reporting", .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Bench/Ratings", swiftSettings: hot),
-        .executableTarget(
-            name: "bench-rates",
-            dependencies: [
-                "RateExperiments", "BenchSupport", "Theory", "Training", "Objectives", "Datasets", "SwitchModel",
-                "Graphs",
-                "Measurement", "Reporting", "Kernels", "Platform",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ],
-            path: "Bench/Rates", swiftSettings: strict),
-        .testTarget(name: "BenchSupportTests", dependencies: ["BenchSupport"], swiftSettings: tests),
     ] + wide
 )
 

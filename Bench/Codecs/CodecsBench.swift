@@ -1,4 +1,4 @@
-// `swift run -c release bench-codecs` compares our codecs with C functions on the same vector. Both run in turns, in
+// `bench-codecs` compares our codecs with C functions on the same vector. Both run in turns, in
 // one process on one pinned worker thread.
 
 import ArgumentParser
@@ -9,7 +9,7 @@ import Kernels
 import Platform
 import Reporting
 
-@main struct CodecsBench: ParsableCommand {
+@main struct CodecsBench: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-codecs",
         abstract: "Compare the speed of the codecs with C functions for AVX2 and AVX-512, at 64 MB and 256 KB.",
@@ -24,6 +24,7 @@ import Reporting
     @Option(help: "Run only this size: 64M or 256K. Default: both.") var size: String?
 
     func run() throws {
+        try requirePositive(["--rounds": rounds])
         let counts = ["64M": 16 << 20, "256K": 64 << 10]
         if let size, counts[size] == nil {
             throw ValidationError("--size: found \"\(size)\", expected 64M or 256K")

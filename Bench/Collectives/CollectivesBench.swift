@@ -1,4 +1,4 @@
-// `swift run -c release bench-collectives` compares AllReduce of two threads with a C program, in turns. It also measures
+// `bench-collectives` compares AllReduce of two threads with a C program, in turns. It also measures
 // virtual time with many workers, and the cost of waiting. The main thread starts the workers.
 
 import ArgumentParser
@@ -10,7 +10,7 @@ import Platform
 import Reporting
 import SwitchModel
 
-@main struct CollectivesBench: ParsableCommand {
+@main struct CollectivesBench: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-collectives",
         abstract: "Compare AllReduce of two threads with a C program, and measure virtual time and waiting.",
@@ -24,8 +24,10 @@ import SwitchModel
     @Option(help: "Scratch folder for the C program.") var scratch = NSTemporaryDirectory() + "relaxed-yardsticks"
 
     func run() throws {
+        try requirePositive(["--rounds": rounds])
+        guard largest >= 4 else { throw InputError(at: "--largest", found: "\(largest)", expected: "at least 4") }
         var verdicts = try collectives()
-        verdicts += try GossipExchange().verdicts()
+        verdicts += try GossipExchange(largest: largest, rounds: rounds).verdicts()
         verdicts += try virtualTime()
         verdicts += try WaitingShare(seconds: 0.4).verdicts()
         for verdict in verdicts { print(verdict) }

@@ -14,8 +14,12 @@ import Training
 struct GossipExchange {
     /// The number is odd, so that one of the repetitions has the median ratio. Each repetition allocates new vectors.
     private static let repetitions = 9
-    /// Vector sizes in bytes.
-    let sizes = [16 << 10, 256 << 10, 4 << 20]
+    /// The limit for the size of a vector, in bytes.
+    let largest: Int
+    /// Each round adds a thousand pairs of exchanges to a repetition, or fewer for large vectors.
+    let rounds: Int
+
+    private var sizes: [Int] { [16 << 10, 256 << 10, 4 << 20].filter { $0 <= largest } }
 
     func verdicts() throws -> [Verdict] {
         let placement = try Placement(.physicalFirst, workers: 2, on: Topology.ofThisMachine())
@@ -41,7 +45,7 @@ struct GossipExchange {
     ) throws -> (mix: Double, plain: Double) {
         let (x, mixed, other) = (try Vector(count: count), try Vector(count: count), try Vector(count: count))
         var times: [[Double]] = [[], []]
-        for i in 0..<2 * max(51, min(5_001, 100_000_000 / count)) {
+        for i in 0..<2 * max(51, min(1_000 * rounds + 1, 20_000_000 * rounds / count)) {
             x.fill(with: Float(i + communicator.rank))
             try communicator.barrier()
             let start = communicator.now

@@ -1,4 +1,4 @@
-// `swift run -c release bench-parsing` measures how fast one and two workers parse LIBSVM text, and how much memory
+// `bench-parsing` measures how fast one and two workers parse LIBSVM text, and how much memory
 // that takes. The main thread starts the workers.
 
 import ArgumentParser
@@ -7,7 +7,7 @@ import Datasets
 import Foundation
 import Platform
 
-@main struct Parsing: ParsableCommand {
+@main struct Parsing: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-parsing",
         abstract: "Measure the speed and the peak memory of parsing LIBSVM text, on the training rows of W1.")
@@ -20,6 +20,7 @@ import Platform
     @Option(help: .init("Number of workers for --peak-of.", visibility: .private)) var peakWorkers = 1
 
     func run() throws {
+        try requirePositive(["--rounds": rounds])
         if let peakOf {
             let parsed = try LIBSVMReader(team: Self.team(peakWorkers)).read(peakOf).dataset
             print(try Self.peakBytes(), parsed.byteCount)

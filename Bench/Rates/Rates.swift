@@ -1,9 +1,10 @@
-// `swift run -c release bench-rates` measures rates of convergence on problems with known noise. It runs on the main
+// `bench-rates` measures rates of convergence on problems with known noise. It runs on the main
 // thread.
 
 import ArgumentParser
+import BenchSupport
 
-@main struct Rates: ParsableCommand {
+@main struct Rates: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-rates", abstract: "Rates of convergence on problems with known noise.",
         subcommands: [Theorems.self, Bounds.self, Uneven.self, Gossip.self, Sorted.self, Advice.self],

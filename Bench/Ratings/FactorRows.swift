@@ -8,16 +8,16 @@ import Platform
 /// Ratings of 64 items by 64 users.
 final class FactorRows: Sendable {
     private static let users = 64
-    private static let passes = 40
     private static let rate: Float = 1e-3
 
     /// A run-time value, because the compiler would unroll the plain loops for a compile-time constant.
     private let factors: Int
+    private let passes: Int
     private let model: SharedParameters
     private let plain: PageBuffer<Float>
 
-    init(factors: Int) throws {
-        self.factors = factors
+    init(factors: Int, passes: Int) throws {
+        (self.factors, self.passes) = (factors, passes)
         model = try SharedParameters(count: 2 * Self.users * factors)
         plain = try PageBuffer(count: model.count)
         var random = RandomStream(seed: 1)
@@ -29,7 +29,7 @@ final class FactorRows: Sendable {
 
     /// Measures the nanoseconds per rating.
     func time(_ team: WorkerTeam, _ body: @escaping @Sendable () -> Void) -> Double {
-        team.run { _ in body() } * 1e9 / Double(Self.passes * Self.users * Self.users)
+        team.run { _ in body() } * 1e9 / Double(passes * Self.users * Self.users)
     }
 
     /// The offsets of a user's and an item's factors, in scattered order.
@@ -38,7 +38,7 @@ final class FactorRows: Sendable {
     }
 
     func run() {
-        for k in 0..<Self.passes * Self.users * Self.users {
+        for k in 0..<passes * Self.users * Self.users {
             let (user, item) = pair(k)
             let (p, q) = unsafe (model.pointer + user, model.pointer + item)
             let error = unsafe factorProduct(p, q, factors) - 1
@@ -47,7 +47,7 @@ final class FactorRows: Sendable {
     }
 
     func runPlain() {
-        for k in 0..<Self.passes * Self.users * Self.users {
+        for k in 0..<passes * Self.users * Self.users {
             let (user, item) = pair(k)
             let (p, q) = unsafe (plain.pointer + user, plain.pointer + item)
             var error: Float = -1

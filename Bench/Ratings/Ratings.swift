@@ -1,4 +1,4 @@
-// `swift run -c release bench-ratings` measures matrix factorisation by stochastic gradients: its kernels, its reader,
+// `bench-ratings` measures matrix factorisation by stochastic gradients: its kernels, its reader,
 // hogwild's layouts, and its test error compared with alternating least squares. The main thread starts the workers.
 
 import ArgumentParser
@@ -11,7 +11,7 @@ import RatingExperiments
 import Reporting
 import Training
 
-@main struct Ratings: ParsableCommand {
+@main struct Ratings: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-ratings",
         abstract: "Measure matrix factorisation on synthetic ratings, and on the ratings of a file.")
@@ -25,8 +25,13 @@ import Training
     @Option(help: .init("L2 penalty for the ratings of --data.", valueName: "l2")) var l2 = 0.15
     @Option(help: "Parts to run, separated by commas: kernels, parsing, speed, learning.") var parts =
         "kernels,parsing,speed,learning"
+    @Flag(help: "Do a small part of the work, to see whether it runs. The figures then mean nothing.") var brief = false
+
+    /// A number of users, items or ratings, or a hundredth of it with `--brief`.
+    private func scaled(_ count: Int) -> Int { brief ? count / 100 : count }
 
     func run() throws {
+        try requirePositive(["--rounds": rounds, "--factors": factors])
         var verdicts: [Verdict] = []
         for part in parts.split(separator: ",") {
             switch part {
@@ -51,7 +56,7 @@ import Training
     private func kernels() throws -> [Verdict] {
         let team = try Self.team(1)
         return try [8, 16, 32, 64, 128].map { factors in
-            let rows = try FactorRows(factors: factors)
+            let rows = try FactorRows(factors: factors, passes: brief ? 1 : 40)
             let contest = try Contest(
                 rounds: rounds, unit: "ns/rating",
                 [
@@ -75,7 +80,7 @@ import Training
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("bench-ratings-\(getpid()).csv")
         defer { try? FileManager.default.removeItem(at: file) }
         let sets = try MadeUpRatings(
-            users: 20_000, items: 20_000, rank: 1, ratings: 3_000_000, noise: 0.1, popularity: 60
+            users: scaled(20_000), items: scaled(20_000), rank: 1, ratings: scaled(3_000_000), noise: 0.1, popularity: 60
         ).sets(seed: 1)
         var text = "userId,movieId,rating,timestamp\n"
         for row in 0..<sets.train.rowCount {
@@ -109,7 +114,7 @@ import Training
     /// Compares hogwild's layouts with private replicas that are never merged within an epoch.
     private func speed() throws -> [Verdict] {
         let sets = try MadeUpRatings(
-            users: 30_000, items: 10_000, rank: 4, ratings: 3_000_000, noise: 0.5, popularity: 60
+            users: scaled(30_000), items: scaled(10_000), rank: 4, ratings: scaled(3_000_000), noise: 0.5, popularity: 60
         ).sets(seed: 2)
         let team = try Self.team(2)
         let problem = try RatingsProblem(factors: factors, l2: 0.05, train: sets.train)
@@ -143,7 +148,7 @@ import Training
     // MARK: Learning
 
     private func learning() throws -> [Verdict] {
-        let made = try MadeUpRatings(users: 2_000, items: 1_000, rank: 8, ratings: 200_000, noise: 0.5, popularity: 50)
+        let made = try MadeUpRatings(users: scaled(2_000), items: scaled(1_000), rank: 8, ratings: scaled(200_000), noise: 0.5, popularity: 50)
             .sets(seed: 3)
         var verdicts = try learning("known factors", made.train, made.test, factors: 8, l2: 0.05)
         if let data {

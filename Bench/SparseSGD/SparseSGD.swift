@@ -1,4 +1,4 @@
-// `swift run -c release bench-sparse-sgd` compares sparse logistic SGD on W1 with a C program, in turns and in each row
+// `bench-sparse-sgd` compares sparse logistic SGD on W1 with a C program, in turns and in each row
 // order. The main thread starts both. The machine must be quiet: our workers are pinned and cannot move away from other
 // programs, but the threads of the C program can.
 
@@ -9,7 +9,7 @@ import Platform
 import Reporting
 import Training
 
-@main struct SparseSGD: ParsableCommand {
+@main struct SparseSGD: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-sparse-sgd",
         abstract:
@@ -41,6 +41,7 @@ import Training
     }
 
     func run() throws {
+        try requirePositive(["--rounds": rounds, "--epochs": epochs])
         guard let w1 = W1(scratch: data) else { return }
         let yardstick = CSparseSGD(scratch: data)
         let topology = try Topology.ofThisMachine()

@@ -3,11 +3,11 @@
 
 import BenchSupport
 import Datasets
-import Measurement
+@_spi(Bench) import Measurement
 import Objectives
 import Platform
 import Reporting
-import Training
+@_spi(Bench) import Training
 
 struct Accuracy {
     let loops: [Int]

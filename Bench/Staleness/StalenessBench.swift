@@ -1,4 +1,4 @@
-// `swift run -c release bench-staleness DATA` measures how accurate the default method for staleness is, and what
+// `bench-staleness DATA` measures how accurate the default method for staleness is, and what
 // recording costs. It runs on the main thread.
 
 import ArgumentParser
@@ -6,7 +6,7 @@ import BenchSupport
 import Datasets
 import Platform
 
-@main struct StalenessBench: ParsableCommand {
+@main struct StalenessBench: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-staleness",
         abstract: "Test how accurately the staleness of hogwild is measured, and what recording it costs.",
@@ -28,6 +28,7 @@ import Platform
     @Option(help: "Number of epochs per run, for --accuracy.") var epochs = 2
 
     func run() throws {
+        try requirePositive(["--runs": runs, "--pairs": pairs, "--epochs": epochs])
         let topology = try Topology.ofThisMachine()
         let team = try WorkerTeam(placement: Placement(.physicalFirst, workers: 2, on: topology))
         let both = accuracy == cost

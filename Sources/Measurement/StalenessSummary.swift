@@ -150,7 +150,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var parts: StalenessParts?
     /// For a run whose updates were all stamped: what the `sampled` method would have reported. It is only computed on
     /// request, and not stored in records.
-    package var estimatedParts: StalenessParts?
+    @_spi(Bench) public var estimatedParts: StalenessParts?
     public var perWorker: [Distribution]
     /// Updates by others during one read of the model. If the model is on several servers: the difference between the
     /// largest and the smallest number of updates that a read found on them.

@@ -1,7 +1,7 @@
 import Foundation
 import TestSupport
 
-/// A temporary folder for one test, in which it can run the built command.
+/// A temporary folder for one test, in which it can run the command.
 final class Workspace: Sendable {
     /// The exit code and the output of a finished command.
     struct Outcome {
@@ -31,7 +31,15 @@ final class Workspace: Sendable {
 
     /// Runs `relaxed` with the words of `line`, and waits until it ends. The words are separated by spaces and cannot
     /// contain any.
+    ///
+    /// The command runs in this process, which is much faster than a new one, unless it reads standard input.
     func relaxed(_ line: String, input: String? = nil) throws -> Outcome {
+        if input != nil { return try relaxedInNewProcess(line, input: input) }
+        return try RecordingConsole.run(line.split(separator: " ").map(String.init), in: scratch.path)
+    }
+
+    /// Like `relaxed`, for tests of what may differ between processes.
+    func relaxedInNewProcess(_ line: String, input: String? = nil) throws -> Outcome {
         try run(Self.command, line.split(separator: " ").map(String.init), input: input)
     }
 

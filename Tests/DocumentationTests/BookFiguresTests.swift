@@ -2,7 +2,7 @@ import ArgumentParser
 import Foundation
 import Testing
 
-@testable import relaxed
+@testable import Command
 
 /// The book's figures in the documents must be what the commands next to them draw.
 @Suite struct BookFiguresTests {

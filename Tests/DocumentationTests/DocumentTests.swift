@@ -4,7 +4,7 @@ import Foundation
 import Testing
 import Training
 
-@testable import relaxed
+@testable import Command
 
 /// Everything that the README and the articles name must exist.
 @Suite struct DocumentTests {

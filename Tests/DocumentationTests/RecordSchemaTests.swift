@@ -5,7 +5,7 @@ import Platform
 import Reporting
 import Testing
 
-@testable import relaxed
+@testable import Command
 
 /// The JSON schema of the records, `records.schema.json`. Its keys and types are those of the Swift types that are
 /// written, or of example records, and its descriptions are those of the article on records.

@@ -2,7 +2,7 @@ import Datasets
 import Messaging
 import Objectives
 import Platform
-import RateExperiments
+import RateFixtures
 import SwitchModel
 import Testing
 import Theory

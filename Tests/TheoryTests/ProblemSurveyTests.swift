@@ -6,7 +6,7 @@ import Kernels
 import Measurement
 import Objectives
 import Platform
-import RateExperiments
+import RateFixtures
 import Testing
 import Theory
 import Training

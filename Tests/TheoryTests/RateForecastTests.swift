@@ -1,6 +1,6 @@
 import Measurement
 import Platform
-import RateExperiments
+import RateFixtures
 import Testing
 import Theory
 import Training

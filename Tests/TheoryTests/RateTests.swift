@@ -1,5 +1,5 @@
 import Measurement
-import RateExperiments
+import RateFixtures
 import Testing
 
 @testable import Training

@@ -1,6 +1,6 @@
 import Compression
 import Measurement
-import RateExperiments
+import RateFixtures
 import Testing
 import Theory
 import Training

@@ -1,4 +1,4 @@
-import RateExperiments
+import RateFixtures
 import Testing
 
 @testable import Training

@@ -2,7 +2,7 @@
 
 internal import Datasets
 internal import Kernels
-internal import Measurement
+@_spi(Bench) internal import Measurement
 internal import Platform
 
 /// The workers of one algorithm that update a model in place, and what they share in addition to the model.

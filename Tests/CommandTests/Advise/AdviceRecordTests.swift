@@ -1,6 +1,6 @@
 import Testing
 
-@testable import relaxed
+@testable import Command
 
 @Suite struct AdviceRecordTests {
     @Test(arguments: [50.0, 70, 100]) func `the same candidates are close when coding times vary twofold`(

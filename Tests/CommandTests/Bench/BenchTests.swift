@@ -89,7 +89,7 @@ struct BenchTests {
             bench collectives --clock virtual --workers 6 -b 40 -e 4000 -f 10 --compute 1e-3 --straggler lognormal:0.5 \
             --json -
             """
-        func run(_ options: String = "") throws -> Workspace.Outcome { try Workspace().relaxed(line + options) }
+        func run(_ options: String = "") throws -> Workspace.Outcome { try Workspace().relaxedInNewProcess(line + options) }
         let first = try run()
         let second = try run()
         #expect(first.code == 0 && first.output == second.output && first.output.utf8.count > 4_000)
@@ -103,7 +103,7 @@ struct BenchTests {
         #expect(other.rows[0].seconds.p50Seconds != record.rows[0].seconds.p50Seconds)
 
         let simulate = "simulate --pattern halving-doubling --workers 11 --megabytes 3 --latency 1e-3 --json -"
-        let timelines = try (0..<2).map { _ in try Workspace().relaxed(simulate).output }
+        let timelines = try (0..<2).map { _ in try Workspace().relaxedInNewProcess(simulate).output }
         #expect(timelines[0] == timelines[1] && timelines[0].contains("\"predicted\""))
         #expect(timelines[0].contains("\"commandLine\"") && timelines[0].contains("\"schema\" : 1"))
     }

@@ -3,7 +3,7 @@ import CommandOptions
 import Foundation
 import Testing
 
-@testable import relaxed
+@testable import Command
 
 /// What the verbs' options have in common: groups, units of times, suggestions.
 struct OptionsTests {

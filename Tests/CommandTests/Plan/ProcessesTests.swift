@@ -2,7 +2,7 @@ import CommandOptions
 import Platform
 import Testing
 
-@testable import relaxed
+@testable import Command
 
 /// What `--clock mpi` does without MPI. `Tests/MPI/run` tests the rest.
 @Suite struct ProcessesTests {

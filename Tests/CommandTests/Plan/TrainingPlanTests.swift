@@ -4,7 +4,7 @@ import Platform
 import Testing
 import Training
 
-@testable import relaxed
+@testable import Command
 
 /// Tests which options a plan refuses before anything is read or written.
 struct TrainingPlanTests {

@@ -11,7 +11,7 @@ import Testing
         try workspace.write("rows", Self.rows)
         let line = "train rows --algorithm asgd --workers 5 --epochs 3 --quiet"
         #expect(try workspace.relaxed("\(line) --record-order order --model-out first --json a").code == 0)
-        #expect(try workspace.relaxed("\(line) --replay order --model-out second --json b").code == 0)
+        #expect(try workspace.relaxedInNewProcess("\(line) --replay order --model-out second --json b").code == 0)
         #expect(try workspace.bytes("first") == workspace.bytes("second"))
         try expectRefusal(
             line.replacing("5", with: "4") + " --replay order", in: workspace, ["workers 4", "workers 5"])
@@ -34,7 +34,7 @@ import Testing
         for other in ["ssp", "rennala-sgd", "asgd:pipelined=2"] {
             let line = line.replacing("asgd", with: other)
             #expect(try workspace.relaxed("\(line) --record-order order --model-out first").code == 0)
-            #expect(try workspace.relaxed("\(line) --replay order --model-out second").code == 0)
+            #expect(try workspace.relaxedInNewProcess("\(line) --replay order --model-out second").code == 0)
             #expect(try workspace.bytes("first") == workspace.bytes("second"))
         }
     }

@@ -67,7 +67,7 @@ struct DataParallelTests {
             }
         }
         for run in runs.dropFirst(4) { #expect(run.exchange.compressionRatio != nil) }
-        let again = try workspace.relaxed(line + " --json -")
+        let again = try workspace.relaxedInNewProcess(line + " --json -")
         #expect(try decode(RunList.self, again.output).runs.map(\.points) == runs.map(\.points))
     }
 

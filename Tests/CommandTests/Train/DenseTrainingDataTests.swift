@@ -6,7 +6,7 @@ import Platform
 import TestSupport
 import Testing
 
-@testable import relaxed
+@testable import Command
 
 /// Tests how `train` prepares dense files before it trains.
 struct DenseTrainingDataTests {

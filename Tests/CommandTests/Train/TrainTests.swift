@@ -8,7 +8,7 @@ struct TrainTests {
         let workspace = try Workspace()
         try workspace.write("train", sampleRows(300))
         try workspace.write("test", sampleRows(100, seed: 8))
-        let outcome = try workspace.relaxed(
+        let outcome = try workspace.relaxedInNewProcess(
             "train train --test test --algorithm asgd --workers 3 --epochs 4 --seed 11 --train-loss every "
                 + "--gradient-norm every --json -")
         #expect(outcome.code == 0)

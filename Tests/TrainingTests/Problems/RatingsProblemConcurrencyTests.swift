@@ -3,7 +3,7 @@ import Kernels
 import Measurement
 import Objectives
 import Platform
-import RatingExperiments
+import RatingFixtures
 import Testing
 
 @testable import Training

@@ -3,7 +3,7 @@ import Measurement
 import Messaging
 import Objectives
 import Platform
-import RatingExperiments
+import RatingFixtures
 import Testing
 
 @testable import Training

@@ -3,7 +3,7 @@ import Compression
 import Measurement
 import Messaging
 import Platform
-import RateExperiments
+import RateFixtures
 import SwitchModel
 import Testing
 

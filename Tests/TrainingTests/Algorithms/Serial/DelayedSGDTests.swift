@@ -5,7 +5,7 @@ import Measurement
 import Messaging
 import Objectives
 import Platform
-import RateExperiments
+import RateFixtures
 import SwitchModel
 import Testing
 

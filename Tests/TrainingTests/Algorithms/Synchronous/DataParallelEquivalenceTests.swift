@@ -4,7 +4,7 @@ import Datasets
 import Measurement
 import Messaging
 import Objectives
-import RateExperiments
+import RateFixtures
 import SwitchModel
 import Testing
 

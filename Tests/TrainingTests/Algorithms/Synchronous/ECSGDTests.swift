@@ -3,7 +3,7 @@ import Compression
 import Datasets
 import Measurement
 import Objectives
-import RateExperiments
+import RateFixtures
 import Testing
 
 @testable import Training

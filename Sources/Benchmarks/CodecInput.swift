@@ -1,0 +1,64 @@
+// Makes the vectors that `relaxed bench codecs` encodes. They are random or read from a file. Any thread may use it.
+
+import Datasets
+import Kernels
+package import Platform
+
+/// The kind of vector that `--input` names.
+package enum CodecInput: Sendable {
+    /// 1e-3 times Student's t with 3 degrees of freedom, which has a finite variance but no fourth moment.
+    case heavyTailed
+    /// Standard normal.
+    case normal
+    /// One element in a hundred is standard normal; the others are 0.
+    case sparse
+    /// The numbers of a file, repeated as often as needed.
+    case recorded([Float], path: String)
+
+    package init(parsing text: String) throws(InputError) {
+        switch text {
+        case "heavy-tailed": self = .heavyTailed
+        case "normal": self = .normal
+        case "sparse": self = .sparse
+        default:
+            do {
+                self = .recorded(try FloatVectorFile.read(text), path: text)
+            } catch {
+                guard let nearest = ["heavy-tailed", "normal", "sparse"].nearest(to: text) else { throw error }
+                throw InputError(
+                    at: error.place, found: error.found, expected: error.expected + "; did you mean \(nearest)?")
+            }
+        }
+    }
+
+    package var name: String {
+        switch self {
+        case .heavyTailed: "heavy-tailed"
+        case .normal: "normal"
+        case .sparse: "sparse"
+        case .recorded(_, let path): path
+        }
+    }
+
+    /// The number of elements in the file; nil for random vectors.
+    package var recordedCount: Int? {
+        if case .recorded(let values, _) = self { values.count } else { nil }
+    }
+
+    /// Writes `count` elements. With the same seed, a longer vector begins with the same elements as a shorter one.
+    func fill(_ vector: UnsafeMutablePointer<Float>, count: Int, seed: UInt64) {
+        var stream = RandomStream(seed: seed)
+        switch self {
+        case .heavyTailed:
+            for i in 0..<count { unsafe vector[i] = Float(1e-3 * stream.nextStudentT()) }
+        case .normal:
+            for i in 0..<count { unsafe vector[i] = Float(stream.nextNormal()) }
+        case .sparse:
+            for i in 0..<count {
+                unsafe vector[i] = stream.next(upperBound: 100) == 0 ? Float(stream.nextNormal()) : 0
+            }
+        case .recorded(let values, _):
+            for i in 0..<count { unsafe vector[i] = values[i % values.count] }
+        }
+    }
+}

@@ -1,0 +1,21 @@
+// Measures memcpy for `relaxed bench mailboxes`. Rank 0 of a team copies.
+
+package import Platform
+
+/// The bytes that one thread copies per second: the limit for a mailbox, which writes and reads each message once.
+package func copyRate(bytes: Int, team: WorkerTeam) throws -> Double {
+    let source = try PageBuffer<UInt8>(count: bytes, hugePages: true)
+    let target = try PageBuffer<UInt8>(count: bytes, hugePages: true)
+    let repeats = min(10_000, max(2, (16 << 20) / bytes))
+    let rates = (0..<5).map { _ in
+        let seconds = team.run { rank in
+            if rank > 0 { return }
+            for i in 0..<repeats {
+                unsafe source.pointer[i % bytes] = UInt8(truncatingIfNeeded: i)
+                unsafe UnsafeMutableRawPointer(target.pointer).copyMemory(from: source.pointer, byteCount: bytes)
+            }
+        }
+        return Double(repeats * bytes) / seconds
+    }
+    return rates.max()!
+}

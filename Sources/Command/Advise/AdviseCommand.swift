@@ -1,0 +1,194 @@
+// `relaxed advise` recommends a way to train on a network. It uses the switch model and runs in virtual time. It runs
+// on the main thread.
+
+import ArgumentParser
+import Collectives
+import CommandOptions
+import Datasets
+import Glibc
+import Messaging
+import Platform
+import Reporting
+import SwitchModel
+import Theory
+import Training
+
+struct AdviseCommand: VerbCommand {
+    static let verb = Verb.advise
+    static let configuration = described(
+        "Recommend how to train on a given network, and with which relaxation.", usage: "[DATA] [OPTIONS]",
+        "--parameters D --compute TIME [OPTIONS]",
+        more: """
+            With --parameters, it compares the time per iteration. With data, it also trains in virtual time until a \
+            target loss. With ranges such as --bandwidth 100Mbps-100Gbps or --workers 2-1024, it shows where each \
+            relaxation wins.
+            """)
+
+    @Argument(help: .init("Data file, as for `relaxed train`. Default: flights.", valueName: "data"))
+    var data: String?
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    func run() throws {
+        let sweep = try NetworkSweep(given)
+        try check(isRange: sweep.isRange)
+        if let sizes = given.vectorSizes { return try compareImplementations(sizes, sweep) }
+        let plan = try DataPlan(given, path: data)
+        let output = try OutputPlan(given, inputs: plan.inputs)
+        let seed = given.seed ?? 1
+        let environment = console.environment(seed: seed)
+        let rows = given.parameters == nil ? try plan.readProblem(output) : nil
+        let problem = rows?.rows.problem
+        let size = given.parameters ?? given.asParameters ?? problem?.parameterCount ?? 1
+        // The trained models can have fewer parameters than `size`. Each byte then takes more time, so that a message
+        // takes as long as one of `size` parameters.
+        try given.checkNetwork(
+            scale: max(
+                IterationCost.largestScale(parameters: size), Double(size) / Double(problem?.parameterCount ?? size)))
+        let batchSize = try rows?.rows.batchSize(given.batchSize)
+        let team = try rows?.team ?? WorkerTeam(placement: .unpinned(workers: 1))
+        let coding: Double? =
+            switch try given.codingTime() ?? CodecTime.measured {
+            case .none: 0
+            case .measured: nil
+            case .perMegabyte(let seconds): seconds
+            }
+        let computeSeconds: Double
+        if let compute = given.compute {
+            computeSeconds = compute
+        } else if let problem, let batchSize {
+            computeSeconds = try ProblemSurvey(problem, team: team, seed: seed).computeSeconds(batchSize: batchSize)
+                .roundedToStep
+        } else {
+            throw InputError(
+                at: "\(Options.tools.parameters)",
+                "needs \(Options.clock.compute), the time for one minibatch gradient, such as 40ms")
+        }
+        var line = ProgressLine(isQuiet: output.isQuiet)
+        let runs = try problem.map {
+            try TargetRuns(
+                $0, team: team, workers: sweep.workers[0], batchSize: batchSize ?? 1, epochs: given.epochs ?? 2,
+                seed: seed,
+                targetLoss: given.targetLoss
+            ) { line.update(ProgressLine.State(label: "target loss", fraction: 0, loss: $0.loss)) }
+        }
+        var advisor = Advisor(
+            NetworkAdvice(
+                parameters: size, computeSeconds: computeSeconds, codecSecondsPerMegabyte: coding), runs: runs,
+            straggler: given.straggler, seed: seed)
+        let header = AdviceHeader(
+            data: rows?.rows.name, parameters: size, batchSize: batchSize,
+            computeSeconds: computeSeconds, computeWasMeasured: given.compute == nil, straggler: given.straggler,
+            latencySeconds: sweep.networks[0].latencySeconds, targetLoss: runs?.targetLoss,
+            network: sweep.networks[0].links == nil ? nil : sweep.networks[0].summary)
+        if sweep.isRange {
+            let places = try advisor.sweep(workers: sweep.workers, networks: sweep.networks) { line.update(.init($0)) }
+            line.clear()
+            try write(SweepRecord(header, places), environment, output)
+        } else {
+            let workers = sweep.workers[0]
+            let found = try advisor.rows(workers: workers, over: sweep.networks[0], running: given.runs ?? 3) {
+                line.update(.init($0))
+            }
+            var record = AdviceRecord(header, found, workers: workers, over: sweep.networks[0])
+            // The recommended command can fail, for instance on the bundled data. The advice is then printed without
+            // it.
+            record.run = try? AdvisedRun(
+                found[record.advised], header, workers: workers, given, data: data, rows: rows?.rows, team: team)
+            line.clear()
+            try write(record, environment, output)
+        }
+    }
+
+    private func compareImplementations(_ sizes: Implementation.Sizes, _ sweep: NetworkSweep) throws {
+        let place = "\(Options.clock.gradientMegabytes)"
+        if let other = data.map({ "the data \($0)" })
+            ?? (Self.ofData + [Options.output.details.facts]).first(where: given.has)?.description
+        {
+            throw InputError(at: place, "cannot be combined with \(other)")
+        }
+        if sweep.isRange { throw InputError(at: place, "needs one network and one number of workers, not a range") }
+        guard let compute = given.compute else {
+            throw InputError(
+                at: place, "needs \(Options.clock.compute), the time for one minibatch gradient, such as 40ms")
+        }
+        let output = try OutputPlan(given)
+        let advice = ImplementationAdvice(
+            sizes, workers: sweep.workers[0], over: sweep.networks[0], computeSeconds: compute)
+        try write(advice, console.environment(seed: nil), output)
+    }
+
+    /// The options that need data.
+    private static let ofData =
+        (Options.data.options + Options.model.options).map(\.facts)
+        + [
+            Options.run.batchSize.facts, Options.run.targetLoss.facts, Options.run.epochs.facts,
+            Options.tools.runs.facts,
+        ]
+
+    private func write(_ record: some AdviceText, _ environment: RunEnvironment, _ output: OutputPlan) throws {
+        output.show(record.text(isDetailed: output.isDetailed))
+        try output.writeCSV(record.lines)
+        try output.writeJSON(record, environment)
+    }
+
+    private func check(isRange: Bool) throws(InputError) {
+        let tools = Options.tools
+        if let data, given.parameters != nil {
+            throw InputError(
+                at: "\(tools.parameters)",
+                "cannot be combined with the data \(data); "
+                    + "\(Options.clock.asParameters) prices messages for another model size")
+        }
+        if given.parameters != nil, let option = Self.ofData.first(where: given.has) {
+            throw InputError(at: option.description, "needs data, so it cannot be combined with \(tools.parameters)")
+        }
+        if given.runs != nil, isRange {
+            throw InputError(at: "\(tools.runs)", "needs one network and one number of workers, not a range")
+        }
+    }
+}
+
+extension ProgressLine.State {
+    fileprivate init(_ progress: Advisor.Progress) {
+        self.init(
+            label: progress.candidate.description, fraction: progress.fraction,
+            loss: progress.loss.isNaN ? nil : progress.loss)
+    }
+}
+
+/// The worker counts and networks from --workers and --bandwidth, each of which may be a range `FIRST-LAST`.
+struct NetworkSweep {
+    let workers: [Int]
+    /// The networks, from the slowest to the fastest. A range has at least three for each factor of 10 in bandwidth.
+    let networks: [NetworkCost]
+    /// Whether there are several worker counts or a range of bandwidths.
+    let isRange: Bool
+
+    init(_ given: GivenOptions) throws(InputError) {
+        workers = try given.workerCounts(in: 2...1_024) ?? [8]
+        let (from, to) = try given.networkCosts()
+        isRange = workers.count > 1 || to != nil
+        guard let to else {
+            networks = [from]
+            return
+        }
+        guard to.secondsPerMegabyte < from.secondsPerMegabyte else {
+            throw InputError(
+                at: "\(Options.clock.bandwidth)", found: given.bandwidth ?? "",
+                expected: "the smaller rate first, as in 100Mbps-100Gbps")
+        }
+        let steps = max(1, (3 * log10(from.secondsPerMegabyte / to.secondsPerMegabyte)).rounded(.up))
+        networks = try (0...Int(steps)).map { step throws(InputError) in
+            try NetworkCost(
+                latencySeconds: from.latencySeconds,
+                secondsPerMegabyte: from.secondsPerMegabyte
+                    * pow(to.secondsPerMegabyte / from.secondsPerMegabyte, Double(step) / steps), ports: from.ports)
+        }
+    }
+}
+
+extension NetworkCost {
+    /// The bandwidth of a port in bits per second.
+    var bitsPerSecond: Double { 8e6 / secondsPerMegabyte }
+}

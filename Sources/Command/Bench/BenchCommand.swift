@@ -1,0 +1,41 @@
+// `relaxed bench` groups the microbenchmarks. Each measured part of the project has a verb of its own. The main thread
+// runs them.
+
+import ArgumentParser
+import Benchmarks
+import CommandOptions
+import Platform
+import Reporting
+
+struct BenchCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "bench", abstract: "Measure codecs, collectives or mailboxes over a sweep of sizes.",
+        subcommands: [BenchCodecsCommand.self, BenchCollectivesCommand.self, BenchMailboxesCommand.self])
+}
+
+/// One line of a benchmark's results.
+protocol BenchRow: JSONRecord, SendableMetatype {
+    /// The number of wrong results; nil if they were not checked.
+    var wrong: Int? { get }
+}
+
+extension BenchRow {
+    static var wrongField: TableField<Self> { .number("#wrong") { $0.wrong.map { "\($0)" } ?? "-" } }
+}
+
+extension OutputPlan {
+    /// Writes the results of a benchmark, and ends its output. Throws exit code 1 if a result is wrong.
+    func finish(
+        _ rows: [some BenchRow], _ record: JSONObject, _ environment: RunEnvironment, _ running: RunningOutput?
+    ) throws {
+        try writeJSON(record.merging(["rows": rows]), environment)
+        try writeCSV(rows)
+        running?.end()
+        if rows.contains(where: { ($0.wrong ?? 0) > 0 }) { throw ExitCode(1) }
+    }
+}
+
+extension Samples {
+    /// `seconds` in microseconds, as text for a table.
+    static func microseconds(_ seconds: Double) -> String { Quantity.number(1e6 * seconds) }
+}

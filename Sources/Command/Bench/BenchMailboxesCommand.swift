@@ -1,0 +1,117 @@
+// `relaxed bench mailboxes` measures the time of a message between two threads, over a sweep of sizes. The main thread
+// runs it, and two worker threads exchange the messages.
+
+import ArgumentParser
+import Benchmarks
+import CommandOptions
+import Messaging
+import Platform
+import Reporting
+
+struct BenchMailboxesCommand: VerbCommand {
+    static let verb = Verb.benchMailboxes
+    static let configuration = described(
+        "Time messages between two workers.",
+        more: """
+            communicator: messages in one direction, as in collectives. round-trip: a message there and back. window: \
+            updates of a vector that the other worker reads, as in asynchronous algorithms. time is the mean time of a \
+            message, round trip or update. rate is size / time. Records and CSV files also have the library's \
+            standalone mailboxes: ring, ring-round-trip, one-slot-round-trip and latest-value.
+            """)
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    private var capacity: Int { given.capacity ?? 1_024 }
+    /// Programs that read the files expect the rows of the standalone mailboxes.
+    private var measuresAll: Bool { given.json != nil || given.csv != nil || given.capacity != nil }
+
+    func run() throws {
+        let sizes = try given.sizes(unit: 4, least: 4, largest: "1M")
+        let contests =
+            try given.mailbox.map { text throws(InputError) in
+                try GivenOptions.list(
+                    text, of: MailboxContest.allCases, at: Options.sweep.mailbox, "mailbox",
+                    name: \.name)
+            } ?? (measuresAll ? MailboxContest.allCases : MailboxContest.usedByRuns)
+        _ = try given.placementPolicy()
+        let output = try OutputPlan(given)
+        let largest = sizes.max() ?? 0
+        // The sender's message, the receiver's copy, and a window; or two rings of two slots.
+        try given.requireMemory((contests.contains(.ringRoundTrip) ? 4 : 3) * largest, at: largest)
+        let placement = try output.placement(workers: 2)
+
+        let team = try WorkerTeam(placement: placement)
+        var rows: [MailboxRow] = []
+        let running = output.running()
+        var table = RowTable(MailboxRow.fields(contests))
+        running?.show(table.header)
+        for contest in contests {
+            for bytes in contest == .oneSlotRoundTrip ? [8] : sizes {
+                let row = try measure(contest, bytes: bytes, team: team)
+                rows.append(row)
+                running?.show(table.line(row))
+            }
+        }
+        running?.show(table.rest)
+        let writes = contests.contains(.latestValue) ? try LatestValueWrites(bytes: sizes[0], team: team) : nil
+        if let writes { running?.show(writes.text) }
+        try output.finish(
+            rows, ["placement": placement, "capacity": capacity, "latestValueWrites": writes],
+            console.environment(seed: nil), running)
+    }
+
+    private func measure(_ contest: MailboxContest, bytes: Int, team: WorkerTeam) throws
+        -> MailboxRow
+    {
+        let count = min(contest.isRoundTrip ? 3_000 : 50_000, max(4, (64 << 20) / bytes))
+        // The ring takes at most 64 MiB, unless a single slot is larger.
+        let capacity = min(capacity, max(1, (64 << 20) / bytes))
+        var seconds: [Double] = []
+        var wrong = 0
+        for batch in 0..<given.warmUps + (given.n ?? 20) {
+            let (time, bad) = try contest.exchange(bytes: bytes, count: count, capacity: capacity, team: team)
+            wrong += bad
+            if batch >= given.warmUps { seconds.append(time / Double(count)) }
+        }
+        return MailboxRow(
+            mailbox: contest, bytes: bytes, messages: count, seconds: Samples(seconds),
+            wrong: given.checksResults ? wrong : nil, copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
+    }
+}
+
+/// One way to pass messages, at one size.
+struct MailboxRow: BenchRow {
+    let mailbox: MailboxContest
+    let bytes: Int
+    /// The number of messages or round trips in a batch.
+    let messages: Int
+    /// The time of a message or a round trip, averaged over a batch; one sample per batch.
+    let seconds: Samples
+    let wrong: Int?
+    let copyBytesPerSecond: Double
+
+    private var messagesPerSecond: Double { 1 / seconds.meanSeconds }
+    private var bytesPerSecond: Double { Double(bytes) / seconds.meanSeconds }
+
+    var json: JSONObject {
+        [
+            "mailbox": mailbox.name, "bytes": bytes, "messages": messages, "seconds": seconds, "wrong": wrong,
+            "copyBytesPerSecond": copyBytesPerSecond, "messagesPerSecond": messagesPerSecond,
+            "bytesPerSecond": bytesPerSecond,
+        ]
+    }
+
+    static func fields(_ contests: [MailboxContest]) -> [TableField<Self>] {
+        [
+            .text("mailbox", width: contests.map(\.name.count).max() ?? 0) { $0.mailbox.name },
+            .number("size", unit: "B") { "\($0.bytes)" }, .number("count", width: 6) { "\($0.messages)" },
+            .number("time", unit: "us") { Samples.microseconds($0.seconds.meanSeconds) },
+            .number("messages/s") { Quantity.count($0.messagesPerSecond) },
+            .number("rate", unit: "GB/s") { Quantity.number($0.bytesPerSecond / 1e9, digits: 3) }, wrongField,
+            .number("min", width: 7) { Samples.microseconds($0.seconds.minimumSeconds) },
+            .number("p50", width: 7) { Samples.microseconds($0.seconds.p50Seconds) },
+            .number("p99", width: 7) { Samples.microseconds($0.seconds.p99Seconds) },
+            .number("memcpy", unit: "GB/s") { Quantity.number($0.copyBytesPerSecond / 1e9, digits: 3) },
+        ]
+    }
+}

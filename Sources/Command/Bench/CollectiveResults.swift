@@ -1,0 +1,198 @@
+// Formats the results of `relaxed bench collectives` as tables and as JSON. The main thread uses it.
+
+import Benchmarks
+import Collectives
+import Platform
+import Reporting
+import SwitchModel
+
+extension CollectiveRow: BenchRow {
+    private var busFactor: Double { algorithm.busFactor(workers: workers) }
+    private var bytesPerSecond: Double { Double(bytes) / seconds.meanSeconds }
+    private var medianBytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
+    private var p50OverPredicted: Double? { predictedSeconds.flatMap { $0 > 0 ? seconds.p50Seconds / $0 : nil } }
+    private var lateP50Seconds: Double? { lateSeconds.isEmpty ? nil : Samples(lateSeconds).p50Seconds }
+
+    /// Whether the median time exceeds the prediction by more than 3 percent, and delayed waits explain more than a
+    /// quarter of the excess.
+    var isLate: Bool {
+        guard let lateP50Seconds, let predictedSeconds, let p50OverPredicted, p50OverPredicted > 1.03 else {
+            return false
+        }
+        return lateP50Seconds > 0.25 * (seconds.p50Seconds - predictedSeconds)
+    }
+
+    var json: JSONObject {
+        [
+            "algorithm": algorithm, "workers": workers, "bytes": bytes, "count": bytes / 4, "iterations": iterations,
+            "seconds": seconds, "algorithmBytesPerSecond": bytesPerSecond,
+            "busBytesPerSecond": bytesPerSecond * busFactor, "wrong": wrong, "copyBytesPerSecond": copyBytesPerSecond,
+            "predictedSeconds": predictedSeconds, "p50OverPredicted": p50OverPredicted,
+            "lateP50Seconds": lateP50Seconds, "lateMaximumSeconds": lateSeconds.max(),
+        ]
+    }
+
+    // MARK: Tables
+
+    private static func gigabytes(_ rate: Double?) -> String {
+        rate.flatMap { $0.isFinite ? Quantity.number($0 / 1e9, digits: 3) : nil } ?? "-"
+    }
+
+    /// The table of `--details`.
+    static func details(_ algorithms: [SweptCollective], isModel: Bool) -> [TableField<Self>] {
+        func time(_ name: String, unit: String? = nil, _ seconds: @escaping @Sendable (Self) -> Double?) -> TableField<
+            Self
+        > {
+            .number(name, unit: unit, width: 7) { seconds($0).map(Samples.microseconds) ?? "-" }
+        }
+        return [
+            .text("algorithm", width: algorithms.map(\.name.count).max() ?? 0) { $0.algorithm.name },
+            .number("size", unit: "B") { "\($0.bytes)" }, .number("count", width: 8) { "\($0.bytes / 4)" },
+            time("time", unit: "us") { $0.seconds.meanSeconds },
+            .number("algbw", unit: "GB/s") { gigabytes($0.bytesPerSecond) },
+            .number("busbw", unit: "GB/s") { gigabytes($0.bytesPerSecond * $0.busFactor) }, wrongField,
+            time("min") { $0.seconds.minimumSeconds }, time("p50") { $0.seconds.p50Seconds },
+            time("p99") { $0.seconds.p99Seconds },
+        ]
+            + (isModel
+                ? [
+                    time("predicted", unit: "us") { $0.predictedSeconds },
+                    .number("p50/predicted") { $0.p50OverPredicted.map { Quantity.fixed($0, decimals: 4) } ?? "-" },
+                    time("late", unit: "us") { $0.lateP50Seconds },
+                ] : [.number("memcpy", unit: "GB/s") { gigabytes($0.copyBytesPerSecond) }])
+    }
+
+    /// Lines that compare each AllReduce with that of MPI; empty if that was not measured.
+    static func againstLibrary(_ rows: [Self]) -> String {
+        let library = rows.filter { $0.algorithm == .library }
+        return AllReduceAlgorithm.allCases.map { algorithm in
+            let pairs = zip(rows.filter { $0.algorithm == .allReduce(algorithm) }, library)
+            let ratios = pairs.map { (bytes: $0.bytes, time: $0.seconds.p50Seconds / $1.seconds.p50Seconds) }
+            guard let first = ratios.first else { return "" }
+            let rates = ratios.filter { $0.bytes >= 1 << 20 }.map {
+                "\(Quantity.number(1 / $0.time, digits: 2)) at \(Quantity.bytes($0.bytes))"
+            }
+            return "\(algorithm.rawValue) / \(SweptCollective.library.name): time "
+                + "\(Quantity.number(first.time, digits: 2)) at \(Quantity.bytes(first.bytes))"
+                + (rates.isEmpty ? "" : "; bus bandwidth " + rates.joined(separator: ", ")) + "\n"
+        }.joined()
+    }
+
+    /// The number of sizes for which a table of 80 columns has room.
+    private static let mostSizes = 4
+    /// If the mean is more than this many times the median, some iterations were interrupted.
+    private static let disturbance = 1.5
+
+    /// The short output: median times by size, the average bus bandwidth, and a warning if other programs disturbed the
+    /// measurement. The rows of each collective are adjacent.
+    static func outline(_ rows: [Self]) -> String {
+        var collectives: [[Self]] = []
+        for row in rows {
+            if collectives.last?[0].algorithm == row.algorithm {
+                collectives[collectives.count - 1].append(row)
+            } else {
+                collectives.append([row])
+            }
+        }
+        let table = collectives.count == 1 ? sizes(rows) : comparison(collectives)
+        return table.rendered(width: Terminal.shortWidth) + notes(collectives).joined(separator: "\n").wrapped() + "\n"
+    }
+
+    /// One line for each size of a single collective.
+    private static func sizes(_ rows: [Self]) -> TextTable {
+        let last: TableField<Self> =
+            rows.contains { $0.predictedSeconds != nil }
+            ? .number("predicted") { $0.predictedSeconds.map { Quantity.seconds($0) } ?? "-" }
+            : .number("memcpy", unit: "GB/s") { gigabytes($0.copyBytesPerSecond) }
+        return TextTable(
+            rows,
+            [
+                .number("size") { Quantity.bytes($0.bytes) },
+                .number("time") { Quantity.seconds($0.seconds.p50Seconds) },
+                .number("algbw", unit: "GB/s") { gigabytes($0.medianBytesPerSecond) },
+                .number("busbw", unit: "GB/s") { gigabytes($0.medianBytesPerSecond * $0.busFactor) }, last,
+            ])
+    }
+
+    /// One line for each collective, with its times at a few sizes.
+    private static func comparison(_ collectives: [[Self]]) -> TextTable {
+        let sizes = collectives[0].map(\.bytes)
+        let step = Double(sizes.count - 1) / Double(mostSizes - 1)
+        let shown =
+            sizes.count <= mostSizes
+            ? Array(sizes.indices) : (0..<mostSizes).map { Int((Double($0) * step).rounded()) }
+        return TextTable(
+            collectives,
+            [.text("collective") { $0[0].algorithm.name }]
+                + shown.map { i in .number(Quantity.bytes(sizes[i])) { Quantity.seconds($0[i].seconds.p50Seconds) } }
+                + [.number("busbw", unit: "GB/s") { gigabytes(average($0)) }])
+    }
+
+    /// The mean bus bandwidth over all sizes, as in nccl-tests.
+    private static func average(_ rows: [Self]) -> Double {
+        let rates = rows.map { $0.medianBytesPerSecond * $0.busFactor }.filter(\.isFinite)
+        return rates.reduce(0, +) / Double(max(1, rates.count))
+    }
+
+    private static func notes(_ collectives: [[Self]]) -> [String] {
+        var notes: [String] = []
+        if let best = collectives.max(by: { average($0) < average($1) }) {
+            let rate = gigabytes(average(best))
+            notes.append(
+                collectives.count == 1
+                    ? "average bus bandwidth: \(rate) GB/s"
+                    : "times are medians; busbw is the average bus bandwidth over all sizes. "
+                        + "Highest: \(best[0].algorithm.name), \(rate) GB/s")
+        }
+        let rows = collectives.flatMap(\.self)
+        let disturbed = rows.count { $0.seconds.meanSeconds > disturbance * $0.seconds.p50Seconds }
+        if disturbed > 0 {
+            notes.append(
+                "the machine is busy: in \(disturbed) of \(rows.count) rows the mean is more than "
+                    + "\(Quantity.plain(disturbance)) times the median. Repeat the measurement when it is idle")
+        }
+        let wrong = rows.reduce(0) { $0 + ($1.wrong ?? 0) }
+        if wrong > 0 { notes.append("\(Quantity.grouped(wrong)) elements of the results are wrong") }
+        return notes
+    }
+}
+
+/// Latency and transfer time fitted to one algorithm's times, or the reason why there is no fit.
+struct CollectiveFit: Encodable {
+    let algorithm: SweptCollective
+    let fit: NetworkFit?
+    let reason: String?
+
+    /// Fits the rows of one algorithm. In shared memory, `direct` counts as one message of the vector's size.
+    init(of rows: [CollectiveRow], ports: PortSemantics, isOverMPI: Bool = false) {
+        let (algorithm, workers) = (rows[0].algorithm, rows[0].workers)
+        // On real networks, buffers and changes of protocol make the middle sizes deviate from any straight line.
+        let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
+        let rows = isOverMPI ? ends : rows
+        let samples = rows.compactMap { row in
+            let (seconds, megabytes) = (row.seconds.p50Seconds, Double(row.bytes) / 1e6)
+            guard let pattern = algorithm.pattern ?? (isOverMPI ? .multiServer : nil) else {
+                return NetworkFit.Sample(seconds: seconds, latencies: 1, megabytes: megabytes)
+            }
+            return NetworkFit.Sample(
+                seconds: seconds, pattern: pattern, workers: workers, megabytes: megabytes, ports: ports)
+        }
+        self.algorithm = algorithm
+        fit = NetworkFit(samples)
+        reason =
+            if fit != nil { nil } else if samples.count < rows.count {
+                "with \(workers) workers and \(ports.rawValue) ports its closed form is not linear in "
+                    + "latency and transfer time"
+            } else if workers == 1 { "one worker sends no messages" } else {
+                "the sizes cannot separate latency from transfer time"
+            }
+    }
+
+    var line: String {
+        guard let fit else { return "no fit of \(algorithm.name): \(reason ?? "")" }
+        let latency = Quantity.seconds(fit.latencySeconds)
+        let transfer = Quantity.seconds(fit.secondsPerMegabyte)
+        return "fit of \(algorithm.name): t_latency \(latency), t_transfer \(transfer) per MB, "
+            + "residual \(Quantity.percent(fit.relativeResidual))"
+    }
+}

@@ -1,0 +1,36 @@
+// Defines what a command needs from the process that runs it. The thread that runs the command uses it.
+
+import Reporting
+import Training
+
+/// The surroundings of one command: its words, its output and its signals. Tests have consoles of their own, so that
+/// several commands can run in one process at the same time.
+protocol Console: Sendable {
+    /// The name of the program, and its arguments.
+    var commandLine: [String] { get }
+    /// The path to write for the output file `path`. It may differ only if `path` names standard output.
+    func file(_ path: String) -> String
+    /// Prints `text` to standard output, which may keep it in a buffer.
+    func show(_ text: String)
+    /// Writes the buffer of standard output. Returns the error number if this or an earlier write failed.
+    func flush() -> Int32?
+    /// Prints `text` to standard error.
+    func say(_ text: String)
+    /// Returns a request that is set when the user interrupts the command.
+    func stopRequest() -> StopRequest
+    /// Chooses whether the command continues after the reader of standard output has closed the pipe.
+    func outlivesReader(_ continues: Bool)
+}
+
+extension Console {
+    /// The header of this command's records.
+    func environment(seed: UInt64?, isReproducible: Bool = false) -> RunEnvironment {
+        RunEnvironment(seed: seed, commandLine: commandLine, isReproducible: isReproducible)
+    }
+}
+
+/// The console that `Relaxed.run(on:)` was given. It is bound to the thread, because ArgumentParser passes nothing to
+/// the verbs.
+var console: any Console { boundConsole.get() }
+
+let boundConsole = TaskLocal<any Console>(wrappedValue: ProcessConsole())

@@ -1,0 +1,56 @@
+// `relaxed data` describes, converts and generates data sets. It runs on the main thread.
+
+import ArgumentParser
+import CommandLoops
+import CommandOptions
+import Datasets
+import Platform
+import Reporting
+
+struct DataCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "data", abstract: "Describe, convert or generate data sets.",
+        subcommands: [DataInfoCommand.self, DataConvertCommand.self, DataGenerateCommand.self])
+}
+
+struct DataInfoCommand: VerbCommand {
+    static let verb = Verb.dataInfo
+    static let configuration = described(
+        "Show rows, features and labels of a data set of any format.", usage: "[DATA] [OPTIONS]",
+        more: """
+            For sparse rows it also lists the most frequent features, on which the workers of hogwild collide. For \
+            dense rows it lists the mean and the standard deviation of each column.
+            """)
+
+    @Argument(
+        help: .init(
+            "A file, or - for standard input. Default: the training rows of the bundled flights.", valueName: "data"))
+    var data: String?
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    func run() throws {
+        let plan = try DataPlan(given, path: data)
+        let output = try OutputPlan(given, inputs: [data])
+        let rule = try given.positive.map { text throws(InputError) in try PositiveRule(parsing: text) }
+        let team = try WorkerTeam(placement: output.placement(workers: given.workerCount()))
+        let (workers, top) = (team.count, given.top ?? 10)
+        let input = try plan.open()
+        let info: DataInfo
+        if input.format == .ratings {
+            let loaded = try RatingsReader(team: team, options: plan.ratingOptions()).read(input)
+            info = DataInfo(loaded, name: input.path, workers: workers, top: top)
+        } else if input.format.isDense {
+            let loaded = try DenseReader(team: team, options: plan.denseOptions).read(input)
+            if let note = loaded.dataset.categoryNote { output.note(note) }
+            info = DataInfo(loaded, name: input.path, format: input.format, workers: workers, top: top)
+        } else {
+            let loaded = try plan.file(input).load(team: team, from: input)
+            output.note(ofCache: loaded)
+            let name = data ?? "flights-late (training rows)"
+            info = try DataInfo(loaded, name: name, positive: rule, workers: workers, top: top)
+        }
+        output.show(info.text)
+        try output.writeJSON(info.record)
+    }
+}

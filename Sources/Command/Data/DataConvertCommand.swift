@@ -1,0 +1,123 @@
+// `relaxed data convert` writes sparse or dense rows as LIBSVM text or CSV. It runs on the main thread.
+
+import ArgumentParser
+import CommandLoops
+import CommandOptions
+import Datasets
+import Platform
+import Reporting
+
+struct DataConvertCommand: VerbCommand {
+    static let verb = Verb.dataConvert
+    static let configuration = described(
+        "Write the rows of a data set as LIBSVM text or CSV.", usage: "DATA FILE [OPTIONS]",
+        more: """
+            LIBSVM text leaves out zeros and numbers the columns from 1. In CSV, sparse rows get the columns label, \
+            f1, f2, ... A text column becomes one 0/1 column per category, as in training. With --like, categories and \
+            classes get the same numbers as in another file. Missing values need CSV: in LIBSVM text they would read \
+            as 0.
+            """)
+
+    @Argument(help: .init("A file, or - for standard input.", valueName: "data")) var data: String
+    @Argument(help: .init("The file to write, or - for standard output.", valueName: "file")) var out: String
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    private enum Target: String { case libsvm, csv }
+
+    func run() throws {
+        let target = given.to.flatMap(Target.init) ?? (out.lowercased().hasSuffix(".csv") ? .csv : .libsvm)
+        try OutputTargets.requireDistinct([("DATA", data == "-" ? nil : data), ("FILE", out)])
+        let plan = try DataPlan(given, path: data)
+        try OutputTargets.requireDistinct(
+            [("FILE", out)],
+            from: [given.like] + DenseReader.labelFiles(named: [given.label], images: [data]))
+        let input = try plan.open()
+        if input.format == .ratings {
+            throw InputError(at: data, found: "ratings", expected: "sparse or dense rows")
+        }
+        let team = try WorkerTeam(placement: Placement(.physicalFirst, workers: nil, on: .ofThisMachine()))
+        var file = try RowWriter(AtomicFile(replacing: console.file(out)))
+        let rows = input.format.isDense ? try dense(input, plan, target, team) : try sparse(input, plan, target, team)
+        if !rows.hasLabels {
+            given.note(
+                "\(data): the rows have no labels, so all get the label 0; "
+                    + "\(Options.data.label) says where the labels are")
+        }
+        if target == .csv { try rows.writeCSV(to: &file) } else { try rows.writeLIBSVM(to: &file) }
+        try file.commit()
+    }
+
+    private func sparse(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
+        -> ConvertedRows
+    {
+        if given.like != nil {
+            throw InputError(
+                at: "\(Options.tools.like)", found: "sparse rows in \(data)",
+                expected: "a table, because sparse rows have no categories")
+        }
+        let rows = try plan.file(input).load(team: team, from: input).dataset
+        if target == .csv, rows.featureCount > 100_000 {
+            throw InputError(at: data, found: "\(rows.featureCount) features", expected: "at most 100000 for CSV")
+        }
+        return ConvertedRows(rows, hasLabels: !input.isSparseMatrix || given.label != nil)
+    }
+
+    private func dense(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
+        -> ConvertedRows
+    {
+        let rows = try numbered(input, plan, target, team)
+        if target == .libsvm { try requireValues(rows) }
+        return ConvertedRows(rows)
+    }
+
+    /// Reads dense rows. With `--like`, categories and classes get the same numbers as in that file.
+    private func numbered(
+        _ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam
+    ) throws(InputError) -> DenseDataset {
+        guard let path = given.like else {
+            let rows = try DenseReader(team: team, options: plan.denseOptions).read(input).noted(given)
+            sayNumbers(of: rows, target)
+            return rows
+        }
+        let other = try plan.openUnchecked(path)
+        guard other.format.isDense else {
+            throw InputError(
+                at: "\(Options.tools.like) \(path)", found: "\(other.format.rawValue) data",
+                expected: "a table with the columns of \(data)")
+        }
+        let model = try DenseReader(team: team, options: plan.denseOptions).read(other).dataset
+        var options = plan.testOptions(like: model, format: input.format)
+        // New rows may lack the column with the labels.
+        if let label = options.label, label == model.labelName { (options.label, options.usualLabel) = (nil, label) }
+        let rows = try DenseReader(team: team, options: options).read(input).noted(given)
+        return model.classNames == nil || rows.labelName == nil ? rows : try rows.classified(as: model.classNames)
+    }
+
+    /// Prints the numbers of classes and categories, and how to get the same numbers for another file. CSV needs neither, because
+    /// it contains the names of the classes.
+    private func sayNumbers(of rows: DenseDataset, _ target: Target) {
+        let names = target == .csv ? [] : rows.classNames ?? []
+        let shown = names.prefix(10).enumerated().map { "\($0) = \($1)" } + (names.count > 10 ? ["..."] : [])
+        if !names.isEmpty { given.note("\(data): labels are numbered \(shown.joined(separator: ", "))") }
+        let categories = rows.columns.enumerated().compactMap { k, column -> String? in
+            if case .indicator = column.kind { "\(k + 1) for \(column.name)" } else { nil }
+        }
+        if target == .libsvm && !categories.isEmpty {
+            let more = categories.count > 20 ? ", ...; the header of \(Options.tools.to) csv lists all" : ""
+            given.note("\(data): features are numbered \(categories.prefix(20).joined(separator: ", "))\(more)")
+        }
+        if !names.isEmpty || !categories.isEmpty {
+            given.note("\(data): to number another file the same way, give this one as \(Options.tools.like)")
+        }
+    }
+
+    /// Throws if a value is missing. The error names the first one.
+    private func requireValues(_ rows: DenseDataset) throws(InputError) {
+        guard let (row, column) = rows.firstMissingValue else { return }
+        let name = if case .indicator(let source, _) = column.kind { source } else { column.name }
+        throw InputError(
+            at: data, found: "no value in row \(row + 1) of column \(name)",
+            expected: "a value, because LIBSVM text cannot mark missing ones; use \(Options.tools.to) csv")
+    }
+}

@@ -1,0 +1,99 @@
+// `relaxed data generate` writes artificial data sets with known constants. It runs on the main thread.
+
+import ArgumentParser
+import CommandLoops
+import CommandOptions
+import Datasets
+import Platform
+import Reporting
+
+struct DataGenerateCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "generate", abstract: "Write an artificial data set with known constants.",
+        subcommands: [GenerateSparseCommand.self, GenerateQuadraticCommand.self, GenerateRatingsCommand.self])
+}
+
+extension VerbCommand {
+    fileprivate func rowWriter() throws -> RowWriter {
+        try RowWriter(AtomicFile(replacing: console.file(given.out ?? "-"), option: "\(Options.output.out)"))
+    }
+}
+
+struct GenerateSparseCommand: VerbCommand {
+    static let verb = Verb.generateSparse
+    static let configuration = described(
+        "Write sparse rows of two classes, with Zipf-distributed features.",
+        more: """
+            Writes LIBSVM text. The feature of rank r is drawn with a probability proportional to 1 / (r + 30). Every \
+            value is 1 / sqrt(nonzeros). The label is the sign of the sum of the features' hidden weights, but one \
+            label in 20 is flipped.
+            """)
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    func run() throws {
+        let (rows, features, nonzeros) = (given.rows ?? 20_000, given.features ?? 47_236, given.nonzeros ?? 73)
+        guard nonzeros <= max(1, features / 2) else {
+            throw InputError(
+                at: "\(Options.tools.nonzeros)", found: "\(nonzeros)",
+                expected: "at most \(max(1, features / 2)), half of the features")
+        }
+        // A row needs about 160 bytes per nonzero, because it exists as a set, as a sorted array and as text.
+        var estimate = MemoryEstimate()
+        estimate.add(160, times: nonzeros)
+        try estimate.requireFit(at: "\(Options.tools.nonzeros)", "rows of \(nonzeros) nonzeros")
+        var file = try rowWriter()
+        try ZipfRows(features: features, nonzeros: nonzeros, weightSeed: given.weightSeed ?? 1)
+            .write(rows: rows, seed: given.seed ?? 1, to: &file)
+        try file.commit()
+    }
+}
+
+struct GenerateRatingsCommand: VerbCommand {
+    static let verb = Verb.generateRatings
+    static let configuration = described(
+        "Write ratings from a random matrix factorisation, with noise.",
+        more: """
+            Writes CSV with the columns user, item and rating. A rating is 3.5 + b_u + c_i + <p_u, q_i> + noise. The \
+            biases b and c have standard deviation 0.3, and <p_u, q_i> has 1. The best possible RMSE is --noise, the \
+            standard deviation of the noise.
+            """)
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    func run() throws {
+        let (users, items, ratings) = (given.users ?? 2_000, given.items ?? 500, given.ratings ?? 100_000)
+        let (factors, noise) = (given.factors ?? 4, given.noise ?? 0.3)
+        let tools = Options.tools
+        var estimate = MemoryEstimate()
+        estimate.add(8 * (users + items), times: factors + 1)
+        try estimate.requireFit(
+            at: "\(tools.users), \(tools.items) and \(Options.model.factors)",
+            "a model of \(users) users and \(items) items with \(factors) factors"
+        )
+        var file = try rowWriter()
+        try FactoredRatings(users: users, items: items, factors: factors, noise: noise)
+            .write(ratings: ratings, seed: given.seed ?? 1, to: &file)
+        try file.commit()
+    }
+}
+
+struct GenerateQuadraticCommand: VerbCommand {
+    static let verb = Verb.generateQuadratic
+    static let configuration = described(
+        "Write a least-squares problem with given L, sigma and varsigma.",
+        more: """
+            Writes LIBSVM text. Train on it with --objective squared --no-intercept. At x_1 = 0 the gradients of the \
+            rows have variance sigma^2. With --partition consecutive, those of the N workers have variance varsigma^2. \
+            The eigenvalues fall from L to L / 4.
+            """)
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    func run() throws {
+        let made = try QuadraticRows(given)
+        var file = try rowWriter()
+        try made.write(rows: given.rows ?? 4_096, to: &file)
+        try file.commit()
+    }
+}

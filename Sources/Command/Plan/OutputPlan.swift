@@ -1,0 +1,152 @@
+// Writes the results and notes of a verb. It runs on the main thread.
+
+import CommandOptions
+import Datasets
+import Platform
+import Reporting
+import SwitchModel
+
+/// The files that a verb writes, and what it prints.
+///
+/// All files are writable, and no file is also an input or another output.
+struct OutputPlan {
+    let given: GivenOptions
+
+    /// Options that name an output file.
+    private static let outputs: [DeclaredOption<String>] = {
+        let (files, output) = (Options.files, Options.output)
+        return [
+            output.json, output.csv, output.out, files.svg, files.trace, files.modelOut, files.gradientOut,
+            files.updateLog, files.stalenessOut, files.recordOrder, files.computeTrace,
+        ]
+    }()
+
+    /// Throws if a file cannot be written, if two options write it, or if it is one of `inputs`.
+    ///
+    /// Only --model-out may write the file of --model-in: the trained model then replaces the initial one.
+    init(_ given: GivenOptions, inputs: [String?] = []) throws(InputError) {
+        self.given = given
+        // Only process 0 writes. The folders need not exist on other machines.
+        if Processes.isFollower { return }
+        var named = Self.outputs.map { (option: $0.description, path: given.text(of: $0.facts)) }
+        if given.out == nil { named.append((Options.tools.figure.description, given.figure.map { $0 + ".svg" })) }
+        for (option, path) in named {
+            guard let path else { continue }
+            if option == Options.files.stalenessOut.description { try StalenessFile.check(path) }
+            try AtomicFile.check(path, option: option)
+        }
+        let labels = DenseReader.labelFiles(named: [given.label, given.testLabel], images: inputs)
+        try OutputTargets.requireDistinct(named, from: inputs + labels + [given.replay, given.network])
+        let others = named.filter { $0.option != Options.files.modelOut.description }
+        if given.modelIn != "-" {
+            try OutputTargets.requireDistinct([(Options.files.modelIn.description, given.modelIn)] + others)
+        }
+    }
+
+    /// The files named in settings such as `asgd:step=table:FILE`, `trace:FILE` and `file:FILE`.
+    static func files(namedIn texts: [String?]) -> [String] {
+        texts.compactMap { $0 }.flatMap { text in
+            ["table:", "trace:", "file:", "path="].flatMap { marker in
+                text.split(separator: marker, omittingEmptySubsequences: false).dropFirst().map {
+                    String($0.prefix { $0 != "," })
+                }
+            }
+        }
+    }
+
+    var isQuiet: Bool { given.quiet != nil || Processes.isFollower }
+    /// Whether to print all results, not only as much as fits on a screen.
+    var isDetailed: Bool { given.details != nil }
+
+    /// Whether to print tables: unless quiet, and unless standard output receives one of the files.
+    var showsTables: Bool {
+        !isQuiet && !Self.outputs.contains { OutputTargets.isStandardOutput(given.text(of: $0.facts)) }
+    }
+
+    /// Prints `text`, which ends with a newline, if tables are shown.
+    func show(_ text: @autoclosure () -> String) { if showsTables { console.show(text()) } }
+
+    /// Standard output for a table that grows during the runs; nil if tables are not shown.
+    func running() -> RunningOutput? { showsTables ? RunningOutput() : nil }
+
+    /// Writes the record to --json, with the header that all records have.
+    func writeJSON(_ body: some Encodable, _ environment: RunEnvironment = console.environment(seed: nil)) throws {
+        if let json = given.json {
+            try JSONOutput.write(HeadedRecord(environment: environment, body: body), to: console.file(json))
+        }
+    }
+
+    func writeCSV(_ rows: [some Encodable]) throws {
+        if let csv = given.csv {
+            try AtomicFile.write(CSVText.text(of: rows), to: console.file(csv), option: "\(Options.output.csv)")
+        }
+    }
+
+    /// How many events of a run in virtual time to keep. A drawing of more than 300 could not be read.
+    var keptEvents: Int { given.svg != nil ? 300 : given.trace != nil ? 100_000 : 0 }
+
+    /// Writes the timeline to --svg and --trace. `title` names the run. Ranks from `workers` on are servers.
+    func write(_ timeline: Timeline, title: String, workers: Int) throws {
+        func name(_ rank: Int) -> String { rank < workers ? "worker \(rank)" : "server \(rank - workers)" }
+        if let svg = given.svg {
+            let drawn = timeline.first(iterations: 3)
+            let head = "\(title), \(workers) workers: the first \(Quantity.seconds(drawn.end - drawn.begin))"
+            try drawn.writeSVG(title: head, to: console.file(svg), rank: name)
+        }
+        let aligned = given.clockKind == .mpi ? " (clock aligned at a barrier)" : ""
+        if let trace = given.trace { try timeline.writeChromeTrace(to: console.file(trace)) { name($0) + aligned } }
+        if given.clockKind == .mpi {
+            note("the timeline ends at the first evaluation; the clocks of the processes are aligned at a barrier")
+        }
+    }
+
+    /// Writes the timeline to --svg and --trace. `name` returns the label of a rank.
+    func write(_ timeline: Timeline, title: String, rank name: (Int) -> String) throws {
+        if let svg = given.svg { try timeline.writeSVG(title: title, to: console.file(svg), rank: name) }
+        if let trace = given.trace { try timeline.writeChromeTrace(to: console.file(trace), rank: name) }
+    }
+
+    // MARK: Notes
+
+    func note(_ line: String) { given.note(line) }
+    func note(_ lines: [String]) { for line in lines { note(line) } }
+
+    /// Places the workers on this machine and prints any notes on the placement. Default: one worker per usable core.
+    func placement(workers: Int?) throws(InputError) -> Placement {
+        let (placement, notices) = try given.place(workers: workers)
+        note(notices)
+        return placement
+    }
+
+    /// Notes that the parsed rows could not be cached.
+    func note(ofCache loaded: DatasetFile.Loaded) {
+        if let failure = loaded.cacheFailure { note("\(failure); the parsed rows are not cached") }
+    }
+}
+
+extension DenseDataset {
+    /// Says which text columns have many categories, each of which becomes a 0/1 column; nil if there are none.
+    var categoryNote: String? {
+        let wide = categoryCounts.filter { $0.count > 20 }
+        if wide.isEmpty { return nil }
+        let shown = wide.prefix(10).map { "\"\($0.column)\" (\(Quantity.grouped($0.count)))" }
+        return "\(name): text columns with more than 20 categories: \(shown.joined(separator: ", "))"
+            + (wide.count > 10 ? " and \(wide.count - 10) more" : "") + "; \(Options.data.ignore) leaves columns out"
+    }
+}
+
+extension GivenOptions {
+    /// Prints a note on standard error, unless quiet. Of several processes, only process 0 does so, unless the note
+    /// `isOwn`: about a file that only this process reads.
+    func note(_ line: String, isOwn: Bool = false) {
+        if self.quiet == nil && (isOwn || !Processes.isFollower) { Relaxed.say("note: \(line)") }
+    }
+}
+
+extension DenseReader.Loaded {
+    /// Returns the data set, after printing the notes to standard error unless `--quiet` is given.
+    func noted(_ given: GivenOptions, isOwn: Bool = false) -> DenseDataset {
+        for note in notes { given.note("\(dataset.name): \(note)", isOwn: isOwn) }
+        return dataset
+    }
+}

@@ -1,0 +1,169 @@
+// Passes the declared options of a verb to ArgumentParser, and collects the parsed values. It runs on the main thread.
+//
+// ArgumentParser finds options by reflecting on properties. `VerbArguments` has a custom mirror that shows each
+// declared option as such a property.
+
+import ArgumentParser
+import Collectives
+import CommandOptions
+import Compression
+import Datasets
+import Platform
+import SwitchModel
+import Training
+
+/// A command that accepts the options declared for its verb.
+protocol VerbCommand: ParsableCommand {
+    static var verb: Verb { get }
+    var arguments: VerbArguments<Self> { get }
+}
+
+extension VerbCommand {
+    /// The options given on the command line. They are valid after `check` has returned.
+    var given: GivenOptions { arguments.given }
+
+    /// Throws if an option has an invalid value or cannot be combined with another one.
+    func check() throws { try arguments.check() }
+
+    /// Throws if other processes of `--clock mpi` run another command.
+    func requireSameInAllProcesses() throws {
+        if Processes.group != nil { try Processes.requireSameCommand(Self.verb, given) }
+    }
+
+    /// The help of the verb: one sentence, the arguments of each way to call it, and an explanation.
+    static func described(
+        _ abstract: String, usage: String..., more discussion: String = ""
+    ) -> CommandConfiguration {
+        let ways = usage.isEmpty ? ["[OPTIONS]"] : usage
+        return CommandConfiguration(
+            commandName: verb.rawValue.split(separator: " ").last.map(String.init), abstract: abstract,
+            usage: ways.map { "relaxed \(verb.rawValue) \($0)" }.joined(separator: "\n"), discussion: discussion)
+    }
+}
+
+/// All options of a verb. They are in one group, because debug builds of ArgumentParser check nested groups many times.
+struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable {
+    private var result: Result<GivenOptions, InputError> = .success(GivenOptions())
+
+    init() {}
+
+    init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: OptionKey.self)
+        /// The text of each given option by its name; empty for flags.
+        var texts: [String: String] = [:]
+        for (name, facts) in Self.names {
+            let key = OptionKey(name)
+            if facts.isFlag {
+                if try container.decode(Flag<Bool>.self, forKey: key).wrappedValue { texts[name] = "" }
+            } else {
+                let values = try container.decode(Option<[String]>.self, forKey: key).wrappedValue
+                texts[name] = facts.separator.map { values.isEmpty ? nil : values.joined(separator: $0) } ?? values.last
+            }
+        }
+        result = Result { () throws(InputError) in try GivenOptions(texts, for: Command.verb) }
+    }
+
+    /// Throws the error of `GivenOptions.init`.
+    ///
+    /// It is not thrown earlier: ArgumentParser would treat an error from `init(from:)` as its own, and an error from
+    /// `validate` would hide the error about an unknown option.
+    func check() throws { _ = try result.get() }
+
+    /// The given options; empty if `check` throws.
+    var given: GivenOptions { (try? result.get()) ?? GivenOptions() }
+
+    var customMirror: Mirror {
+        Mirror(
+            self,
+            children: Self.names.map { name, facts -> (label: String?, value: Any) in
+                (name, Self.argument(name, facts))
+            })
+    }
+
+    /// All accepted names, each with its option.
+    private static var names: [(name: String, facts: OptionFacts)] {
+        acceptedNames.withLock { known in
+            if let names = known[Command.verb] { return names }
+            let names = Options.all.map(\.facts).filter { $0.isKnown(to: Command.verb) }.flatMap { facts in
+                ([facts.name] + facts.otherNames).map { (name: $0, facts: facts) }
+            }
+            known[Command.verb] = names
+            return names
+        }
+    }
+
+    private static func argument(_ name: String, _ facts: OptionFacts) -> Any {
+        let isShown = name == facts.name && facts.verbs.contains(Command.verb)
+        let isRare = facts.rareVerbs.contains(Command.verb) && !writesCompletions
+        let help = ArgumentHelp(
+            facts.help(for: Command.verb), valueName: facts.valueName,
+            visibility: !isShown ? .private : isRare ? .hidden : .default)
+        let names: NameSpecification =
+            name.count == 1 ? .customShort(Character(name)) : .customLong(name)
+        if facts.isFlag { return Flag(wrappedValue: false, name: names, help: help) }
+        return Option<[String]>(
+            wrappedValue: [], name: names, parsing: facts.takesHyphens ? .unconditionalSingleValue : .singleValue,
+            help: help, completion: facts.completion)
+    }
+}
+
+/// Whether the command writes a completion script, from which ArgumentParser would leave out hidden options.
+private var writesCompletions: Bool {
+    console.commandLine.dropFirst().first?.hasPrefix("--generate-completion") == true
+}
+
+/// The values of `VerbArguments.names`, stored because ArgumentParser asks for them dozens of times.
+private let acceptedNames = Locked<[Verb: [(name: String, facts: OptionFacts)]]>([:])
+
+/// The name of an option, as the key under which ArgumentParser stores its value.
+private struct OptionKey: CodingKey {
+    let stringValue: String
+    var intValue: Int? { nil }
+
+    init(_ name: String) { stringValue = name }
+    init?(stringValue: String) { self.init(stringValue) }
+    init?(intValue: Int) { nil }
+}
+
+extension OptionFacts {
+    /// The completions for the option: the accepted values, file names, or names such as those of algorithms.
+    /// Nil if there are none.
+    fileprivate var completion: CompletionKind? {
+        if !choices.isEmpty { return .list(choices) }
+        if valueName == "file" { return .file() }
+        switch name {
+        case Options.run.algorithm.facts.name: return .list(Algorithm.builtIn.map { $0.facts.name })
+        case Options.exchange.codec.facts.name: return .list(CodecFacts.all.map(\.name))
+        case Options.tools.pattern.facts.name: return .list(Pattern.allCases.map(\.rawValue))
+        case Options.exchange.collective.facts.name:
+            let names = AllReduceAlgorithm.allCases.map(\.rawValue) + CompressedCollective.allCases.map(\.rawValue)
+            return .list(Set(names).sorted())
+        case Options.data.format.facts.name: return .list(DataFormat.allCases.map(\.rawValue))
+        case Options.model.objective.facts.name: return .list(SparseLoss.allCases.map(\.rawValue))
+        case Options.run.placement.facts.name:
+            return .list([PlacementPolicy.physicalFirst, .compact, .scatter, .none].map(\.description))
+        default: return nil
+        }
+    }
+}
+
+extension String {
+    /// This help text with a heading above the options of each section.
+    var withSections: String {
+        var lines: [Substring] = []
+        var heading = "OPTIONS"
+        for line in split(separator: "\n", omittingEmptySubsequences: false) {
+            if line == "OPTIONS:" { continue }
+            if let name = line.prefixMatch(of: /\ \ -+([\w-]+)/)?.output.1 {
+                let title = Options.sections.first { $0.options.contains { $0.facts.name == name } }?.title ?? "Options"
+                if title.uppercased() != heading || !lines.contains("\(heading):") {
+                    if lines.last?.isEmpty == false { lines.append("") }
+                    heading = title.uppercased()
+                    lines.append("\(heading):")
+                }
+            }
+            lines.append(line)
+        }
+        return lines.joined(separator: "\n")
+    }
+}

@@ -1,0 +1,59 @@
+// `relaxed predict` with a matrix factorisation predicts ratings, or lists the best items for each user. It runs on the
+// main thread.
+
+import CommandLoops
+import CommandOptions
+import Datasets
+import Objectives
+import Platform
+import Reporting
+
+extension PredictCommand {
+    func predict(_ input: DataInput, by model: RatingsModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction
+    {
+        let data = try read(input, for: model, plan, team)
+        let evaluation =
+            data.hasValues
+            ? try RatingsEvaluator(data: data, shape: model.shape).evaluate(model.parameters.span, team: team) : nil
+        let predictions = model.predictions(for: data)
+        if let note = model.scaleNote(on: predictions) { given.note(note) }
+        let lines = given.out == nil ? "" : PredictionForm.lines(ratings: predictions)
+        return Prediction(
+            rows: data.rowCount, lossName: "squared loss", evaluation: evaluation, unknown: data.unknown, lines: lines)
+    }
+
+    /// Lists the `count` items with the highest predicted ratings for each user, without those that the user has rated
+    /// in `input`. Prints a table, or with `--out` writes lines with user, item and rating, separated by tabs.
+    func list(
+        _ count: Int, of input: DataInput, by model: RatingsModel, _ plan: DataPlan, _ output: OutputPlan,
+        _ team: WorkerTeam
+    ) throws {
+        guard count >= 1 else {
+            throw InputError(at: "\(Options.tools.top)", found: "\(count)", expected: "at least 1")
+        }
+        let data = try read(input, for: model, plan, team)
+        let user = try given.user.map { user throws(InputError) in
+            if let number = model.users.number(of: user) { return number }
+            throw InputError(
+                at: "\(Options.tools.user)", found: user.printable, expected: "a user of the training data")
+        }
+        let best = Recommendations(count, by: model, without: data, for: user)
+        if let out = given.out {
+            try AtomicFile.write(best.lines, to: console.file(out), option: "\(Options.output.out)")
+        } else {
+            output.show(best.table.rendered())
+        }
+        try output.writeJSON(best)
+    }
+
+    private func read(
+        _ input: DataInput, for model: RatingsModel, _ plan: DataPlan, _ team: WorkerTeam
+    ) throws(InputError) -> RatingsDataset {
+        if let write = given.write, write != PredictionForm.labels.rawValue {
+            throw InputError(at: "\(Options.tools.write) \(write)", "cannot be used with a model of ratings")
+        }
+        var options = plan.ratingOptions(needsRatings: false)
+        options.like = (model.users, model.items)
+        return try RatingsReader(team: team, options: options).read(input).dataset
+    }
+}

@@ -1,0 +1,26 @@
+// Connects the command to the standard streams and the signals of this process. The main thread uses it.
+
+// `stdout` is a mutable variable of the C library. This program never assigns it.
+@unsafe @preconcurrency import Glibc
+import Platform
+import Training
+
+/// The console of a command that has the process to itself.
+struct ProcessConsole: Console {
+    var commandLine: [String] { CommandLine.arguments }
+
+    func file(_ path: String) -> String { path }
+
+    func show(_ text: String) { print(text, terminator: "") }
+
+    func flush() -> Int32? { unsafe fflush(stdout) == 0 && ferror(stdout) == 0 ? nil : errno }
+
+    func say(_ text: String) {
+        // If standard error is closed, there is no way to report that.
+        try? AtomicFile.write(text, to: "/dev/stderr")
+    }
+
+    func stopRequest() -> StopRequest { Interruption.stopRequest() }
+
+    func outlivesReader(_ continues: Bool) { signal(SIGPIPE, continues ? SIG_IGN : SIG_DFL) }
+}

@@ -1,0 +1,118 @@
+// Starts and ends the group of processes of `--clock mpi`, and checks that they agree. The main thread uses it.
+
+import CommandOptions
+import FoundationEssentials
+import Glibc
+import MPILink
+import Messaging
+import Platform
+import Reporting
+
+/// The processes that run this command together. Process 0 prints and writes, and reports the errors of all.
+enum Processes {
+    private static let started = Locked<ProcessGroup?>(nil)
+
+    /// Nil without `--clock mpi`.
+    static var group: ProcessGroup? { started.withLock { $0 } }
+    /// Whether this is one of the processes after process 0.
+    static var isFollower: Bool { group?.isLeader == false }
+
+    /// Starts MPI if the command line asks for it. This comes before the words are parsed, so that only one process
+    /// reports a mistake in them.
+    static func start(ifAskedBy words: [String]) throws(InputError) {
+        guard isAsked(by: words) else { return }
+        let group = try ProcessGroup.overMPI()
+        started.withLock { $0 = group }
+        // Under the launcher of another MPI, each process would think that it is alone, and all would write the same files.
+        for name in ["OMPI_COMM_WORLD_SIZE", "PMI_SIZE"] where group.count == 1 {
+            guard let size = ProcessInfo.processInfo.environment[name].flatMap({ Int($0) }), size > 1 else { continue }
+            throw InputError(
+                at: "\(Options.clock.clock) mpi", found: "\(size) processes that cannot reach each other",
+                expected: "the mpirun of the MPI with which relaxed was built")
+        }
+    }
+
+    static func isAsked(by words: [String]) -> Bool {
+        let option = "\(Options.clock.clock)"
+        let verbs = Options.clock.clock.facts.verbs.map { $0.rawValue.split(separator: " ").map(String.init) }
+        let values = zip(words, words.dropFirst() + [""]).compactMap { word, next in
+            word == option ? next : word.hasPrefix(option + "=") ? String(word.dropFirst(option.count + 1)) : nil
+        }
+        return values.last == ClockKind.mpi.rawValue && verbs.contains { words.starts(with: $0) }
+            && Set(words).isDisjoint(with: ["-h", "--help", "--help-hidden"])
+    }
+
+    /// Waits until all processes have ended. `error` is the line that process 0 prints for this process.
+    static func end(error: String? = nil) { group?.close(error: error) }
+
+    // MARK: Agreement
+
+    /// Throws on all processes unless all have the same version, verb and options.
+    static func requireSameCommand(_ verb: Verb, _ given: GivenOptions) throws(InputError) {
+        try requireSame([("the version", "version \(RunEnvironment.version)"), ("the verb", "`\(verb.rawValue)`")])
+        try requireSame(sharedOptions(given))
+    }
+
+    /// Each option that affects other processes, as it was typed. Paths may differ between machines.
+    static func sharedOptions(_ given: GivenOptions) -> [(name: String, text: String)] {
+        let files = Options.files
+        let own = Options.output.options.map(\.facts) + [Options.run.placement.facts, files.modelOut.facts]
+        return given.all.filter { option, _ in !own.contains { $0.name == option.name } }.map { option, text in
+            ("\(option)", option.isFlag || option.valueName == "file" ? "\(option)" : "\(option) \(text)")
+        }
+    }
+
+    /// Throws on all processes unless all have the same facts.
+    static func requireSame(_ facts: [(name: String, text: String)]) throws(InputError) {
+        guard let group else { return }
+        var letter = Letter(facts.count)
+        for (name, text) in facts {
+            letter.add(text: name)
+            letter.add(text: text)
+        }
+        let all = try group.share(letter).map { letter in
+            var letter = letter
+            return (0..<letter.take(Int.self)).map { _ in (name: letter.takeText(), text: letter.takeText()) }
+        }
+        if let error = disagreement(all) { throw error }
+    }
+
+    /// The first difference between the facts of a process and those of process 0.
+    static func disagreement(_ all: [[(name: String, text: String)]]) -> InputError? {
+        for (process, facts) in all.enumerated() {
+            for name in (all[0] + facts).map(\.name) {
+                let texts = [facts, all[0]].map { $0.first { $0.name == name }?.text ?? "no \(name)" }
+                if texts[0] != texts[1] {
+                    return InputError(
+                        at: "process \(process)", found: texts[0], expected: "\(texts[1]), as in process 0")
+                }
+            }
+        }
+        return nil
+    }
+}
+
+extension GivenOptions {
+    /// Which process runs which ranks; nil without `--clock mpi`.
+    var processes: RankLayout? {
+        guard clockKind == .mpi else { return nil }
+        return Processes.group.map { RankLayout($0, ranksPerProcess: self.ranksPerProcess ?? 1) }
+    }
+
+    /// Threads for this process's ranks in a run of `count` ranks. Nil if it has none.
+    func team(ranks count: Int) throws(InputError) -> WorkerTeam? {
+        let own = processes?.ranks(among: count).count ?? count
+        return own == 0 ? nil : try WorkerTeam(placement: place(workers: own).placement)
+    }
+}
+
+extension RankLayout {
+    /// Says if this process has fewer CPUs than busy threads; nil otherwise.
+    var bindingNote: String? {
+        let cpus = Affinity.processCPUCount
+        guard cpus <= ranksPerProcess else { return nil }
+        let isBound = cpus < sysconf(Int32(_SC_NPROCESSORS_ONLN))
+        return "process 0 has \(Quantity.plural(cpus, "CPU")) for \(Quantity.plural(ranksPerProcess, "rank")) and a "
+            + "polling thread, so they take turns" + (isBound ? "; try mpirun --bind-to none" : "")
+    }
+}

@@ -1,0 +1,109 @@
+// The part of `train` and `staleness` that only runs with `--clock mpi`. The main thread of each process uses it.
+
+import CommandOptions
+import Datasets
+import Glibc
+import Measurement
+import Messaging
+import Platform
+import Reporting
+import Training
+
+extension TrainingSession {
+    /// Throws on all processes unless their rows fit together. Returns each process's rows if it has a file of its own.
+    static func compare(_ rows: any TrainingRows, _ plan: DataPlan) throws(InputError) -> [ProblemSummary.Rows]? {
+        guard let group = plan.given.processes?.group else { return nil }
+        let (problem, train) = (rows.problem, rows.problem.summary.train)
+        let model = (
+            "model", "a model of \(Quantity.plural(problem.parameterCount, "parameter")) (\(problem.summary.objective))"
+        )
+        guard plan.hasOwnFile else {
+            let checksum = String(problem.dataChecksum, radix: 16)
+            let data = "data with \(Quantity.plural(train.rows, "row")) and the checksum \(checksum)"
+            try Processes.requireSame([("data", data), model])
+            return nil
+        }
+        try Processes.requireSame([model])
+        return try group.share(Letter((train.rows, train.nonzeros))).map {
+            let (rows, nonzeros) = $0.first((Int, Int).self)
+            return ProblemSummary.Rows(name: train.name, rows: rows, features: train.features, nonzeros: nonzeros)
+        }
+    }
+
+    /// The default number of workers: as many as fit into the processes next to the servers of the algorithms.
+    func mostWorkers(in layout: RankLayout) throws -> Int {
+        func ranks(workers: Int) throws -> Int {
+            try plan.jobs(on: format, workers: workers).map {
+                try TrainingRun.rankCount(problem: rows.problem, workers: workers, options: $0.options) ?? workers
+            }.max() ?? workers
+        }
+        let all = layout.capacity
+        // Some algorithms refuse N = `all` but accept N - 1, which they need anyway because of their server.
+        if all > 1, (try? ranks(workers: all - 1)) == all { return all - 1 }
+        return max(1, all - max(0, try ranks(workers: all) - all))
+    }
+
+    /// Notes for process 0 about runs with up to `workers` workers.
+    func processNotes(workers: Int) -> [String] {
+        guard let layout = plan.given.processes else { return [] }
+        var notes = [layout.bindingNote].compactMap(\.self)
+        let used = layout.process(of: workers - 1) + 1
+        if files != nil, used < layout.group.count {
+            let last = layout.group.count - 1
+            notes.append(
+                "no worker runs in "
+                    + (used == last
+                        ? "process \(last), so its file is" : "processes \(used) to \(last), so their files are")
+                    + " not used")
+        }
+        return notes
+    }
+
+    /// A line on the processes, for the head of the output.
+    func processLine(workers: Int) -> String {
+        guard let layout = plan.given.processes else { return "" }
+        let count = layout.group.count
+        let all = files.map { $0.prefix(layout.process(of: workers - 1) + 1).reduce(0) { $0 + $1.rows } }
+        return "mpi    \(Quantity.plural(workers, "worker")) in \(count) process\(count == 1 ? "" : "es")"
+            + (all.map { "; their files have \(Quantity.grouped($0)) rows in all" } ?? "") + "\n"
+    }
+
+    /// Takes part in each run that process 0 begins, until it ends. Only for the other processes.
+    func follow(team: WorkerTeam) throws {
+        guard let group = Processes.group else { return }
+        let stop = console.stopRequest()
+        var known: [TrainingJob] = []
+        // If this fails, process 0 has ended, or it reports the error.
+        while let letter = try? group.receive(from: 0) {
+            let (workers, index) = letter.first((Int, Int).self)
+            if known.first?.workers != workers { known = try jobs(workers: workers, evaluators: team.count) }
+            try known[index].prepared(in: self, team: team, stop: stop).follow()
+        }
+    }
+
+    /// Returns a function that saves the records so far to `--json` after each evaluation, because one failed process
+    /// ends all others at once. Nil with a single process, and unless that is an ordinary file.
+    func checkpoint(_ environment: RunEnvironment, after earlier: [RunRecord], isList: Bool) -> ((RunRecord) -> Void)? {
+        guard plan.given.processes != nil, let json = plan.given.json, !OutputTargets.isStandardOutput(json) else {
+            return nil
+        }
+        var file = stat()
+        guard unsafe stat(json, &file) != 0 || file.st_mode & S_IFMT == S_IFREG else { return nil }
+        return { record in
+            // Each write has all points and all earlier runs. So writing may take at most 0.2 s plus a tenth of the
+            // time; beyond that, evaluations are skipped.
+            let start = monotonicNanoseconds()
+            guard
+                checkpoints.withLock({ $0.spentNanoseconds <= 200_000_000 + (monotonicNanoseconds() - $0.since) / 10 })
+            else {
+                return
+            }
+            // If this fails, so does the last write, which reports the error.
+            try? RunRecords(earlier + [record], isList: isList).write(environment, to: json)
+            checkpoints.withLock { $0.spentNanoseconds += monotonicNanoseconds() - start }
+        }
+    }
+}
+
+/// When the first record was saved during a run, and the nanoseconds that all such writes have taken.
+private let checkpoints = Locked((since: monotonicNanoseconds(), spentNanoseconds: UInt64(0)))

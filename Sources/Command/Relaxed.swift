@@ -1,0 +1,169 @@
+// Runs the verb of a command line on the main thread, and turns its errors into one line and an exit code.
+// Each verb has a folder; the folder Plan turns options into checked plans.
+
+import ArgumentParser
+import CommandOptions
+import Glibc
+import Objectives
+import Platform
+import Reporting
+
+/// Runs the command line of this process, and ends the process. The caller must have checked the processor.
+package func runCommandLine() -> Never {
+    // If a file exceeds the size limit, the write then fails with an error message, and the signal does not kill the
+    // process.
+    signal(SIGXFSZ, SIG_IGN)
+    Interruption.endAtOnce()
+    exit(Relaxed.run(on: ProcessConsole()))
+}
+
+struct Relaxed: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "relaxed", abstract: "Train with asynchronous SGD, and measure how stale its gradients are.",
+        version: RunEnvironment.version,
+        subcommands: [
+            StalenessCommand.self, TrainCommand.self, PredictCommand.self, AdviseCommand.self, TheoryCommand.self,
+            SimulateCommand.self, TopologyCommand.self, BenchCommand.self, ReportCommand.self, AlgorithmsCommand.self,
+            CodecsCommand.self, DataCommand.self, MachineCommand.self,
+        ])
+
+    /// Runs the console's command line. Returns the exit code: 0 for success, 1 if the run failed, 2 for unusable
+    /// arguments or input. For any other exit code the verb throws `ExitCode`.
+    static func run(on console: any Console) -> Int32 {
+        boundConsole.withValue(console) { run(Array(console.commandLine.dropFirst())) }
+    }
+
+    private static func run(_ words: [String]) -> Int32 {
+        var command: any ParsableCommand
+        do {
+            // This ends the threads of BLAS, because they would disturb measurements. An error does not matter here:
+            // verbs that need BLAS report it.
+            try? MatrixProducts.prepare()
+            try Processes.start(ifAskedBy: words)
+            command = try self.command(words)
+            if let command = command as? any VerbCommand { try command.requireSameInAllProcesses() }
+        } catch {
+            return end(error, code: 2, words)
+        }
+        do {
+            try command.run()
+        } catch {
+            return end(error, code: code(of: error), words)
+        }
+        Processes.end()
+        // Some output may still be in a buffer, and writing it can fail.
+        if console.flush() == nil { return 0 }
+        say("error: standard output could not be written")
+        return 1
+    }
+
+    /// The exit code for an error that a running verb threw: 2 for unusable input, otherwise 1.
+    static func code(of error: any Error) -> Int32 { error is InputError || error is ValidationError ? 2 : 1 }
+
+    /// Returns the verb with its options. Throws if the arguments are invalid, before the verb reads any file.
+    static func command(_ words: [String]) throws -> any ParsableCommand {
+        try checkVerb(words)
+        let command = try parseAsRoot(words)
+        try (command as? any VerbCommand)?.check()
+        if (command as? any VerbCommand)?.given.algorithm == "help", words.first != "bench" {
+            return try parseAsRoot(["algorithms"])
+        }
+        return command
+    }
+
+    /// The type of the command that these words name, such as `bench` and `codecs`; nil if there is none.
+    static func type(of words: [String]) -> (any ParsableCommand.Type)? {
+        words.reduce(Self.self) { type, word in
+            type?.configuration.subcommands.first { $0.configuration.commandName == word }
+        }
+    }
+
+    /// Throws if a word in the place of a verb is not a verb.
+    private static func checkVerb(_ arguments: some Sequence<String>) throws(InputError) {
+        var verbs = configuration.subcommands.map { $0.configuration }
+        var path = ["relaxed"]
+        for word in arguments {
+            // ArgumentParser handles `relaxed help VERB`.
+            if verbs.isEmpty || word.hasPrefix("-") || path.count == 1 && word == "help" { return }
+            guard let verb = verbs.first(where: { $0.commandName == word }) else {
+                throw InputError(
+                    at: path.joined(separator: " "), unknown: word, expected: verbs.compactMap(\.commandName),
+                    as: "a verb: ")
+            }
+            verbs = verb.subcommands.map { $0.configuration }
+            path.append(word)
+        }
+    }
+
+    /// Prints a line to standard error, to keep it out of tables and JSON. The line may quote text from files, which is
+    /// escaped.
+    static func say(_ line: String) { console.say(line.printable + "\n") }
+
+    /// Reports the error, and returns the exit code.
+    private static func end(_ error: any Error, code: Int32, _ words: [String]) -> Int32 {
+        if let own = error as? ExitCode {
+            Processes.end()
+            return own.rawValue
+        }
+        // ArgumentParser also throws to print the help or the version.
+        if exitCode(for: error) == .success {
+            let text = fullMessage(for: error)
+            if !Processes.isFollower { console.show((text.contains("USAGE: ") ? text.withSections : text) + "\n") }
+            Processes.end()
+            return 0
+        }
+        let line = line(of: error, in: words)
+        if !Processes.isFollower { say("error: \(line)") }
+        Processes.end(error: line)
+        // mpirun returns the first exit code that is not 0, and kills the processes that have not ended by then.
+        return Processes.isFollower ? 0 : code
+    }
+
+    static func say(_ error: any Error) { say("error: \(line(of: error))") }
+
+    /// Maps the location in a `Platform` error to the matching option. That module does not know the options.
+    private static let optionsByPlace = [
+        "the placement": Options.run.placement.facts, "the number of workers": Options.run.workers.facts,
+        "the described machine": Options.tools.machineRoot.facts,
+    ]
+
+    /// The message of an error, in one line. `words` are the arguments of the command, to suggest a better option for
+    /// an unknown one.
+    static func line(of error: any Error, in words: [String] = []) -> String {
+        var error = error
+        if let input = error as? InputError, let option = optionsByPlace[input.place] {
+            error = InputError(at: option.description, found: input.found, expected: input.expected)
+        }
+        let text = message(for: error).split(whereSeparator: \.isNewline).joined(separator: " ")
+        return UnknownOption(text, in: words)?.answer ?? text
+    }
+}
+
+/// An unknown option that ArgumentParser refused.
+struct UnknownOption {
+    private let typed: String
+    private let verb: Verb
+
+    /// Nil if `message` is not about an unknown option. `words` are the words of the command line.
+    init?(_ message: String, in words: [String]) {
+        guard let found = message.prefixMatch(of: /Unknown option '(-+[^' ]+)'/),
+            let verb = Verb.allCases.last(where: {
+                words.starts(with: $0.rawValue.split(separator: " ").map(String.init))
+            })
+        else { return nil }
+        (typed, self.verb) = (String(found.output.1), verb)
+    }
+
+    /// An error text that suggests an option with this meaning, or else lists the verbs that have the option. Nil if
+    /// there is neither.
+    var answer: String? {
+        let name = String(typed.drop { $0 == "-" })
+        let meant = Options.all.map(\.facts).filter { $0.verbs.contains(verb) && $0.soughtAs.contains(name) }
+        if !meant.isEmpty {
+            return "Unknown option '\(typed)'. Did you mean \(meant.map(\.description).listed("or"))?"
+        }
+        guard let option = Options.named(name) else { return nil }
+        let verbs = Verb.allCases.filter(option.verbs.contains).map(\.rawValue)
+        return "Unknown option '\(typed)' for relaxed \(verb.rawValue); it is for \(verbs.listed("and"))"
+    }
+}

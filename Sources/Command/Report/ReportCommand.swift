@@ -1,0 +1,49 @@
+// `relaxed report` draws the figures of records, as one HTML page or a single file. It runs on the main thread.
+
+import ArgumentParser
+import CommandOptions
+import Platform
+import Reporting
+
+struct ReportCommand: VerbCommand {
+    static let verb = Verb.report
+    static let configuration = described(
+        "Draw records as one HTML page, or a single figure as a file.", usage: "RECORD... [OPTIONS]",
+        more: """
+            The page opens without a network connection. The name of the --out file selects the format of a single \
+            figure: .svg, .pdf, .png or .csv. Drawing needs gnuplot.
+            """)
+
+    @Argument(
+        help: .init(
+            "JSON files from train, staleness, bench or simulate; - is standard input.",
+            valueName: "record"))
+    var records: [String]
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    func run() throws {
+        let (figure, theme) = (given.figure, given.theme.flatMap(FigureTheme.init))
+        let out = given.out ?? (figure == nil ? "report.html" : "-")
+        let place = "\(Options.output.out) \(out)"
+        try AtomicFile.check(out, option: "\(Options.output.out)")
+        let file = try figure.map { _ throws(InputError) in try FigureFile(out) }
+        if figure == nil, out != "-", FigureFile(named: out) != nil {
+            throw InputError(
+                at: place, found: "the file name of a figure, but the page is HTML",
+                expected: "a name such as report.html, or \(Options.tools.figure) to draw a single figure")
+        }
+        if let same = records.first(where: { $0 != "-" && $0 == out }) {
+            throw InputError(at: place, found: "the record \(same)", expected: "another file")
+        }
+        let figures = try ReportFigures(
+            try records.map { path throws(InputError) in try StoredRecord(readingFrom: path) })
+        if let figure, let file {
+            try file.write(figures.figure(named: figure, at: "\(Options.tools.figure)"), theme: theme ?? .light)
+        } else {
+            try AtomicFile.write(
+                figures.page(theme: theme, targetLoss: given.targetLoss), to: console.file(out),
+                option: "\(Options.output.out)")
+        }
+    }
+}

@@ -1,0 +1,261 @@
+// `relaxed simulate` sends messages through the switch model in virtual time. It runs on the main thread.
+
+import ArgumentParser
+import CommandLoops
+import CommandOptions
+import Platform
+import Reporting
+import SwitchModel
+
+struct SimulateCommand: VerbCommand {
+    static let verb = Verb.simulate
+    static let configuration = described(
+        "Simulate messages on the modelled network, and show when each one travels.",
+        usage: "--pattern NAME --workers N --megabytes S [OPTIONS]", "--events FILE [OPTIONS]",
+        more: """
+            Nothing is trained. The network is the switch model of section 1.3. The makespan is the total time: for \
+            parameter-server, until all workers have the final model; for asgd, from the first pull to the last push.
+            """)
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    func run() throws {
+        let cost = try given.networkCost()
+        let output = try OutputPlan(given, inputs: [given.events])
+        if let name = given.pattern, let exchange = try CompoundExchange.named(name, given, over: cost) {
+            try simulate(exchange, name: name, over: cost, output)
+        } else if let pattern = given.pattern {
+            try simulate(pattern: pattern, over: cost, output)
+        } else if let events = given.events {
+            try simulate(events: events, over: cost, output)
+        } else {
+            throw InputError(at: "relaxed simulate", "needs \(Options.tools.pattern) or \(Options.tools.events)")
+        }
+    }
+
+    private var compression: Double { given.compression ?? 1 }
+
+    private func simulate(pattern name: String, over cost: NetworkCost, _ output: OutputPlan) throws {
+        let tools = Options.tools
+        guard let pattern = Pattern(rawValue: name) else {
+            throw InputError(
+                at: "\(tools.pattern)", unknown: name,
+                expected: Pattern.allCases.map(\.rawValue) + CompoundExchange.names)
+        }
+        guard let workers = try given.workerCount(in: 1...EventFile.maximumRanks), let megabytes = given.megabytes
+        else {
+            throw InputError(at: "\(tools.pattern)", "needs \(Options.run.workers) and \(tools.megabytes)")
+        }
+        let computing: [Pattern] = [.asgd, .parameterServer]
+        let computes = computing.contains(pattern)
+        for (option, users) in [
+            (Options.clock.compute.facts, computing), (tools.updates.facts, computing), (tools.servers.facts, [.asgd]),
+            (tools.pipelined.facts, [.asgd]),
+        ] where given.has(option) && !users.contains(pattern) {
+            throw InputError(
+                at: option.description,
+                "cannot be combined with \(tools.pattern) \(name); it is for \(users.map(\.rawValue).listed("and"))")
+        }
+        let computeSeconds = given.compute ?? 0
+        let updates = given.updates ?? workers
+
+        if pattern == .parameterServer {
+            try require(
+                updates.isMultiple(of: workers), "\(tools.updates)", updates,
+                "a multiple of \(Options.run.workers) \(workers)")
+        }
+
+        let travelling = megabytes / compression
+        let loads = pattern == .asgd ? try serverLoads(megabytes: travelling) : nil
+        let count =
+            (loads?.megabytes.count ?? 1)
+            * (computes ? 2 * updates : pattern.messageCount(workers: workers, updates: updates))
+        let isKept = try keeps(messages: count)
+        func timeline(_ programs: some RankPrograms) -> Timeline {
+            run(programs, messages: count, over: cost, isKept: isKept, output)
+        }
+        let found =
+            if let loads {
+                timeline(loads.programs(workers: workers, updates: updates) { _, _ in computeSeconds })
+            } else if pattern == .parameterServer {
+                timeline(
+                    ServerIterations(
+                        workers: workers, megabytes: travelling, iterations: updates / workers,
+                        computeSeconds: computeSeconds))
+            } else { timeline(PatternPrograms(pattern, workers: workers, megabytes: travelling)) }
+        let uniform =
+            loads.map {
+                $0.closedForm(workers: workers, over: cost, updates: updates, computeSeconds: computeSeconds)
+            }
+            ?? pattern.closedForm(
+                workers: workers, megabytes: travelling, over: cost, updates: updates, computeSeconds: computeSeconds)
+        let closed = cost.links == nil ? uniform : nil
+        let record: JSONObject = [
+            "pattern": pattern, "workers": workers, "megabytes": megabytes, "predicted": closed?.seconds,
+            "formula": closed?.formula, "computeSeconds": computes ? computeSeconds : nil,
+            "updates": computes ? updates : nil,
+        ]
+        let title = "\(name), \(Quantity.plural(workers, "worker")), \(Quantity.plain(megabytes)) MB"
+        try drawMachines(of: found, title: title, workers: workers)
+        try write(found, record, closed, output, title: title, isKept: isKept) {
+            $0 >= workers ? "server \($0)" : "rank \($0)"
+        }
+    }
+
+    private func simulate(_ exchange: CompoundExchange, name: String, over cost: NetworkCost, _ output: OutputPlan)
+        throws
+    {
+        let isKept = try keeps(messages: exchange.messageCount)
+        let programs = exchange.programs()
+        let found = run(programs, messages: exchange.messageCount, over: cost, isKept: isKept, output)
+        let (json, remarks) = exchange.findings()
+        let record = json.merging([
+            "pattern": name, "workers": exchange.workers, "predicted": exchange.closed?.seconds,
+            "formula": exchange.closed?.formula,
+        ])
+        let title = "\(name), \(exchange.workers) workers, \(exchange.size)"
+        try drawMachines(of: found, title: title, workers: exchange.workers)
+        try write(found, record, exchange.closed, output, title: title, remarks: remarks, isKept: isKept) {
+            $0 >= exchange.workers ? "server \($0)" : "rank \($0)"
+        }
+    }
+
+    /// Whether the individual messages are stored. Throws if there are too many to simulate or to store.
+    private func keeps(messages count: Int) throws(InputError) -> Bool {
+        try require(
+            count <= Self.mostMessages, "simulate", "\(count) messages",
+            "at most \(Quantity.grouped(Self.mostMessages))")
+        let isKept = given.summary == nil && (isDrawn || count <= Self.mostInText)
+        if isKept { try requireMemory(messages: count) }
+        return isKept
+    }
+
+    private func run(
+        _ programs: some RankPrograms, messages count: Int, over cost: NetworkCost, isKept: Bool, _ output: OutputPlan
+    ) -> Timeline {
+        var progress = ProgressLine(isQuiet: output.isQuiet)
+        return Timeline(running: programs, cost: cost, keepingPassages: isKept) { messages in
+            progress.update(.init(label: "messages", fraction: Double(messages) / Double(count)))
+        }
+    }
+
+    /// The sizes of the servers' chunks for asgd, and how many gradients a worker may have in flight.
+    private func serverLoads(megabytes: Double) throws(InputError) -> ServerLoads {
+        let pipelined = given.pipelined ?? 1
+        guard let servers = given.servers else { return ServerLoads(megabytes: [megabytes], pipelined: pipelined) }
+        let numbers = servers.split(separator: ":", omittingEmptySubsequences: false).map { Int($0) }
+        let isCount = numbers.count == 1
+        guard numbers.allSatisfy({ (1...(isCount ? 1_024 : 1_000_000)).contains($0 ?? 0) }), numbers.count <= 1_024
+        else {
+            throw InputError(
+                at: "\(Options.tools.servers)", found: "\"\(servers)\"", expected: "1 to 1024, or sizes such as 4:2:1:1"
+            )
+        }
+        let sizes = isCount ? Array(repeating: 1, count: numbers[0]!) : numbers.map { $0! }
+        let whole = Double(sizes.reduce(0, +))
+        return ServerLoads(megabytes: sizes.map { megabytes * Double($0) / whole }, pipelined: pipelined)
+    }
+
+    private func simulate(events path: String, over cost: NetworkCost, _ output: OutputPlan) throws {
+        let postings = try EventFile.read(path).compressed(by: compression)
+        try requireMemory(messages: postings.count)
+        let ranks = postings.rankCount
+        let timeline = Timeline(of: postings, ranks: ranks, cost: cost)
+        let title = Quantity.plural(postings.count, "event")
+        try drawMachines(of: timeline, title: title, workers: ranks)
+        try write(timeline, [:], nil, output, title: title, isKept: true) { "rank \($0)" }
+    }
+
+    /// Writes the figure of --figure, if there is one.
+    private func drawMachines(of timeline: Timeline, title: String, workers: Int) throws {
+        guard let path = try given.file(ofFigure: "machines") else { return }
+        guard path == "-" || path.lowercased().hasSuffix(".svg") else {
+            throw InputError(at: "\(Options.output.out)", found: path, expected: "a name that ends in .svg")
+        }
+        try AtomicFile.write(
+            timeline.machinesSVG(title: title, workers: workers), to: console.file(path),
+            option: "\(Options.output.out)")
+    }
+
+    /// The largest number of messages that can be simulated. That already takes minutes.
+    static let mostMessages = 1_000_000_000
+
+    /// The largest number of messages for which a timeline is printed. With more, it would be unreadable.
+    private static let mostInText = 100_000
+    /// The number of ranks whose ports fit on a screen.
+    private static let shownRanks = 7
+
+    /// Throws if the messages do not fit into memory. Otherwise the process would crash or be killed by the kernel.
+    private func requireMemory(messages: Int) throws(InputError) {
+        // Growing and sorting the array takes up to three times the size of the messages. A drawing has up to four
+        // segments per message.
+        let bytes = 3 * MemoryLayout<Passage>.stride + (given.svg != nil || given.trace != nil ? 3 * 4 * 40 : 0)
+        guard let available = availableMemoryBytes(), messages > available / bytes else { return }
+        throw InputError(
+            at: "simulate", found: "\(messages) messages, which take about \((messages * bytes) >> 20) MiB of memory",
+            expected: "at most \(available >> 20) MiB, the free memory"
+                + (given.pattern == nil ? "" : ", or \(Options.tools.summary), which does not store messages"))
+    }
+
+    /// Whether a file needs the individual messages.
+    private var isDrawn: Bool { given.json != nil || given.svg != nil || given.trace != nil || given.figure != nil }
+
+    /// Prints the results and writes the files. `record` has the JSON keys that only patterns have, and `closed` is the
+    /// closed form of the makespan.
+    private func write(
+        _ timeline: Timeline, _ record: JSONObject, _ closed: ClosedForm?, _ output: OutputPlan, title: String,
+        remarks: String = "", isKept: Bool, rank name: (Int) -> String
+    ) throws {
+        guard timeline.makespan.isFinite else {
+            throw InputError(at: "simulate", found: "times beyond 1e308 seconds", expected: "smaller messages or times")
+        }
+        let text = lines(on: timeline, closed, title: title)
+        output.show((output.isDetailed ? text : text.wrapped()) + remarks)
+        if isKept, given.summary == nil, timeline.messageCount <= Self.mostInText {
+            output.show(
+                "\n"
+                    + (output.isDetailed
+                        ? timeline.lanes(rank: name)
+                        : timeline.lanes(
+                            width: Terminal.shortWidth,
+                            maximumRanks: remarks.isEmpty ? Self.shownRanks : Self.shownRanks / 2, rank: name)))
+            if (1...(output.isDetailed ? 40 : 8)).contains(timeline.messageCount) {
+                output.show("\n" + timeline.table())
+            }
+        }
+        let head = title + ": makespan " + Quantity.plain(timeline.makespan) + " s"
+        try output.write(timeline, title: head, rank: name)
+        guard let json = given.json.map(console.file) else { return }
+        let shared: JSONObject = [
+            "latencySeconds": timeline.cost.latencySeconds, "secondsPerMegabyte": timeline.cost.secondsPerMegabyte,
+            "ports": timeline.cost.ports, "compression": compression, "ranks": timeline.ranks,
+            "messages": timeline.messageCount, "makespan": timeline.makespan, "links": timeline.cost.links?.lines,
+        ]
+        // The record has no date, so that the same arguments give the same bytes.
+        let environment = console.environment(seed: nil, isReproducible: true)
+        let all = HeadedRecord(environment: environment, body: shared.merging(record))
+        if given.summary != nil {
+            try JSONOutput.write(all, to: json)
+        } else {
+            try timeline.writeJSON(head: all, to: json)
+        }
+    }
+
+    /// The lines above the timeline, each with a newline at its end.
+    private func lines(on timeline: Timeline, _ closed: ClosedForm?, title: String) -> String {
+        let (cost, messages) = (timeline.cost, timeline.messageCount)
+        let uniform =
+            "t_latency \(Quantity.seconds(cost.latencySeconds)), t_transfer \(Quantity.seconds(cost.secondsPerMegabyte)) per MB"
+        return title + (compression == 1 ? "" : " compressed \(Quantity.plain(compression)) times")
+            + "; \(cost.links == nil ? uniform : cost.summary), ports \(cost.ports.rawValue)\n"
+            + "makespan \(Quantity.plain(timeline.makespan, digits: 10)) s, "
+            + "\(Quantity.grouped(messages)) \(messages == 1 ? "message" : "messages")\n"
+            + (closed.map { "closed form \(Quantity.plain($0.seconds, digits: 10)) s = \($0.formula)\n" } ?? "")
+    }
+
+    private func require(
+        _ condition: Bool, _ option: String, _ found: some CustomStringConvertible, _ expected: String
+    ) throws(InputError) {
+        if !condition { throw InputError(at: option, found: "\(found)", expected: expected) }
+    }
+}

@@ -1,0 +1,98 @@
+// `relaxed theory` prints the constants of a problem, and the step sizes, iterations and times that the book's theorems
+// give for it. These are Tables 1.1 and 1.2 with numbers. It runs on the main thread.
+
+import ArgumentParser
+import CommandOptions
+import Datasets
+import Measurement
+import Messaging
+import Objectives
+import Platform
+import Reporting
+import SwitchModel
+import Theory
+import Training
+
+struct TheoryCommand: VerbCommand {
+    static let verb = Verb.theory
+    static let configuration = described(
+        "Measure L, sigma and varsigma of a problem, and apply the book's theorems.", usage: "[DATA] [OPTIONS]",
+        more: """
+            It measures the constants at the start and at the end of a gradient descent, and uses the \
+            larger value. The iterations are an upper bound: training usually needs far fewer.
+            """)
+
+    @Argument(help: .init("Data in any format that `relaxed train` reads. Default: flights.", valueName: "data"))
+    var data: String?
+
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    func run() throws {
+        let standard =
+            given.vectorSizes == nil
+            ? "gd,sgd,gradient-aggregation,csgd,ec-sgd,asgd,dsgd"
+            : Implementation.allCases.map(\.rawValue).joined(separator: ",")
+        let algorithms = try Algorithm.list(parsing: given.algorithm ?? standard)
+        try check(algorithms)
+        let workers = try given.workerCount(in: 1...4_096) ?? 8
+        let partitioning = try given.partition.map { text throws(InputError) in try Partitioning(parsing: text) }
+        let (epochs, seed) = (given.epochs ?? 5, given.seed ?? 1)
+        let plan = try DataPlan(given, path: data)
+        let output = try OutputPlan(given, inputs: plan.inputs)
+        let figure = try given.file(ofFigure: "descent").map { path throws(InputError) in try FigureFile(path) }
+        let cost = try given.networkCost()
+        let straggler = try given.stragglers(workers: workers, seed: seed)
+        let environment = console.environment(seed: seed)
+        let (rows, team) = try plan.readProblem(output)
+        // One asynchronous worker is SGD, which takes one row in each step.
+        let isSGD = workers == 1 && algorithms.contains { $0.facts.evaluates.countsUpdates }
+        let batchSize = try rows.batchSize(given.batchSize ?? (isSGD ? 1 : nil))
+        let problem = rows.problem
+        try given.checkNetwork(scale: IterationCost.largestScale(parameters: problem.parameterCount))
+        let survey = try ProblemSurvey(problem, team: team, seed: seed)
+        try figure?.write(Figure(DescentProfile(survey)))
+        let computeSeconds = try given.compute ?? survey.computeSeconds(batchSize: batchSize)
+
+        var forecasts = try algorithms.map { algorithm throws(InputError) in
+            var options = TrainingOptions(algorithm)
+            (options.epochs, options.batchSize, options.seed) = (epochs, batchSize, seed)
+            options.order = .shuffled
+            options.partitioning = partitioning
+            options.exchange = try given.exchangeOptions(of: algorithm, among: algorithms)
+            if algorithm.facts.options.contains(.clock) { options.clock.kind = .virtual(cost) }
+            options.clock.computeSeconds = computeSeconds
+            options.clock.straggler = straggler
+            try options.check()
+            return try survey.forecast(options, workers: workers)
+        }
+        let implementations = given.vectorSizes.map { ImplementationCosts($0, workers: workers, over: cost) }
+        for (index, line) in (implementations?.lines ?? []).enumerated() {
+            forecasts[index].secondsPerIteration = computeSeconds + line.seconds
+        }
+        let record = TheoryRecord(
+            forecasts: forecasts, givenAccuracy: given.accuracy, data: rows, cost: cost, workers: workers,
+            batchSize: batchSize, epochs: epochs, computeSeconds: computeSeconds,
+            computeWasMeasured: given.compute == nil, implementations: implementations)
+        output.show(output.isDetailed ? record.text : record.outline)
+        try output.writeJSON(record, environment)
+    }
+
+    private func check(_ algorithms: [Algorithm]) throws(InputError) {
+        if let accuracy = given.accuracy, accuracy < TheoryRecord.leastAccuracy {
+            throw InputError(
+                at: "\(Options.tools.accuracy)", found: "\(accuracy)",
+                expected: "at least \(TheoryRecord.leastAccuracy)")
+        }
+        if let other = algorithms.first(where: { $0.facts.theorem == nil }) {
+            throw InputError(
+                at: "\(Options.run.algorithm)", found: "\(other), for which the book has no theorem",
+                expected: Algorithm.builtIn.map { $0.facts }.filter { $0.theorem != nil }.map(\.name).listed("or"))
+        }
+        if given.partition != nil, !algorithms.contains(where: { $0.facts.theorem == .decentralization }) {
+            throw InputError(
+                at: "\(Options.run.partition)", found: algorithms.map(\.name).listed("and"),
+                expected: "an algorithm whose theorem has varsigma, such as dsgd")
+        }
+        try AlgorithmUse.check(algorithms, given, of: Options.exchange.options.map(\.facts.name))
+    }
+}

@@ -1,0 +1,147 @@
+// Prepares dense data for training, and makes the model that is saved. The main thread uses it before and after a run.
+
+import CommandLoops
+import CommandOptions
+import Datasets
+import Measurement
+import Objectives
+import Platform
+import Reporting
+import Training
+
+/// Standardised rows with classes or standardised targets, and the network to train on them.
+struct DenseTrainingData: TrainingRows {
+    let problem: any MinibatchProblem
+    let train: DenseDataset
+    let test: DenseDataset?
+    let network: MultilayerPerceptron
+    var lossName: String? { network.loss.rawValue }
+    /// The standardisation of the inputs: fitted to the training rows, or taken from the model that training continues.
+    /// It is already applied to `train` and `test`.
+    let inputs: Standardisation
+    /// The standardisation of the targets of a squared loss; nil for a softmax. The loss is then half the squared
+    /// error, in units of the variance of the training targets. Neither the loss nor the step size depends on the unit
+    /// of the targets.
+    let targets: Standardisation?
+    /// The classes that the labels index; empty for a squared loss.
+    let classNames: [String]
+    let readSeconds: Double
+    private let method: Standardisation.Method
+    let format: DataFormat
+    private let testTitle: String
+
+    /// Reads the training rows from `input`, and the test rows if the plan has any.
+    ///
+    /// The plan or `model` sets the loss. If neither does, the labels decide: softmax if `DenseDataset.hasClassLabels`,
+    /// otherwise squared. If there is a `model`, the rows get its columns and scales.
+    static func read(
+        _ input: DataInput, _ plan: DataPlan, like model: DenseModel? = nil, team: WorkerTeam
+    ) throws(InputError) -> DenseTrainingData {
+        let objective = try plan.denseLoss() ?? model?.network.loss
+        let layers = try plan.layers(like: model?.network)
+        let method =
+            model.map { $0.notes["standardise"].flatMap(Standardisation.Method.init) ?? .byKind }
+            ?? plan.standardisation
+        let start = monotonicNanoseconds()
+        var options = plan.denseOptions
+        options.like = model?.columns
+        options.usualLabel = model?.labelName
+        var train = try DenseReader(team: team, options: options).read(input).noted(plan.given, isOwn: plan.hasOwnFile)
+        let loss = objective ?? (train.hasClassLabels ? .softmax : .squared)
+        train = loss == .softmax ? try train.classified(as: model?.classNames) : try train.measured()
+        var test: DenseDataset?
+        var testTitle = ""
+        if let testPath = try plan.testPath() {
+            let raw = try readTest(testPath, like: train, plan, team)
+            test = loss == .softmax ? try raw.classified(as: train.classNames) : try raw.measured()
+            testTitle = baseName(raw.name)
+        } else if let holdOut = plan.holdOut {
+            switch holdOut {
+            case .every(let k):
+                (train, test) = try train.split(holdingOutEvery: k)
+                testTitle = "one row in \(k)"
+            case .share(let share):
+                (train, test) = try train.split(holdingOut: share, seed: plan.given.seed ?? 1)
+                testTitle = "\(Quantity.number(100 * share))% of the rows"
+            }
+        }
+        let names = train.classNames ?? []
+        if loss == .softmax { try train.refuseOneClass() }
+        let network = try MultilayerPerceptron(
+            inputs: train.columnCount, hidden: layers.hidden, outputs: loss == .softmax ? names.count : 1,
+            activation: layers.activation, loss: loss, l2: plan.given.l2 ?? 0)
+
+        let inputs = model?.standardisation ?? Standardisation(fitting: train, method: model == nil ? method : .none)
+        let targets =
+            if let model { model.targetStandardisation } else {
+                loss == .squared ? Standardisation(fittingLabelsOf: train) : nil
+            }
+        func scaled(_ rows: DenseDataset) throws(InputError) -> DenseDataset {
+            let rows = try inputs.applied(to: rows)
+            return try targets.map { targets throws(InputError) in try targets.applied(toLabelsOf: rows) } ?? rows
+        }
+        train = try scaled(train)
+        test = try test.map(scaled)
+        return DenseTrainingData(
+            problem: try DenseProblem(network: network, train: train, test: test), train: train, test: test,
+            network: network, inputs: inputs, targets: targets, classNames: names,
+            readSeconds: Double(monotonicNanoseconds() - start) / 1e9, method: method, format: input.format,
+            testTitle: testTitle)
+    }
+
+    private static func readTest(
+        _ path: String, like train: DenseDataset, _ plan: DataPlan, _ team: WorkerTeam
+    ) throws(InputError) -> DenseDataset {
+        let input = try plan.openUnchecked(path)
+        guard input.format.isDense else {
+            throw InputError(
+                at: path, found: "data in the format \(input.format.rawValue)",
+                expected: "dense rows, like the training data")
+        }
+        let options = plan.testOptions(like: train, format: input.format)
+        let test = try DenseReader(team: team, options: options).read(input).noted(plan.given)
+        if test.labelName == nil {
+            throw InputError(
+                at: test.name, found: "rows without labels",
+                expected: "\(Options.data.testLabel) to say where the labels are")
+        }
+        return test
+    }
+
+    /// Returns the model with these parameters, ready to be saved.
+    func model(parameters: [Float]) -> DenseModel {
+        // Saving the column names lets the model read tables whose columns are in another order.
+        let isTable = format == .csv
+        return DenseModel(
+            network: network, parameters: parameters, standardisation: inputs, targetStandardisation: targets,
+            classNames: classNames, columns: isTable ? train.columns : nil, labelName: isTable ? train.labelName : nil,
+            notes: ["data": baseName(train.name), "standardise": method.rawValue])
+    }
+
+    func write(_ parameters: [Float], to path: String, option: String) throws {
+        try model(parameters: parameters).write(to: path, option: option)
+    }
+
+    var notes: [String] {
+        [train.categoryNote, test.flatMap { train.classMismatch(with: $0) }].compactMap(\.self)
+    }
+
+    var networkRecord: RunRecord.Network? {
+        RunRecord.Network(
+            inputs: network.inputs, hidden: network.hidden, outputs: network.outputs,
+            activation: network.hidden.isEmpty ? nil : network.activation.rawValue, loss: network.loss.rawValue,
+            parameters: network.parameterCount, standardise: method.rawValue, label: train.labelName)
+    }
+
+    func describe() -> String {
+        var text = "train  \(baseName(train.name).printable): \(Quantity.grouped(train.rowCount)) rows, "
+        text += "\(Quantity.grouped(train.columnCount)) columns (\(train.columns.kinds))\n"
+        if let test { text += "test   \(testTitle.printable): \(Quantity.grouped(test.rowCount)) rows\n" }
+        let ends = [network.inputs, network.outputs]
+        let widths = (ends.prefix(1) + network.hidden + ends.suffix(1)).map { "\($0)" }.joined(separator: "-")
+        let activation = network.hidden.isEmpty ? "" : "\(network.activation.rawValue), "
+        text += "model  \(widths), \(activation)\(network.loss.rawValue): "
+        text += "\(Quantity.grouped(network.parameterCount)) parameters; columns standardised: \(method.rawValue)\n"
+        return text
+    }
+}

@@ -1,0 +1,60 @@
+// Defines what `train` needs to know about its data, whatever their kind. The main thread uses it.
+
+import CommandOptions
+import Datasets
+import Measurement
+import Platform
+import Reporting
+import Training
+
+/// The training and test data of a run, and the model to train on them: a linear model for sparse rows, a network for
+/// dense rows, and a matrix factorisation for ratings.
+protocol TrainingRows {
+    var problem: any MinibatchProblem { get }
+    var format: DataFormat { get }
+    /// The name of the loss; nil for ratings, which have only one.
+    var lossName: String? { get }
+    var readSeconds: Double { get }
+    /// Returns a line for each data set. The model gets a line too if it has more parameters than the data have
+    /// features. Each line ends with a newline.
+    func describe() -> String
+    /// What the user should know about the data before the runs.
+    var notes: [String] { get }
+    /// The network, for the record of the run; nil for other models.
+    var networkRecord: RunRecord.Network? { get }
+    /// Saves the model with these parameters.
+    func write(_ parameters: [Float], to path: String, option: String) throws
+}
+
+extension TrainingRows {
+    /// The name of the training data.
+    var name: String { problem.summary.train.name }
+    var rowCount: Int { problem.rowCount }
+    var hasTest: Bool { problem.summary.test != nil }
+    var networkRecord: RunRecord.Network? { nil }
+
+    /// Returns the lines to print before the run: the data, the model, and how the data were read.
+    func description(placement: Placement, reader: String = "worker") -> String {
+        // Each CPU is listed once, in the order of the ranks, even if several workers share it.
+        var seen: Set<Int> = []
+        let cpus = placement.workers.compactMap(\.cpu).filter { seen.insert($0).inserted }
+        return describe()
+            + "read in \(Quantity.seconds(readSeconds)) by \(Quantity.plural(placement.workers.count, reader))"
+            + (cpus.isEmpty ? ", not pinned\n" : " on CPUs \(CPUList.format(cpus)) (\(placement.policy))\n")
+    }
+
+    /// Returns the batch size B of a worker. Default: 64, or the number of rows if that is smaller. Throws if there are
+    /// fewer rows than `asked`.
+    func batchSize(_ asked: Int?) throws(InputError) -> Int {
+        guard let asked else { return min(64, rowCount) }
+        guard (1...rowCount).contains(asked) else {
+            throw InputError(
+                at: "\(Options.run.batchSize)", found: "\(asked)",
+                expected: "1 to \(rowCount), the number of rows in \(name)")
+        }
+        return asked
+    }
+}
+
+/// Returns the name of a file without its folders.
+func baseName(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }

@@ -1,0 +1,87 @@
+// Reads the data of a training plan and prepares its runs. The main thread uses it.
+
+import CommandLoops
+import CommandOptions
+import Datasets
+import Measurement
+import Platform
+import Reporting
+import Theory
+import Training
+
+/// A training plan with its data and everything else that its runs share.
+struct TrainingSession {
+    let plan: TrainingPlan
+    let rows: any TrainingRows
+    let algorithms: [Algorithm]
+    /// The rows of each process, if each has a file of its own.
+    let files: [ProblemSummary.Rows]?
+    private let start: StartingModel?
+    let format: DataFormat
+    private let survey: ProblemSurvey?
+
+    /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take
+    /// long.
+    init(_ plan: TrainingPlan, team: WorkerTeam, workers: Int) throws {
+        self.plan = plan
+        let input = try plan.data.open()
+        format = input.format
+        algorithms = plan.algorithms(for: format)
+        start = try plan.given.modelIn.map { path throws(InputError) in try StartingModel(path, for: input) }
+        try start?.check(plan.data)
+        _ = try plan.jobs(on: format, workers: workers)
+        rows = try plan.data.read(input, like: start, team: team, output: plan.output)
+        try start?.check(rows)
+        files = try Self.compare(rows, plan.data)
+        let seed = plan.seeds[0]
+        survey =
+            plan.stepsByTheory
+            ? try ProblemSurvey(rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
+            : nil
+    }
+
+    /// Uses rows that were already read.
+    init(_ plan: TrainingPlan, rows: any TrainingRows) {
+        self.plan = plan
+        self.rows = rows
+        format = rows.format
+        algorithms = plan.algorithms(for: format)
+        (start, survey, files) = (nil, nil, nil)
+    }
+
+    /// Returns the runs with `workers` workers, after checking each against the data. `evaluators` is the number of
+    /// threads that evaluate.
+    func jobs(workers: Int, evaluators: Int) throws -> [TrainingJob] {
+        let (problem, priced) = (rows.problem, plan.given.asParameters)
+        if let priced { try plan.given.checkNetwork(scale: Double(priced) / Double(problem.parameterCount)) }
+        let all = try plan.jobs(on: format, workers: workers)
+        return try all.map { job in
+            var job = job
+            job.options.files = files
+            job.options.isOnlyRun = all.count == 1 && !plan.isSweep
+            if let start {
+                job.model = start.path
+                job.options.startParameters = start.parameters(for: rows, seed: job.options.seed)
+            }
+            // Messages take as long as those of a model with this many parameters.
+            if let priced { try job.options.clock.price(problem.parameterCount, as: priced) }
+            if let survey {
+                let theory = try survey.forecast(job.options, workers: workers).record
+                job.options.stepSize = try StepSize(nil).resolved(automatic: theory.stepSize, for: rows.name)
+                job.theory = theory
+            }
+            try TrainingRun.check(problem: problem, workers: workers, evaluators: evaluators, options: job.options)
+            return job
+        }
+    }
+
+    /// Prints `notices`, and notes on the data that the user should know before the runs.
+    func note(_ notices: [String], _ jobs: [TrainingJob]) {
+        plan.output.note(notices + rows.notes + processNotes(workers: jobs.first?.workers ?? 1))
+        if jobs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
+            plan.output.note(
+                "\(rows.name) is sorted by label, so most blocks of rows have a single class; "
+                    + "\(Options.run.order) shuffled trains better")
+        }
+    }
+}

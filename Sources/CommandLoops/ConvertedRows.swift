@@ -1,0 +1,59 @@
+// Writes the rows of `relaxed data convert`. The main thread uses it.
+
+package import Datasets
+import Platform
+
+/// Sparse or dense rows, to be written as LIBSVM text or CSV.
+package struct ConvertedRows {
+    package let hasLabels: Bool
+    private let count: Int
+    /// Column names and the texts of labels are formatted as CSV fields.
+    private let columns: () -> [String]
+    private let label: (_ row: Int) -> (text: String, exact: Label)
+    private let nonzeros: (_ row: Int) -> [(index: Int, value: Double)]
+
+    package init(_ rows: SparseDataset, hasLabels: Bool) {
+        self.hasLabels = hasLabels
+        count = rows.rowCount
+        columns = { (0..<rows.featureCount).map { "f\($0 + 1)" } }
+        label = { (rows.exactLabel(ofRow: $0).text, rows.exactLabel(ofRow: $0)) }
+        nonzeros = { rows.features(ofRow: $0).map { (Int($0.index), Double($0.value)) } }
+    }
+
+    package init(_ rows: DenseDataset) {
+        hasLabels = rows.labelName != nil
+        count = rows.rowCount
+        columns = { rows.columns.map(\.name.quotedField) }
+        label = { row in
+            let label = rows.exactLabel(ofRow: row)
+            return ((rows.classNames.map { $0[Int(rows.label(ofRow: row))] } ?? label.text).quotedField, label)
+        }
+        nonzeros = { row in
+            rows.values(ofRow: row).enumerated().filter { $0.element != 0 }.map { ($0.offset, $0.element) }
+        }
+    }
+
+    package func writeLIBSVM(to file: inout RowWriter) throws {
+        for row in 0..<count { try file.addSparse(label(row).exact, nonzeros(row)) }
+    }
+
+    package func writeCSV(to file: inout RowWriter) throws {
+        let names = columns()
+        try file.add((["label"] + names).joined(separator: ",") + "\n")
+        for row in 0..<count {
+            var fields = [String](repeating: ",0", count: names.count)
+            for (index, value) in nonzeros(row) { fields[index] = "," + value.shortest }
+            try file.add(label(row).text + fields.joined() + "\n")
+        }
+    }
+}
+
+extension DenseDataset {
+    /// The place of the first missing value; nil if there is none.
+    package var firstMissingValue: (row: Int, column: DenseColumn)? {
+        for row in 0..<rowCount {
+            if let place = values(ofRow: row).firstIndex(where: \.isNaN) { return (row, columns[place]) }
+        }
+        return nil
+    }
+}

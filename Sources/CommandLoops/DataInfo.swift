@@ -1,0 +1,303 @@
+// Computes what `relaxed data info` shows, as text and as JSON. The main thread uses it.
+
+import CommandOptions
+package import Datasets
+package import Platform
+package import Reporting
+
+/// The figures of a data set: lines and tables of text, and the same figures as JSON.
+package struct DataInfo {
+    package let record: JSONObject
+    package let text: String
+
+    /// How many labels the text shows at most. The JSON has all of them.
+    private static let shownLabels = 30
+    /// How many different values a rating scale can have. Half stars from 0 to 10 are 21 values.
+    private static let mostRatingValues = 25
+
+    private init(_ record: JSONObject, _ lines: [(String, String)], indent: Int = 20, _ tables: [String?]) {
+        self.record = record
+        text = ([TextTable.lines(lines, indent: indent)] + tables.compactMap(\.self)).joined(separator: "\n")
+    }
+
+    // MARK: Sparse rows
+
+    /// Describes sparse rows, and their most frequent features, on which the workers of hogwild collide. With a `rule`,
+    /// it also counts the rows of the two classes.
+    package init(
+        _ loaded: DatasetFile.Loaded, name: String, positive rule: PositiveRule?, workers: Int, top: Int
+    ) throws(InputError) {
+        let (dataset, profile) = (loaded.dataset, try DatasetProfile(loaded.dataset))
+        let (rows, nonzeros, used) = (profile.rowCount, profile.nonzeroCount, profile.features.count)
+        let mean = Double(nonzeros) / Double(rows)
+        let labels = Labels(profile.labels, rows: rows) { ($0, $0.text) }
+        let reading = Reading(bytes: loaded.textBytes, seconds: loaded.seconds, workers: workers, unit: " of text")
+
+        var lines = [
+            ("data", name), ("rows", Quantity.grouped(rows)),
+            ("features", "\(Quantity.grouped(profile.featureCount)), of which \(Quantity.grouped(used)) occur"),
+            ("nonzeros", "\(Quantity.grouped(nonzeros)), density \(Quantity.number(profile.density, digits: 3))"),
+            (
+                "nonzeros per row",
+                "min \(profile.leastNonzeros), mean \(Quantity.number(mean)), max \(profile.mostNonzeros)"
+            ),
+        ]
+        if let range = labels.range { lines.append(("labels", range)) }
+        var classes: JSONObject?
+        if let binary = try rule.map({ rule throws(InputError) in try dataset.binary(positive: rule) }) {
+            let positive = (0..<rows).count { binary.label(ofRow: $0) > 0 }
+            classes = [
+                "positive": binary.classes?.positive ?? [], "negative": binary.classes?.negative ?? [],
+                "positiveRows": positive, "negativeRows": rows - positive,
+            ]
+            lines.append(
+                (
+                    "classes",
+                    "\(Quantity.grouped(positive)) rows positive, \(Quantity.grouped(rows - positive)) negative"
+                ))
+        }
+        let shared = Quantity.number(profile.expectedSharedFeatures, digits: 3)
+        lines += [
+            ("in memory", Quantity.bytes(dataset.byteCount)),
+            (loaded.isFromCache ? "loaded from cache" : "read", reading.line),
+            ("collisions", "two random rows share \(shared) features on average"),
+        ]
+
+        let counts = Array(sequence(first: 1) { $0 * 10 }.prefix { $0 < used })
+        let first = dataset.countsFromZero ? 0 : 1
+        let features = profile.features.prefix(top).map { feature in
+            (
+                index: feature.feature + first, rows: feature.rows, ofRows: Double(feature.rows) / Double(rows),
+                ofUpdates: Double(feature.rows) / Double(nonzeros)
+            )
+        }
+        let shares = TextTable(
+            counts,
+            [
+                .number("most frequent features") { Quantity.grouped($0) },
+                .number("share of updates") { Quantity.percent(profile.shareOfUpdates(onTop: $0)) },
+            ])
+        let table = TextTable(
+            features,
+            [
+                .number("feature") { "\($0.index)" }, .number("rows") { Quantity.grouped($0.rows) },
+                .number("share of rows") { Quantity.percent($0.ofRows) },
+                .number("share of updates") { Quantity.percent($0.ofUpdates) },
+            ])
+        let record: JSONObject = [
+            "data": name, "rows": rows, "features": profile.featureCount, "usedFeatures": used, "nonzeros": nonzeros,
+            "density": profile.density,
+            "nonzerosPerRow": ["min": profile.leastNonzeros, "mean": mean, "max": profile.mostNonzeros] as JSONObject,
+            "classes": classes, "csrBytes": dataset.byteCount, "fromCache": loaded.isFromCache,
+            "topShares": counts.map {
+                ["features": $0, "shareOfUpdates": profile.shareOfUpdates(onTop: $0)] as JSONObject
+            },
+            "topFeatures": features.map {
+                ["index": $0.index, "rows": $0.rows, "shareOfRows": $0.ofRows, "shareOfUpdates": $0.ofUpdates]
+                    as JSONObject
+            },
+            "expectedSharedFeatures": profile.expectedSharedFeatures,
+        ]
+        self.init(
+            record.merging(labels.record).merging(reading.record), lines,
+            [labels.table, counts.isEmpty ? nil : shares.rendered(), features.isEmpty ? nil : table.rendered()])
+    }
+
+    // MARK: Dense rows
+
+    /// Describes dense rows, with statistics of each column. The text has those of the first `top` columns.
+    package init(_ loaded: DenseReader.Loaded, name: String, format: DataFormat, workers: Int, top: Int) {
+        let dataset = loaded.dataset
+        let columns = Array(zip(dataset.columns, dataset.columnStatistics()))
+        // A missing text value appears in all one-hot columns of its source, which are adjacent. Count it once.
+        var missing = 0
+        var lastSource: String?
+        for (column, statistics) in columns {
+            let source: String? = if case .indicator(let name, _) = column.kind { name } else { nil }
+            if source == nil || source != lastSource { missing += statistics.missing }
+            lastSource = source
+        }
+        let constant = columns.count { $0.1.deviation == 0 }
+        let labels = Labels(dataset.labelSummary(), rows: dataset.rowCount) { label in
+            let text = dataset.classNames.map { $0[Int(label.value)] } ?? label.text
+            return (text, text)
+        }
+        let reading = Reading(bytes: loaded.textBytes, seconds: loaded.seconds, workers: workers)
+        func range(_ values: [Double]) -> (record: JSONObject, text: String) {
+            let (min, max) = (values.min() ?? 0, values.max() ?? 0)
+            return (["min": min, "max": max], "from \(Quantity.number(min)) to \(Quantity.number(max))")
+        }
+        let (means, deviations) = (range(columns.map(\.1.mean)), range(columns.map(\.1.deviation)))
+
+        var lines = [
+            ("data", "\(name) (\(format.rawValue))"), ("rows", Quantity.grouped(dataset.rowCount)),
+            ("columns", "\(Quantity.grouped(columns.count)): \(dataset.columns.kinds)"),
+            ("missing values", Quantity.grouped(missing)), ("means", means.text),
+            ("deviations", "\(deviations.text), \(Quantity.grouped(constant)) constant columns"),
+            ("labels", dataset.labelName.map { "from \($0)" } ?? "none; \(Options.data.label) says where they are"),
+        ]
+        if let range = labels.range { lines.append(("label values", range)) }
+        lines += [("in memory", Quantity.bytes(dataset.byteCount)), ("read", reading.line)]
+
+        let table = TextTable(
+            columns.prefix(top),
+            [
+                .text("column") { $0.0.name }, .text("kind") { $0.0.kind.name },
+                .number("missing") { Quantity.grouped($0.1.missing) }, .number("mean") { Quantity.number($0.1.mean) },
+                .number("deviation") { Quantity.number($0.1.deviation) }, .number("min") { Label($0.1.minimum).text },
+                .number("max") { Label($0.1.maximum).text },
+            ])
+        let record: JSONObject = [
+            "data": name, "format": format.rawValue, "rows": dataset.rowCount, "columns": columns.count,
+            "columnsByKind": dataset.columns.countsByKind, "missing": missing, "constantColumns": constant,
+            "means": means.record, "deviations": deviations.record, "labelSource": dataset.labelName,
+            "matrixBytes": dataset.byteCount,
+            "statistics": columns.map { column, statistics in
+                [
+                    "name": column.name, "kind": column.kind.name, "missing": statistics.missing,
+                    "mean": statistics.mean, "deviation": statistics.deviation, "min": statistics.minimum,
+                    "max": statistics.maximum,
+                ] as JSONObject
+            },
+        ]
+        self.init(
+            record.merging(labels.record).merging(reading.record), lines,
+            [labels.table, top > 0 ? table.rendered() + Self.more(columns.count - top, "columns") : nil])
+    }
+
+    // MARK: Ratings
+
+    /// Describes ratings, and lists the `top` items with the most ratings.
+    package init(_ loaded: RatingsReader.Loaded, name: String, workers: Int, top: Int) {
+        let dataset = loaded.dataset
+        let (rows, counts, mean) = (dataset.rowCount, dataset.counts, dataset.mean)
+        var squares = 0.0
+        var values: [Float: Int] = [:]
+        var sums = [Double](repeating: 0, count: dataset.items.count)
+        for rating in (0..<rows).lazy.map({ dataset[$0] }) {
+            squares += (Double(rating.value) - mean) * (Double(rating.value) - mean)
+            if values.count <= Self.mostRatingValues { values[rating.value, default: 0] += 1 }
+            sums[Int(rating.item)] += Double(rating.value)
+        }
+        let deviation = (squares / Double(rows)).squareRoot()
+        let density = Double(rows) / Double(dataset.users.count) / Double(dataset.items.count)
+        let scale = values.count > Self.mostRatingValues ? nil : values.sorted { $0.key < $1.key }
+        let best = counts.items.indices.sorted { (counts.items[$1], $0) < (counts.items[$0], $1) }.prefix(top).map {
+            (name: dataset.items[$0], ratings: counts.items[$0], mean: sums[$0] / Double(counts.items[$0]))
+        }
+        func spread(_ counts: [Int]) -> (record: JSONObject, text: String) {
+            let sorted = counts.sorted()
+            let (min, median, max) = (sorted[0], sorted[sorted.count / 2], sorted[sorted.count - 1])
+            let mean = Double(counts.reduce(0, +)) / Double(counts.count)
+            return (
+                ["min": min, "median": median, "mean": mean, "max": max],
+                "min \(Quantity.grouped(min)), median \(Quantity.grouped(median)), mean \(Quantity.number(mean)), "
+                    + "max \(Quantity.grouped(max))"
+            )
+        }
+        let (perUser, perItem) = (spread(counts.users), spread(counts.items))
+        let reading = Reading(bytes: loaded.textBytes, seconds: loaded.seconds, workers: workers, unit: " of text")
+
+        let lines = [
+            ("data", name),
+            ("ratings", "\(Quantity.grouped(rows)), \(Quantity.percent(density)) of all pairs of user and item"),
+            ("users", "\(Quantity.grouped(dataset.users.count)); ratings per user: \(perUser.text)"),
+            ("items", "\(Quantity.grouped(dataset.items.count)); ratings per item: \(perItem.text)"),
+            ("mean", "\(Quantity.number(mean)), standard deviation \(Quantity.number(deviation))"),
+            ("in memory", Quantity.bytes(dataset.byteCount)), ("read", reading.line),
+        ]
+        let scaleTable = scale.map { scale in
+            TextTable(
+                scale,
+                [
+                    .number("rating") { Quantity.number(Double($0.key)) },
+                    .number("rows") { Quantity.grouped($0.value) },
+                    .number("share") { Quantity.percent(Double($0.value) / Double(rows)) },
+                ])
+        }
+        let items = TextTable(
+            best,
+            [
+                .text("item") { $0.name }, .number("ratings") { Quantity.grouped($0.ratings) },
+                .number("mean rating") { Quantity.number($0.mean) },
+            ])
+        let record: JSONObject = [
+            "data": name, "ratings": rows, "users": dataset.users.count, "items": dataset.items.count,
+            "density": density, "ratingsPerUser": perUser.record, "ratingsPerItem": perItem.record, "mean": mean,
+            "standardDeviation": deviation,
+            "values": scale?.map { ["rating": $0.key, "rows": $0.value] as JSONObject },
+            "topItems": best.map {
+                ["item": $0.name, "ratings": $0.ratings, "meanRating": $0.mean] as JSONObject
+            },
+            "bytes": dataset.byteCount,
+        ]
+        self.init(
+            record.merging(reading.record), lines, indent: 12,
+            [scaleTable?.rendered(), best.isEmpty ? nil : items.rendered()])
+    }
+
+    // MARK: Common parts
+
+    /// How long the workers took to read the data.
+    private struct Reading {
+        let line: String
+        let record: JSONObject
+
+        init(bytes: Int, seconds: Double, workers: Int, unit: String = "") {
+            let rate = Double(bytes) / seconds
+            line =
+                "\(Quantity.bytes(bytes))\(unit) in \(Quantity.seconds(seconds)), "
+                + "\(Quantity.number(rate / 1e6, digits: 3)) MB/s, \(Quantity.plural(workers, "worker"))"
+            record = ["textBytes": bytes, "seconds": seconds, "bytesPerSecond": rate, "workers": workers]
+        }
+    }
+
+    /// The number of rows with each label, or the range of the labels if there are too many for classes.
+    private struct Labels {
+        let record: JSONObject
+        var range: String?
+        var table: String?
+
+        /// `name` formats a label twice: for the JSON and for the text output.
+        init(_ summary: LabelSummary?, rows: Int, name: (Label) -> (any Encodable, String)) {
+            switch summary {
+            case .distinct(let counts):
+                let labels = counts.map { (name: name($0.label), rows: $0.rows) }
+                record = ["labels": labels.map { ["label": $0.name.0, "rows": $0.rows] as JSONObject }]
+                let shown = TextTable(
+                    labels.prefix(DataInfo.shownLabels),
+                    [
+                        .number("label") { $0.name.1 }, .number("rows") { Quantity.grouped($0.rows) },
+                        .number("share") { Quantity.percent(Double($0.rows) / Double(rows)) },
+                    ])
+                table = shown.rendered() + DataInfo.more(labels.count - DataInfo.shownLabels, "labels")
+            case .real(let min, let max, let mean):
+                record = ["labelRange": ["min": min, "max": max, "mean": mean] as JSONObject]
+                range = "real, from \(min.text) to \(max.text), mean \(Quantity.number(mean))"
+            case nil: record = [:]
+            }
+        }
+    }
+
+    private static func more(_ count: Int, _ noun: String) -> String { count > 0 ? "and \(count) more \(noun)\n" : "" }
+}
+
+extension DenseColumn.Kind {
+    fileprivate var name: String {
+        switch self {
+        case .numeric: "numeric"
+        case .indicator: "indicator"
+        case .pixel: "pixel"
+        }
+    }
+}
+
+extension [DenseColumn] {
+    fileprivate var countsByKind: [String: Int] { reduce(into: [:]) { $0[$1.kind.name, default: 0] += 1 } }
+
+    /// The number of columns of each kind, such as `5 indicator, 8 numeric`.
+    package var kinds: String {
+        countsByKind.sorted { $0.key < $1.key }.map { "\(Quantity.grouped($0.value)) \($0.key)" }
+            .joined(separator: ", ")
+    }
+}

@@ -1,0 +1,36 @@
+// Writes the ratings of `relaxed data generate ratings`. The main thread uses it.
+
+package import Datasets
+import Glibc
+import Kernels
+
+/// Ratings from a random matrix factorisation: 3.5 + b_u + c_i + <p_u, q_i> + noise.
+package struct FactoredRatings {
+    private let users: Int
+    private let items: Int
+    private let factors: Int
+    /// The standard deviation of the noise.
+    private let noise: Double
+
+    package init(users: Int, items: Int, factors: Int, noise: Double) {
+        (self.users, self.items, self.factors, self.noise) = (users, items, factors, noise)
+    }
+
+    package func write(ratings: Int, seed: UInt64, to file: inout RowWriter) throws {
+        var stream = RandomStream(seed: seed, for: .madeUpData)
+        func normals(_ count: Int, _ deviation: Double) -> [Double] {
+            (0..<count).map { _ in deviation * stream.nextNormal() }
+        }
+        let spread = pow(Double(factors), -0.25)
+        let (p, q) = (normals(users * factors, spread), normals(items * factors, spread))
+        let (b, c) = (normals(users, 0.3), normals(items, 0.3))
+        try file.add("user,item,rating\n")
+        for row in 0..<ratings {
+            let user = row * users / ratings
+            let item = Int(stream.next(upperBound: UInt64(items)))
+            var value = 3.5 + b[user] + c[item] + noise * stream.nextNormal()
+            for k in 0..<factors { value += p[user * factors + k] * q[item * factors + k] }
+            try file.add("\(user + 1),\(item + 1),\(Float(value))\n")
+        }
+    }
+}

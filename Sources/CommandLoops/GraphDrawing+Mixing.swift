@@ -1,0 +1,20 @@
+// Collects the edges of a graph for `relaxed topology`. The main thread uses it.
+
+package import Graphs
+package import Reporting
+
+extension GraphDrawing {
+    package init(_ mixing: Mixing) {
+        let (graph, ranks) = (mixing.graph, 0..<mixing.workers)
+        self.init(
+            ranks: mixing.workers,
+            own: (0..<mixing.period).map { round in ranks.map { mixing.own($0, round: round) } },
+            rounds: (0..<mixing.period).map { round in
+                ranks.flatMap { rank in
+                    zip(graph.sources(of: rank, round: round), mixing.incoming(of: rank, round: round)).map {
+                        Edge(from: $0, to: rank, weight: $1)
+                    }
+                }
+            })
+    }
+}

@@ -1,0 +1,20 @@
+// Finds out whether training rows are sorted by label. The main thread uses it before a run.
+
+package import Training
+
+extension MinibatchProblem {
+    /// Whether neighbouring rows have equal labels much more often than by chance. A block of such rows is not a random
+    /// sample. Always false for fewer than 1,000 rows.
+    package var liesByLabel: Bool {
+        guard let labels = try? values(ofColumn: nil), labels.count >= 1_000 else { return false }
+        /// The number of rows with the same label as the row `distance` places later, wrapping around at the end.
+        func alike(_ distance: Int) -> Int {
+            zip(labels, labels[distance...]).count { $0 == $1 }
+                + zip(labels[(labels.count - distance)...], labels).count { $0 == $1 }
+        }
+        // Estimates the matches expected by chance from rows half the data set apart. Sorted rows give a lower
+        // estimate.
+        let chance = alike(labels.count / 2)
+        return chance < labels.count && 2 * alike(1) > labels.count + chance
+    }
+}

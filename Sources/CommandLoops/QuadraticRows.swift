@@ -1,0 +1,87 @@
+// Writes the rows of `relaxed data generate quadratic`. The main thread uses it.
+
+package import CommandOptions
+package import Datasets
+package import Platform
+import Reporting
+
+/// Rows with the loss (1/2) (a x_i - y)^2, which depends on a single coordinate. Their mean is a quadratic with known
+/// constants at x = 0.
+///
+/// The eigenvalues lambda_i have the mean m. A row of worker n has a = sqrt(d lambda_i) and y = sqrt(2 gap) ± u p_n ±
+/// s, where the p_n of the N workers have mean 0 and mean square 1. Then varsigma^2 = m u^2 and sigma^2 = m (d (2 gap +
+/// u^2 + s^2) - 2 gap).
+package struct QuadraticRows {
+    private let eigenvalues: [Double]
+    private let workers: Int
+    private let center: Double
+    /// u, the shift between workers.
+    private let shift: Double
+    /// s, the noise of a row.
+    private let noise: Double
+
+    package init(_ given: GivenOptions) throws(InputError) {
+        let (lipschitz, sigma, varsigma) = (given.lipschitz ?? 1, given.sigma ?? 4, given.varsigma ?? 0)
+        let (gap, parameters) = (given.gap ?? 0.1, given.parameters ?? 16)
+        let workers = try given.workerCount(in: 1...100_000) ?? 8
+        // Within these limits all numbers of the rows are finite as 32-bit floats.
+        let tools = Options.tools
+        for (option, value, least) in [
+            (tools.lipschitz, lipschitz, 1e-15), (tools.sigma, sigma, 0), (tools.varsigma, varsigma, 0),
+            (tools.gap, gap, 0),
+        ] where !(least...1e15).contains(value) {
+            throw InputError(at: "\(option)", found: "\(value)", expected: "\(least.shortest) to 1e15")
+        }
+        guard (1...100_000).contains(parameters) else {
+            throw InputError(at: "\(tools.parameters)", found: "\(parameters)", expected: "1 to 100000")
+        }
+        guard 2 * parameters * workers <= 100_000_000 else {
+            throw InputError(
+                at: "\(tools.parameters)", found: "\(parameters) for \(workers) workers",
+                expected: "at most \(50_000_000 / workers): each parameter needs 2 rows per worker, "
+                    + "and the limit is 100000000 rows")
+        }
+        if workers == 1 && varsigma > 0 {
+            throw InputError(at: "\(tools.varsigma)", "needs \(Options.run.workers) 2 or more")
+        }
+        let d = Double(parameters)
+        eigenvalues = (0..<parameters).map { lipschitz * (1 - 0.75 * Double($0) / max(1, d - 1)) }
+        let mean = eigenvalues.reduce(0, +) / d
+        let shiftSquared = varsigma * varsigma / mean
+        let noiseSquared = (sigma * sigma / mean + 2 * gap) / d - 2 * gap - shiftSquared
+        guard noiseSquared >= 0 else {
+            let least = (mean * (d * (2 * gap + shiftSquared) - 2 * gap)).squareRoot()
+            throw InputError(
+                at: "\(tools.sigma)", found: "\(sigma)",
+                // The limit is printed a little too large, so that the rounded number is accepted.
+                expected:
+                    "at least \(Quantity.number(1.001 * least)), or a smaller \(tools.gap), \(tools.varsigma) "
+                    + "or \(tools.parameters)"
+            )
+        }
+        self.workers = workers
+        center = (2 * gap).squareRoot()
+        shift = shiftSquared.squareRoot()
+        noise = noiseSquared.squareRoot()
+    }
+
+    /// Writes at least `rows` rows, worker after worker. In the rows of each worker, every coordinate and both signs of
+    /// s occur equally often.
+    package func write(rows: Int, to file: inout RowWriter) throws {
+        let (d, n) = (eigenvalues.count, Double(workers))
+        let rounds = max(1, (rows + 2 * d * workers - 1) / (2 * d * workers))
+        for worker in 0..<workers {
+            let place = workers == 1 ? 0 : (2 * Double(worker) - n + 1) * (3 / (n * n - 1)).squareRoot()
+            for _ in 0..<rounds {
+                for (i, eigenvalue) in eigenvalues.enumerated() {
+                    for sign in [noise, -noise] {
+                        // The sign alternates between the coordinates. Otherwise one worker would have the largest
+                        // targets in all of them.
+                        let target = center + (i.isMultiple(of: 2) ? shift : -shift) * place + sign
+                        try file.add("\(Float(target)) \(i + 1):\(Float((Double(d) * eigenvalue).squareRoot()))\n")
+                    }
+                }
+            }
+        }
+    }
+}

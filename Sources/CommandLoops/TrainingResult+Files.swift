@@ -1,0 +1,25 @@
+// Makes the content of `--gradient-out` and `--update-log`. The main thread uses it after a run.
+
+import Objectives
+package import Platform
+package import Training
+
+extension TrainingResult {
+    /// Returns the gradient over all training rows, in the order of the parameters.
+    package func gradient(of problem: any MinibatchProblem, team: WorkerTeam) throws(InputError) -> [Float] {
+        var gradient = [Double](repeating: 0, count: problem.parameterCount)
+        _ = try problem.makeEvaluator(team: team).evaluate(parameters.span, .gradient, gradient: &gradient)
+        return gradient.map(Float.init)
+    }
+
+    /// The update log as CSV, sorted by version. The column `chunk` is the window, and is left out if there is only
+    /// one.
+    package var updateLogText: String {
+        let hasChunks = updateLog.contains { $0.chunk > 0 }
+        var text = "worker,readVersion,writeVersion\(hasChunks ? ",chunk" : "")\n"
+        for entry in updateLog.sorted(by: { ($0.writeVersion, $0.chunk) < ($1.writeVersion, $1.chunk) }) {
+            text += "\(entry.worker),\(entry.readVersion),\(entry.writeVersion)\(hasChunks ? ",\(entry.chunk)" : "")\n"
+        }
+        return text
+    }
+}

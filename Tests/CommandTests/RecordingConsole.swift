@@ -1,0 +1,50 @@
+import Foundation
+import Platform
+import TestSupport
+import Training
+
+@testable import Command
+
+/// A console that keeps what a command prints, and leaves the signals of the test's process alone.
+final class RecordingConsole: Console {
+    let commandLine: [String]
+    private let output = Locked("")
+    private let errors = Locked("")
+    /// The folder of the file that stands for standard output.
+    private let scratch: Scratch
+
+    private init(_ arguments: [String]) throws {
+        commandLine = ["relaxed"] + arguments
+        scratch = try Scratch()
+    }
+
+    /// Runs `relaxed` in this process, with `folder` as its working folder, and waits until it ends.
+    static func run(_ arguments: [String], in folder: String) throws -> Workspace.Outcome {
+        let console = try RecordingConsole(arguments)
+        let code = Locked<Int32>(-1)
+        let isDone = DispatchSemaphore(value: 0)
+        let thread = Thread {
+            // From here on this thread and those that it starts have a working folder of their own.
+            let unshare = unsafeBitCast(dlsym(nil, "unshare"), to: (@convention(c) (Int32) -> Int32).self)
+            let cloneFS: Int32 = 0x200
+            precondition(unshare(cloneFS) == 0 && chdir(folder) == 0)
+            let found = Relaxed.run(on: console)
+            code.withLock { $0 = found }
+            isDone.signal()
+        }
+        thread.stackSize = 8 << 20
+        thread.start()
+        isDone.wait()
+        let written = try console.scratch.names.isEmpty ? "" : console.scratch.text("output")
+        return Workspace.Outcome(
+            code: code.withLock { $0 }, output: console.output.withLock { $0 } + written,
+            errors: console.errors.withLock { $0 })
+    }
+
+    func file(_ path: String) -> String { path == "-" || path == "/dev/stdout" ? scratch["output"] : path }
+    func show(_ text: String) { output.withLock { $0 += text } }
+    func flush() -> Int32? { nil }
+    func say(_ text: String) { errors.withLock { $0 += text } }
+    func stopRequest() -> StopRequest { StopRequest() }
+    func outlivesReader(_ continues: Bool) {}
+}
