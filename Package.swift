@@ -80,14 +80,16 @@ let package = Package(
         .systemLibrary(name: "COpenBLAS", pkgConfig: "openblas", providers: [.apt(["libopenblas-pthread-dev"])]),
         .systemLibrary(name: "CMPI", pkgConfig: mpi, providers: [.apt(["libopenmpi-dev"])]),
         .target(name: "CPlatformShims"),
+        .target(name: "CBundledData", resources: [.copy("Resources")]),
         .target(name: "Platform", dependencies: ["CNUMA", "CPlatformShims"], swiftSettings: strict),
         .target(name: "CommandOptions", dependencies: ["Platform"], swiftSettings: cold),
         .target(
             name: "Kernels", dependencies: ["Platform", "CPlatformShims"] + wide.map { .target(name: $0.name) },
             swiftSettings: kernels),
         .target(
-            name: "Datasets", dependencies: ["CommandOptions", "Kernels", "Platform", "CArchive", "CZlib"],
-            resources: [.copy("Resources")], swiftSettings: hot),
+            name: "Datasets",
+            dependencies: ["CommandOptions", "Kernels", "Platform", "CArchive", "CZlib", "CBundledData"],
+            swiftSettings: hot),
         .target(
             name: "Messaging",
             dependencies: [

@@ -19,7 +19,8 @@ public enum BundledData {
 
     private static func path(_ name: String) throws(InputError) -> String {
         // The source folder serves programs that were copied out of the build folder.
-        let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("Resources")
+        let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .appendingPathComponent("CBundledData/Resources")
         // If the program was started through the dynamic loader, /proc/self/exe is the loader.
         let programs = CommandLine.arguments.prefix(1).filter { $0.contains("/") } + ["/proc/self/exe"]
         return try path(name, nextTo: programs, orIn: source.path)
@@ -30,7 +31,7 @@ public enum BundledData {
     static func path(_ name: String, nextTo programs: [String], orIn source: String) throws(InputError) -> String {
         let folders = programs.map {
             URL(fileURLWithPath: $0).resolvingSymlinksInPath().deletingLastPathComponent().path
-                + "/RelaxedSGD_Datasets.resources/Resources"
+                + "/RelaxedSGD_CBundledData.resources/Resources"
         }
         let paths = (folders + [source]).map { "\($0)/\(name)" }
         if let path = paths.first(where: { FileManager.default.fileExists(atPath: $0) }) { return path }

@@ -9,7 +9,7 @@ import Testing
     @Test func `the data are found next to the program behind a link, and missed with one line`() throws {
         let scratch = try Scratch()
         let (files, top) = (FileManager.default, URL(fileURLWithPath: scratch.path).resolvingSymlinksInPath().path)
-        let resources = top + "/lib/RelaxedSGD_Datasets.resources/Resources"
+        let resources = top + "/lib/RelaxedSGD_CBundledData.resources/Resources"
         try files.createDirectory(atPath: resources, withIntermediateDirectories: true)
         for file in [top + "/lib/relaxed", resources + "/rows", top + "/rows", top + "/source-only"] {
             try Data().write(to: URL(fileURLWithPath: file))

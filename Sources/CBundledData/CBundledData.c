@@ -1,0 +1,3 @@
+// SwiftPM needs a source file in every target.
+
+#include "CBundledData.h"
