@@ -63,7 +63,7 @@ struct Relaxed: ParsableCommand {
     /// Returns the verb with its options. Throws if the arguments are invalid, before the verb reads any file.
     static func command(_ words: [String]) throws -> any ParsableCommand {
         try checkVerb(words)
-        let command = try parseAsRoot(words)
+        let command = try parsed(words)
         try (command as? any VerbCommand)?.check()
         if (command as? any VerbCommand)?.given.algorithm == "help", words.first != "bench" {
             return try parseAsRoot(["algorithms"])

@@ -80,8 +80,14 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
             })
     }
 
-    /// All accepted names, each with its option.
+    /// The names that ArgumentParser gets to see, each with its option.
     private static var names: [(name: String, facts: OptionFacts)] {
+        guard let typed = typedNames.get() else { return allNames }
+        return allNames.filter { typed.contains($0.name) }
+    }
+
+    /// All accepted names, each with its option.
+    private static var allNames: [(name: String, facts: OptionFacts)] {
         acceptedNames.withLock { known in
             if let names = known[Command.verb] { return names }
             let names = Options.all.map(\.facts).filter { $0.isKnown(to: Command.verb) }.flatMap { facts in
@@ -107,12 +113,24 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
     }
 }
 
+extension ParsableCommand {
+    /// The same as `parseAsRoot`, but faster. The time of ArgumentParser grows with the number of declared options, so
+    /// it first sees only those that the words name. If that fails, it sees all, because its errors suggest other names.
+    static func parsed(_ words: [String]) throws -> any ParsableCommand {
+        let names = words.filter { $0.hasPrefix("-") }.map { String($0.drop { $0 == "-" }.prefix { $0 != "=" }) }
+        return try typedNames.withValue(Set(names)) { try? parseAsRoot(words) } ?? parseAsRoot(words)
+    }
+}
+
+/// The words that look like options, without their dashes, during the first attempt of `parsed`; otherwise nil.
+private let typedNames = TaskLocal<Set<String>?>(wrappedValue: nil)
+
 /// Whether the command writes a completion script, from which ArgumentParser would leave out hidden options.
 private var writesCompletions: Bool {
     console.commandLine.dropFirst().first?.hasPrefix("--generate-completion") == true
 }
 
-/// The values of `VerbArguments.names`, stored because ArgumentParser asks for them dozens of times.
+/// The values of `VerbArguments.allNames`, stored because ArgumentParser asks for them dozens of times.
 private let acceptedNames = Locked<[Verb: [(name: String, facts: OptionFacts)]]>([:])
 
 /// The name of an option, as the key under which ArgumentParser stores its value.
