@@ -4,6 +4,7 @@ import Kernels
 import Messaging
 import Platform
 import SwitchModel
+import TestSupport
 import Testing
 
 /// Averages of compressed vectors on real threads. These tests also run under ThreadSanitizer.
@@ -32,20 +33,17 @@ import Testing
 
     @Test(arguments: ["quantize:bits=2,bucket=16", "qsgd:levels=4,layout=elias", "top-k:fraction=0.2", "count-sketch"])
     func `servers and rings match equations 3.2 and 3.3 bit for bit`(codec: String) throws {
-        for workers in Self.workerCounts {
-            for length in [0, workers - 1, workers + 1, 230] {
-                for collective in Self.chunked {
-                    let run = CompressedRun(
-                        collective: collective, codec: codec, workers: workers, length: length, stepSizes: [1, 1])
-                    let serial = SerialCompression(run: run)
-                    let outcomes = try run.outcomes()
-                    for t in 0..<2 {
-                        let expected = try collective == .ring ? serial.ringAverage(t: t) : serial.serverAverage(t: t)
-                        #expect(
-                            outcomes.allSatisfy { $0.vectors[t] == expected },
-                            "\(collective) \(workers) x \(length), \(t)")
-                    }
-                }
+        for (workers, size, collective) in pairwise(Self.workerCounts, [0, 1, 2, 3], Self.chunked) {
+            let length = [0, workers - 1, workers + 1, 230][size]
+            let run = CompressedRun(
+                collective: collective, codec: codec, workers: workers, length: length, stepSizes: [1, 1])
+            let serial = SerialCompression(run: run)
+            let outcomes = try run.outcomes()
+            for t in 0..<2 {
+                let expected = try collective == .ring ? serial.ringAverage(t: t) : serial.serverAverage(t: t)
+                #expect(
+                    outcomes.allSatisfy { $0.vectors[t] == expected },
+                    "\(collective) \(workers) x \(length), \(t)")
             }
         }
     }

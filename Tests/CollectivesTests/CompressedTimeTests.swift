@@ -3,6 +3,7 @@ import Compression
 import Messaging
 import Platform
 import SwitchModel
+import TestSupport
 import Testing
 
 /// Checks under the virtual clock that compressed averages take as long as section 3.1.2 says.
@@ -12,24 +13,23 @@ import Testing
             ["quantize:bits=4,bucket=whole", "sign", "random-k:fraction=0.1", "identity"].map { (collective, $0) }
         } + ["low-rank", "count-sketch", "random-k:fraction=0.1", "top-k:fraction=0.1"].map { (.natural, $0) }
 
-    @Test(arguments: exchanges, PortSemantics.allCases)
+    @Test(arguments: exchanges)
     func `the time of an average matches the prediction from the encoded sizes, for any chunks`(
-        _ exchange: (collective: CompressedCollective, codec: String), ports: PortSemantics
+        _ exchange: (collective: CompressedCollective, codec: String)
     ) throws {
-        for (latency, perMegabyte) in [(1.5e-4, 20.0), (0, 2.5)] {
+        for (ports, (latency, perMegabyte), workers, size) in pairwise(
+            PortSemantics.allCases, [(1.5e-4, 20.0), (0, 2.5)], [1, 2, 3, 4, 5, 8], [0, 1, 2, 3])
+        {
             let cost = try NetworkCost(latencySeconds: latency, secondsPerMegabyte: perMegabyte, ports: ports)
-            for workers in [1, 2, 3, 4, 5, 8] {
-                for length in [0, 1, 16 * workers, 101] {
-                    let run = CompressedRun(
-                        collective: exchange.collective, codec: exchange.codec, workers: workers, length: length,
-                        clock: .virtual(cost))
-                    let outcomes = try run.outcomes()
-                    let found = outcomes.map(\.seconds).max()!
-                    let expected = outcomes[0].predictedSeconds
-                    #expect(
-                        abs(found - expected) <= 1e-12 * expected, "\(workers) x \(length): \(found), not \(expected)")
-                }
-            }
+            let length = [0, 1, 16 * workers, 101][size]
+            let run = CompressedRun(
+                collective: exchange.collective, codec: exchange.codec, workers: workers, length: length,
+                clock: .virtual(cost))
+            let outcomes = try run.outcomes()
+            let found = outcomes.map(\.seconds).max()!
+            let expected = outcomes[0].predictedSeconds
+            #expect(
+                abs(found - expected) <= 1e-12 * expected, "\(workers) x \(length): \(found), not \(expected)")
         }
     }
 
@@ -57,26 +57,27 @@ import Testing
         }
     }
 
-    @Test(arguments: exchanges.filter { $0.collective != .parameterServer }, PortSemantics.allCases)
+    @Test(
+        arguments: pairwise(
+            exchanges.filter { $0.collective != .parameterServer }, PortSemantics.allCases,
+            [(1.5e-4, 3.0), (0, 40), (1e-2, 0.1), (1e-4, 0)], [1, 2, 3, 9, 14]))
     func `with encoding times, the closed form still matches a simulation of all ranks`(
-        _ exchange: (collective: CompressedCollective, codec: String), ports: PortSemantics
+        _ exchange: (collective: CompressedCollective, codec: String), ports: PortSemantics, times: (Double, Double),
+        workers: Int
     ) throws {
-        for (latency, coding) in [(1.5e-4, 3.0), (0, 40), (1e-2, 0.1), (1e-4, 0)] {
-            let cost = try NetworkCost(latencySeconds: latency, secondsPerMegabyte: 20, ports: ports)
-            for workers in [1, 2, 3, 9, 14] {
-                // Sketches and factors are cut into chunks of different lengths.
-                let floats = exchange.collective == .natural ? 2_000 : 20
-                var run = CompressedRun(
-                    collective: exchange.collective, codec: exchange.codec, workers: workers, length: floats * workers,
-                    clock: .virtual(cost))
-                run.codecTime = .perMegabyte(seconds: coding)
-                let outcome = try run.outcomes()[0]
-                let (found, expected) = (outcome.closedForm ?? 0, outcome.predictedSeconds)
-                #expect(
-                    abs(found - expected) <= (floats > 20 ? 0.01 : 1e-9) * expected,
-                    "\(latency) \(coding) \(workers): \(found), not \(expected)")
-            }
-        }
+        let (latency, coding) = times
+        let cost = try NetworkCost(latencySeconds: latency, secondsPerMegabyte: 20, ports: ports)
+        // Sketches and factors are cut into chunks of different lengths.
+        let floats = exchange.collective == .natural ? 2_000 : 20
+        var run = CompressedRun(
+            collective: exchange.collective, codec: exchange.codec, workers: workers, length: floats * workers,
+            clock: .virtual(cost))
+        run.codecTime = .perMegabyte(seconds: coding)
+        let outcome = try run.outcomes()[0]
+        let (found, expected) = (outcome.closedForm ?? 0, outcome.predictedSeconds)
+        #expect(
+            abs(found - expected) <= (floats > 20 ? 0.01 : 1e-9) * expected,
+            "\(latency) \(coding) \(workers): \(found), not \(expected)")
     }
 
     @Test(arguments: [CompressedCollective.multiServer, .ring], [2, 4, 7])

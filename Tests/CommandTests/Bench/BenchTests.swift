@@ -89,7 +89,9 @@ struct BenchTests {
             bench collectives --clock virtual --workers 6 -b 40 -e 4000 -f 10 --compute 1e-3 --straggler lognormal:0.5 \
             --json -
             """
-        func run(_ options: String = "") throws -> Workspace.Outcome { try Workspace().relaxedInNewProcess(line + options) }
+        func run(_ options: String = "") throws -> Workspace.Outcome {
+            try Workspace().relaxedInNewProcess(line + options)
+        }
         let first = try run()
         let second = try run()
         #expect(first.code == 0 && first.output == second.output && first.output.utf8.count > 4_000)

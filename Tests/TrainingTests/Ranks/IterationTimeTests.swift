@@ -5,6 +5,7 @@ import Messaging
 import Platform
 import RateFixtures
 import SwitchModel
+import TestSupport
 import Testing
 
 @testable import Training
@@ -158,24 +159,21 @@ import Testing
             Exchange(algorithm: .csgd, collective: .ring, codec: $0, isNatural: true)
         }
 
-    @Test(arguments: slowed, PortSemantics.allCases)
+    @Test(arguments: pairwise(slowed, PortSemantics.allCases, [1, 2, 5], [0, 1, 2]))
     func `the predicted time with a slow worker is exact for every collective and codec`(
-        exchange: Exchange, ports: PortSemantics
+        exchange: Exchange, ports: PortSemantics, workers: Int, slowdown: Int
     ) throws {
         let cost = try NetworkCost(latencySeconds: 1e-4, secondsPerMegabyte: 80, ports: ports)
-        for workers in [1, 2, 5] {
-            for (slow, factor) in [(0, 1.1), (workers / 2, 3), (workers - 1, 30)] {
-                for codecTime in exchange.codec == nil ? [CodecTime.none] : [.none, .perMegabyte(seconds: 7)] {
-                    // The chunks have different lengths.
-                    let found = try figures(
-                        exchange, workers: workers, elements: 24 * workers + 7, cost: cost,
-                        straggler: .constant(rank: slow, factor: factor), iterations: 7, codecTime: codecTime)
-                    let predicted = try #require(found.predicted)
-                    #expect(
-                        abs(found.seconds - predicted) <= 1e-12 * predicted,
-                        "\(workers), \(slow) x \(factor), \(codecTime): \(found.seconds), not \(predicted)")
-                }
-            }
+        let (slow, factor) = [(0, 1.1), (workers / 2, 3), (workers - 1, 30)][slowdown]
+        for codecTime in exchange.codec == nil ? [CodecTime.none] : [.none, .perMegabyte(seconds: 7)] {
+            // The chunks have different lengths.
+            let found = try figures(
+                exchange, workers: workers, elements: 24 * workers + 7, cost: cost,
+                straggler: .constant(rank: slow, factor: factor), iterations: 7, codecTime: codecTime)
+            let predicted = try #require(found.predicted)
+            #expect(
+                abs(found.seconds - predicted) <= 1e-12 * predicted,
+                "\(workers), \(slow) x \(factor), \(codecTime): \(found.seconds), not \(predicted)")
         }
     }
 

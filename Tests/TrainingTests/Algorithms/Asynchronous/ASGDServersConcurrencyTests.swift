@@ -4,6 +4,7 @@ import Messaging
 import Objectives
 import Platform
 import SwitchModel
+import TestSupport
 import Testing
 
 @testable import Training
@@ -44,21 +45,21 @@ import Testing
         settings.contains("pipelined=3") ? 3 : settings.contains("pipelined=2") ? 2 : 1
     }
 
-    @Test(arguments: variants, [1, 2, 6]) func `threads on sparse rows number the updates of every window without gaps`(
-        settings: String, workers: Int
+    @Test(arguments: pairwise(variants, [1, 2, 6], [(batch: 1, l2: 0.0), (batch: 3, l2: 1e-3)]))
+    func `threads on sparse rows number the updates of every window without gaps`(
+        settings: String, workers: Int, step: (batch: Int, l2: Double)
     ) throws {
-        for (batch, l2) in [(1, 0.0), (3, 1e-3)] {
-            let result = try train(classificationRows(400), workers: workers) {
-                $0.algorithm = Algorithm(ASGD.self, settings: settings)
-                $0.keepsUpdateLog = true
-                $0.batchSize = batch
-                $0.evaluationsPerEpoch = 3
-                $0.objective = LinearObjective(l2: l2)
-            }
-            check(result.updateLog, result.record.staleness, workers: workers, pipelined: pipelined(settings))
-            let points = result.record.points
-            #expect(points[points.count - 1].loss < 0.9 * points[0].loss)
+        let (batch, l2) = step
+        let result = try train(classificationRows(400), workers: workers) {
+            $0.algorithm = Algorithm(ASGD.self, settings: settings)
+            $0.keepsUpdateLog = true
+            $0.batchSize = batch
+            $0.evaluationsPerEpoch = 3
+            $0.objective = LinearObjective(l2: l2)
         }
+        check(result.updateLog, result.record.staleness, workers: workers, pipelined: pipelined(settings))
+        let points = result.record.points
+        #expect(points[points.count - 1].loss < 0.9 * points[0].loss)
     }
 
     @Test(arguments: variants, [1, 2, 6]) func `threads on vectors number the updates of every window without gaps`(

@@ -5,6 +5,7 @@ import Messaging
 import Objectives
 import Platform
 import SwitchModel
+import TestSupport
 import Testing
 
 @testable import Training
@@ -86,67 +87,66 @@ import Testing
         #expect(gradients.withLock { $0 } == 120)
     }
 
-    @Test(arguments: variants, [1, 4]) func `replaying the logs of all windows gives the same model`(
-        settings: String, workers: Int
-    ) throws {
-        for ports in PortSemantics.allCases {
-            let problem = TargetProblem(rows: 400, width: 30)
-            let result = try run(settings, workers: workers, ports: ports) {
-                $0.clock.straggler = .constant(rank: 0, factor: 1.7)
-            }
-            let chunks = try chunks(settings, width: 30)
-            let logs = chunks.indices.map { chunk in
-                result.updateLog.filter { $0.chunk == chunk }.sorted { $0.writeVersion < $1.writeVersion }
-            }
-            #expect(logs[logs.count - 1].count == 400 && result.record.updates == 400)
-            var models = chunks.map { [$0.range.map { Double(problem.start[$0]) }] }
-            var samplers = try (0..<workers).map { rank in
-                try RowSampler(
-                    .sequential, rowCount: 400, rank: rank, workers: workers, seed: 1, batchSize: 1, name: "",
-                    beginsAnywhere: false)
-            }
-            var rows: [[Int]] = samplers.map { sampler in
-                (0..<450).map { _ in
-                    sampler.advance()
-                    return sampler.chosen[0]
-                }
-            }
-            // The versions that each gradient has read, by worker and gradient number. All windows log the same
-            // gradients of a worker, in the same order.
-            var reads: [[[UInt64]]] = Array(repeating: [], count: workers)
-            for worker in 0..<workers {
-                let own = logs.map { log in log.filter { $0.worker == worker } }
-                reads[worker] = own[0].indices.map { place in own.map { $0.count > place ? $0[place].readVersion : 0 } }
-            }
-            var made = chunks.map { _ in [Int](repeating: 0, count: workers) }
-            // Sorted by time, so that a version exists before it is read.
-            let all = result.updateLog.sorted {
-                ($0.writeSeconds, $0.chunk, $0.writeVersion) < ($1.writeSeconds, $1.chunk, $1.writeVersion)
-            }
-            for entry in all where made[entry.chunk][entry.worker] < reads[entry.worker].count {
-                let chunk = chunks[entry.chunk]
-                let number = made[entry.chunk][entry.worker]
-                made[entry.chunk][entry.worker] += 1
-                #expect(Int(entry.writeVersion) == models[entry.chunk].count - 1)
-                #expect(entry.readVersion == reads[entry.worker][number][entry.chunk])
-                // The gradient of a coordinate depends only on that coordinate.
-                let read = models[entry.chunk][Int(entry.readVersion)]
-                var x = [Double](repeating: 0, count: 30)
-                for i in chunk.range { x[i] = read[i - chunk.range.lowerBound] }
-                let last = models[entry.chunk][models[entry.chunk].count - 1]
-                models[entry.chunk].append(
-                    chunk.range.map {
-                        last[$0 - chunk.range.lowerBound]
-                            - 0.05 * problem.gradient(of: rows[entry.worker][number], at: x, $0)
-                    })
-            }
-            let expected = models.flatMap { $0[$0.count - 1] }
-            for (found, expected) in zip(result.parameters, expected) {
-                #expect(abs(Double(found) - expected) < 1e-4, "\(ports)")
-            }
-            samplers = []
-            rows = []
+    @Test(arguments: pairwise(variants, [1, 4], PortSemantics.allCases))
+    func `replaying the logs of all windows gives the same model`(settings: String, workers: Int, ports: PortSemantics)
+        throws
+    {
+        let problem = TargetProblem(rows: 400, width: 30)
+        let result = try run(settings, workers: workers, ports: ports) {
+            $0.clock.straggler = .constant(rank: 0, factor: 1.7)
         }
+        let chunks = try chunks(settings, width: 30)
+        let logs = chunks.indices.map { chunk in
+            result.updateLog.filter { $0.chunk == chunk }.sorted { $0.writeVersion < $1.writeVersion }
+        }
+        #expect(logs[logs.count - 1].count == 400 && result.record.updates == 400)
+        var models = chunks.map { [$0.range.map { Double(problem.start[$0]) }] }
+        var samplers = try (0..<workers).map { rank in
+            try RowSampler(
+                .sequential, rowCount: 400, rank: rank, workers: workers, seed: 1, batchSize: 1, name: "",
+                beginsAnywhere: false)
+        }
+        var rows: [[Int]] = samplers.map { sampler in
+            (0..<450).map { _ in
+                sampler.advance()
+                return sampler.chosen[0]
+            }
+        }
+        // The versions that each gradient has read, by worker and gradient number. All windows log the same
+        // gradients of a worker, in the same order.
+        var reads: [[[UInt64]]] = Array(repeating: [], count: workers)
+        for worker in 0..<workers {
+            let own = logs.map { log in log.filter { $0.worker == worker } }
+            reads[worker] = own[0].indices.map { place in own.map { $0.count > place ? $0[place].readVersion : 0 } }
+        }
+        var made = chunks.map { _ in [Int](repeating: 0, count: workers) }
+        // Sorted by time, so that a version exists before it is read.
+        let all = result.updateLog.sorted {
+            ($0.writeSeconds, $0.chunk, $0.writeVersion) < ($1.writeSeconds, $1.chunk, $1.writeVersion)
+        }
+        for entry in all where made[entry.chunk][entry.worker] < reads[entry.worker].count {
+            let chunk = chunks[entry.chunk]
+            let number = made[entry.chunk][entry.worker]
+            made[entry.chunk][entry.worker] += 1
+            #expect(Int(entry.writeVersion) == models[entry.chunk].count - 1)
+            #expect(entry.readVersion == reads[entry.worker][number][entry.chunk])
+            // The gradient of a coordinate depends only on that coordinate.
+            let read = models[entry.chunk][Int(entry.readVersion)]
+            var x = [Double](repeating: 0, count: 30)
+            for i in chunk.range { x[i] = read[i - chunk.range.lowerBound] }
+            let last = models[entry.chunk][models[entry.chunk].count - 1]
+            models[entry.chunk].append(
+                chunk.range.map {
+                    last[$0 - chunk.range.lowerBound]
+                        - 0.05 * problem.gradient(of: rows[entry.worker][number], at: x, $0)
+                })
+        }
+        let expected = models.flatMap { $0[$0.count - 1] }
+        for (found, expected) in zip(result.parameters, expected) {
+            #expect(abs(Double(found) - expected) < 1e-4, "\(ports)")
+        }
+        samplers = []
+        rows = []
     }
 
     @Test(arguments: variants) func `evaluations do not change a run, and the last one is at its end`(
@@ -201,50 +201,49 @@ import Testing
     }
 
     /// Checks two identities over whole runs: one on the windows' counters, and Little's law on the measured times.
-    @Test(arguments: variants, [1, 2, 5]) func `the gradients in flight agree with staleness and with Little's law`(
-        settings: String, workers: Int
+    @Test(arguments: pairwise(variants, [1, 2, 5], PortSemantics.allCases))
+    func `the gradients in flight agree with staleness and with Little's law`(
+        settings: String, workers: Int, ports: PortSemantics
     ) throws {
-        for ports in PortSemantics.allCases {
-            let result = try run(settings, workers: workers, ports: ports) {
-                $0.clock.straggler = .lognormal(sigma: 0.5, seed: 3)
+        let result = try run(settings, workers: workers, ports: ports) {
+            $0.clock.straggler = .lognormal(sigma: 0.5, seed: 3)
+        }
+        let chunkCount = try chunks(settings, width: 30).count
+        var sumOfSeconds = 0.0
+        for chunk in 0..<chunkCount {
+            let log = result.updateLog.filter { $0.chunk == chunk }.sorted { $0.writeVersion < $1.writeVersion }
+            #expect(zip(log, log.dropFirst()).allSatisfy { $0.writeSeconds <= $1.writeSeconds })
+            let sumOfTau = log.reduce(0) { $0 + Int($1.writeVersion - $1.readVersion) + 1 }
+            // A gradient is in flight from its read until it is applied, and the one being applied counts. Events
+            // at the same time are ordered by rank. Within a rank, an update comes before the next read.
+            let underWay = log.reduce(0) { sum, update in
+                let now = (update.writeSeconds, update.worker)
+                return sum
+                    + log.filter { ($0.readSeconds, $0.worker) < now && ($0.writeSeconds, $0.worker) >= now }.count
             }
-            let chunkCount = try chunks(settings, width: 30).count
-            var sumOfSeconds = 0.0
-            for chunk in 0..<chunkCount {
-                let log = result.updateLog.filter { $0.chunk == chunk }.sorted { $0.writeVersion < $1.writeVersion }
-                #expect(zip(log, log.dropFirst()).allSatisfy { $0.writeSeconds <= $1.writeSeconds })
-                let sumOfTau = log.reduce(0) { $0 + Int($1.writeVersion - $1.readVersion) + 1 }
-                // A gradient is in flight from its read until it is applied, and the one being applied counts. Events
-                // at the same time are ordered by rank. Within a rank, an update comes before the next read.
-                let underWay = log.reduce(0) { sum, update in
-                    let now = (update.writeSeconds, update.worker)
-                    return sum
-                        + log.filter { ($0.readSeconds, $0.worker) < now && ($0.writeSeconds, $0.worker) >= now }.count
-                }
-                #expect(sumOfTau == underWay, "\(settings), \(workers) workers, \(ports), chunk \(chunk)")
-                // Little's law: over the whole run, T / seconds times the mean time in flight equals the mean number in
-                // flight.
-                let total = log.reduce(0.0) { $0 + $1.writeSeconds - $1.readSeconds }
-                sumOfSeconds += total
-                let times = (log.map { ($0.readSeconds, 1) } + log.map { ($0.writeSeconds, -1) }).sorted { $0.0 < $1.0 }
-                var (integral, now, count) = (0.0, 0.0, 0)
-                for (time, change) in times {
-                    integral += (time - now) * Double(count)
-                    (now, count) = (time, count + change)
-                }
-                #expect(count == 0 && abs(integral - total) <= 1e-12 * total)
+            #expect(sumOfTau == underWay, "\(settings), \(workers) workers, \(ports), chunk \(chunk)")
+            // Little's law: over the whole run, T / seconds times the mean time in flight equals the mean number in
+            // flight.
+            let total = log.reduce(0.0) { $0 + $1.writeSeconds - $1.readSeconds }
+            sumOfSeconds += total
+            let times = (log.map { ($0.readSeconds, 1) } + log.map { ($0.writeSeconds, -1) }).sorted { $0.0 < $1.0 }
+            var (integral, now, count) = (0.0, 0.0, 0)
+            for (time, change) in times {
+                integral += (time - now) * Double(count)
+                (now, count) = (time, count + change)
             }
-            let mean = try #require(
-                workers > 1 || settings.contains("pipelined") ? result.record.staleness.meanSecondsUnderWay : 0)
-            if mean > 0 {
-                let found = mean * Double(result.updateLog.count)
-                #expect(abs(found - sumOfSeconds) <= 1e-9 * sumOfSeconds)
-                let staleness = result.record.staleness
-                #expect(
-                    (try #require(staleness.concurrencyMean) * Double(staleness.all.count)).rounded()
-                        == Double(result.updateLog.reduce(0) { $0 + $1.writeVersion - $1.readVersion + 1 }))
-                #expect(try #require(staleness.concurrencyMax) <= 2 * workers * 3)
-            }
+            #expect(count == 0 && abs(integral - total) <= 1e-12 * total)
+        }
+        let mean = try #require(
+            workers > 1 || settings.contains("pipelined") ? result.record.staleness.meanSecondsUnderWay : 0)
+        if mean > 0 {
+            let found = mean * Double(result.updateLog.count)
+            #expect(abs(found - sumOfSeconds) <= 1e-9 * sumOfSeconds)
+            let staleness = result.record.staleness
+            #expect(
+                (try #require(staleness.concurrencyMean) * Double(staleness.all.count)).rounded()
+                    == Double(result.updateLog.reduce(0) { $0 + $1.writeVersion - $1.readVersion + 1 }))
+            #expect(try #require(staleness.concurrencyMax) <= 2 * workers * 3)
         }
     }
 

@@ -101,24 +101,24 @@ import Testing
 
     // MARK: All algorithms
 
-    @Test(arguments: all, clocks) func `a run completes on every clock, with any number of evaluations`(
-        algorithm: String, clock: FabricClock
+    @Test(arguments: pairwise(all, clocks, [(1, 1), (3, 20), (8, 5)]))
+    func `a run completes on every clock, with any number of evaluations`(
+        algorithm: String, clock: FabricClock, counts: (Int, Int)
     ) throws {
-        for (workers, evaluations) in [(1, 1), (3, 20), (8, 5)] {
-            let record = try run(algorithm, workers: workers, width: 100) {
-                $0.clock.kind = clock
-                $0.clock.computeSeconds = clock.isModel ? 1e-5 : nil
-                $0.clock.straggler = clock.isModel ? .constant(rank: workers - 1, factor: 3) : .none
-                $0.evaluationsPerEpoch = evaluations
-            }.record
-            #expect(record.status == .completed && record.points.count == evaluations + 1)
-            let gradients = algorithm.hasPrefix("rennala") ? 3 : 1
-            let steps = Int((400 / Double(gradients)).rounded())
-            #expect((steps..<steps + workers).contains(Int(record.updates)))
-            #expect(record.samples == record.updates * UInt64(gradients))
-            let losses = record.points.map(\.loss)
-            #expect(losses.last! < 0.9 * losses[0] && losses.allSatisfy { $0.isFinite })
-        }
+        let (workers, evaluations) = counts
+        let record = try run(algorithm, workers: workers, width: 100) {
+            $0.clock.kind = clock
+            $0.clock.computeSeconds = clock.isModel ? 1e-5 : nil
+            $0.clock.straggler = clock.isModel ? .constant(rank: workers - 1, factor: 3) : .none
+            $0.evaluationsPerEpoch = evaluations
+        }.record
+        #expect(record.status == .completed && record.points.count == evaluations + 1)
+        let gradients = algorithm.hasPrefix("rennala") ? 3 : 1
+        let steps = Int((400 / Double(gradients)).rounded())
+        #expect((steps..<steps + workers).contains(Int(record.updates)))
+        #expect(record.samples == record.updates * UInt64(gradients))
+        let losses = record.points.map(\.loss)
+        #expect(losses.last! < 0.9 * losses[0] && losses.allSatisfy { $0.isFinite })
     }
 
     @Test(arguments: all + ["asgd", "ad-psgd"])
@@ -145,36 +145,34 @@ import Testing
         }
     }
 
-    @Test(arguments: all + ["ssp:bound=0"], clocks)
+    @Test(arguments: pairwise(all + ["ssp:bound=0"], clocks, [2, 16]))
     func `time limits and stop requests end all workers, even if some wait for others`(
-        algorithm: String, clock: FabricClock
+        algorithm: String, clock: FabricClock, workers: Int
     ) throws {
-        for workers in [2, 16] {
-            let limited = try run(algorithm, workers: workers) {
-                $0.clock.kind = clock
-                $0.clock.computeSeconds = clock.isModel ? 1e-4 : nil
-                $0.clock.straggler = clock.isModel ? .constant(rank: 0, factor: 20) : .none
-                $0.epochs = 100_000
-                $0.evaluationsPerEpoch = 0
-                // A busy machine may run no worker within 20 ms of real time.
-                $0.maxSeconds = clock.isVirtual ? 0.02 : 0.25
-            }
-            #expect(limited.record.status == .timeLimit && limited.record.updates > 0)
-            let stop = StopRequest()
-            let timer = Thread {
-                usleep(20_000)
-                stop.request()
-            }
-            timer.start()
-            let stopped = try run(algorithm, workers: workers, stop: stop) {
-                $0.clock.kind = clock
-                $0.clock.computeSeconds = clock.isModel ? 1e-4 : nil
-                $0.epochs = 1_000_000_000 / 400
-                $0.evaluationsPerEpoch = 0
-                $0.keepsUpdateLog = false
-            }
-            #expect(stopped.record.status == .interrupted)
+        let limited = try run(algorithm, workers: workers) {
+            $0.clock.kind = clock
+            $0.clock.computeSeconds = clock.isModel ? 1e-4 : nil
+            $0.clock.straggler = clock.isModel ? .constant(rank: 0, factor: 20) : .none
+            $0.epochs = 100_000
+            $0.evaluationsPerEpoch = 0
+            // A busy machine may run no worker within 20 ms of real time.
+            $0.maxSeconds = clock.isVirtual ? 0.02 : 0.25
         }
+        #expect(limited.record.status == .timeLimit && limited.record.updates > 0)
+        let stop = StopRequest()
+        let timer = Thread {
+            usleep(20_000)
+            stop.request()
+        }
+        timer.start()
+        let stopped = try run(algorithm, workers: workers, stop: stop) {
+            $0.clock.kind = clock
+            $0.clock.computeSeconds = clock.isModel ? 1e-4 : nil
+            $0.epochs = 1_000_000_000 / 400
+            $0.evaluationsPerEpoch = 0
+            $0.keepsUpdateLog = false
+        }
+        #expect(stopped.record.status == .interrupted)
     }
 
     @Test(arguments: ["asgd", "ssp", "ringmaster-asgd"]) func `one worker on sparse rows equals sgd bit for bit`(

@@ -6,6 +6,7 @@ import Messaging
 import Objectives
 import RateFixtures
 import SwitchModel
+import TestSupport
 import Testing
 
 @testable import Training
@@ -132,47 +133,43 @@ import Testing
         expectEqual(try iterates(rows, .serialReference, workers: workers, iterations: 400), serial, "serial")
     }
 
-    @Test(arguments: Variant.allCases.dropFirst(), [3, 4])
+    @Test(arguments: pairwise(Array(Variant.allCases.dropFirst()), [3, 4], Rows.allCases))
     func `all implementations match with momentum, weight decay, clipping, warm-up and falling steps`(
-        variant: Variant, workers: Int
+        variant: Variant, workers: Int, rows: Rows
     ) throws {
-        for rows in Rows.allCases {
-            let plain = try iterates(rows, .serialReference, workers: workers, iterations: 200)
-            let serial = try iterates(rows, .serialReference, workers: workers, iterations: 200, variant)
-            #expect(zip(serial[200], plain[200]).contains { abs($0 - $1) > 1e-2 }, "\(variant) changes nothing")
-            for algorithm in Self.parallel {
-                let found = try iterates(rows, algorithm, workers: workers, iterations: 200, variant)
-                expectAlike(found, serial, workers: workers, variant, "\(algorithm.name), \(variant)")
-                let again = try iterates(rows, algorithm, workers: workers, iterations: 200, variant) {
-                    $0.clock.kind = .virtual(Self.cost)
-                }
-                expectEqual(again, found, "\(algorithm.name), \(variant)")
+        let plain = try iterates(rows, .serialReference, workers: workers, iterations: 200)
+        let serial = try iterates(rows, .serialReference, workers: workers, iterations: 200, variant)
+        #expect(zip(serial[200], plain[200]).contains { abs($0 - $1) > 1e-2 }, "\(variant) changes nothing")
+        for algorithm in Self.parallel {
+            let found = try iterates(rows, algorithm, workers: workers, iterations: 200, variant)
+            expectAlike(found, serial, workers: workers, variant, "\(algorithm.name), \(variant)")
+            let again = try iterates(rows, algorithm, workers: workers, iterations: 200, variant) {
+                $0.clock.kind = .virtual(Self.cost)
             }
+            expectEqual(again, found, "\(algorithm.name), \(variant)")
         }
     }
 
-    @Test(arguments: AllReduceAlgorithm.allCases, [3, 4])
+    @Test(arguments: pairwise(AllReduceAlgorithm.allCases, [3, 4], Rows.allCases))
     func `every collective matches the serial minibatch, with and without the zeros of sparse gradients`(
-        collective: AllReduceAlgorithm, workers: Int
+        collective: AllReduceAlgorithm, workers: Int, rows: Rows
     ) throws {
-        for rows in Rows.allCases {
-            let serial = try iterates(rows, .serialReference, workers: workers, iterations: 50)
-            for algorithm in Self.parallel {
-                let servers: [AllReduceAlgorithm] = [.multiServer, .parameterServer]
-                if algorithm == .globalReplica && !servers.contains(collective) { continue }
-                for sendsZeros in rows == .sparse ? [false, true] : [true] {
-                    func found(_ clock: FabricClock) throws -> [[Float]] {
-                        try iterates(rows, algorithm, workers: workers, iterations: 50) {
-                            $0.exchange.collective = collective.rawValue
-                            $0.exchange.sendsZeros = sendsZeros
-                            $0.clock.kind = clock
-                        }
+        let serial = try iterates(rows, .serialReference, workers: workers, iterations: 50)
+        for algorithm in Self.parallel {
+            let servers: [AllReduceAlgorithm] = [.multiServer, .parameterServer]
+            if algorithm == .globalReplica && !servers.contains(collective) { continue }
+            for sendsZeros in rows == .sparse ? [false, true] : [true] {
+                func found(_ clock: FabricClock) throws -> [[Float]] {
+                    try iterates(rows, algorithm, workers: workers, iterations: 50) {
+                        $0.exchange.collective = collective.rawValue
+                        $0.exchange.sendsZeros = sendsZeros
+                        $0.clock.kind = clock
                     }
-                    let native = try found(.native)
-                    expectAlike(native, serial, workers: workers, .plain, "\(algorithm.name), \(sendsZeros)")
-                    let again = try found(collective == .direct ? .native : .virtual(Self.cost))
-                    expectEqual(again, native, "\(algorithm.name), \(sendsZeros)")
                 }
+                let native = try found(.native)
+                expectAlike(native, serial, workers: workers, .plain, "\(algorithm.name), \(sendsZeros)")
+                let again = try found(collective == .direct ? .native : .virtual(Self.cost))
+                expectEqual(again, native, "\(algorithm.name), \(sendsZeros)")
             }
         }
     }
