@@ -67,7 +67,7 @@ public struct SortedLabels: Sendable {
             precondition(result.record.status == .completed, "\(result.record.status)")
             return result
         }
-        let minimum = try run(Algorithm(SerialReference.self), 1, 1_000, from: nil)
+        let minimum = try run(Algorithm(SerialReference.self), 1, min(iterations, 1_000), from: nil)
         let record = try run(algorithm, step, iterations, from: minimum.parameters).record
         guard let last = record.points.last, let gradient = last.gradientNormSquared, let partition = record.partition,
             let distance = last.consensusDistance

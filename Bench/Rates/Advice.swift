@@ -32,6 +32,7 @@ struct Advice: ParsableCommand {
     @Option(help: "Epochs of synchronous SGD. Its final loss is the target of all others.") var epochs = 2
     @Option(help: "Rows in one worker's gradient.") var batchSize = 16
     @Option(help: "Microseconds that a worker takes for one gradient.") var compute = 200.0
+    @Flag(help: "Do a small part of the work, to see whether it runs. The figures then mean nothing.") var brief = false
 
     func validate() throws {
         if networks < 1 || epochs < 1 || batchSize < 1 || !(compute > 0) {
@@ -55,7 +56,7 @@ struct Advice: ParsableCommand {
         for i in 0..<networks {
             let cost = try NetworkCost(
                 latencySeconds: between(1e-6, 1e-2), secondsPerMegabyte: 8 / between(100, 100_000))
-            let workers = Int(between(4, 256).rounded())
+            let workers = Int(between(4, brief ? 4 : 256).rounded())
             let isFashion = fashion != nil && i % 2 == 1
             let rowCount = 16 * workers * batchSize
             let problem = try isFashion ? softmax(fashion!, rows: rowCount) : logistic(flights, rows: rowCount)
@@ -141,14 +142,15 @@ struct Advice: ParsableCommand {
         options.exchange = candidate.exchangeOptions
         (options.trainLoss, options.staleness) = (.never, .off)
         let points = try TrainingRun(
-            problem: ModelSize(parameters: parameters, rows: rounds * workers), workers: workers, team: team,
+            problem: ModelSize(parameters: parameters, rows: min(rounds, brief ? 32 : .max) * workers),
+            workers: workers, team: team,
             options: options
         ).run().record.points
         return (points[3].seconds - points[1].seconds) / Double(points[3].updates - points[1].updates)
     }
 
     private func logistic(_ sets: [SparseDataset], rows: Int) throws -> any MinibatchProblem {
-        let sets = try zip(sets, [rows, 8_000]).map { set, count in
+        let sets = try zip(sets, [rows, brief ? 64 : 8_000]).map { set, count in
             try set.sample(every: max(1, set.rowCount / count))
         }
         return LinearProblem(

@@ -32,8 +32,8 @@ struct Sorted: ParsableCommand {
     @Option(help: "Passes over the rows of the file.") var epochs = 20
 
     func validate() throws {
-        if seeds < 2 || iterations < 1_000 || workers < 3 || epochs < 1 {
-            throw ValidationError("expected at least 2 seeds, 1000 iterations, 3 workers and 1 epoch")
+        if seeds < 2 || iterations < 1 || workers < 3 || epochs < 1 {
+            throw ValidationError("expected at least 2 seeds, 1 iteration, 3 workers and 1 epoch")
         }
     }
 

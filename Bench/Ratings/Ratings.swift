@@ -80,7 +80,8 @@ import Training
         let file = FileManager.default.temporaryDirectory.appendingPathComponent("bench-ratings-\(getpid()).csv")
         defer { try? FileManager.default.removeItem(at: file) }
         let sets = try MadeUpRatings(
-            users: scaled(20_000), items: scaled(20_000), rank: 1, ratings: scaled(3_000_000), noise: 0.1, popularity: 60
+            users: scaled(20_000), items: scaled(20_000), rank: 1, ratings: scaled(3_000_000), noise: 0.1,
+            popularity: 60
         ).sets(seed: 1)
         var text = "userId,movieId,rating,timestamp\n"
         for row in 0..<sets.train.rowCount {
@@ -114,7 +115,8 @@ import Training
     /// Compares hogwild's layouts with private replicas that are never merged within an epoch.
     private func speed() throws -> [Verdict] {
         let sets = try MadeUpRatings(
-            users: scaled(30_000), items: scaled(10_000), rank: 4, ratings: scaled(3_000_000), noise: 0.5, popularity: 60
+            users: scaled(30_000), items: scaled(10_000), rank: 4, ratings: scaled(3_000_000), noise: 0.5,
+            popularity: 60
         ).sets(seed: 2)
         let team = try Self.team(2)
         let problem = try RatingsProblem(factors: factors, l2: 0.05, train: sets.train)
@@ -148,8 +150,10 @@ import Training
     // MARK: Learning
 
     private func learning() throws -> [Verdict] {
-        let made = try MadeUpRatings(users: scaled(2_000), items: scaled(1_000), rank: 8, ratings: scaled(200_000), noise: 0.5, popularity: 50)
-            .sets(seed: 3)
+        let made = try MadeUpRatings(
+            users: scaled(2_000), items: scaled(1_000), rank: 8, ratings: scaled(200_000), noise: 0.5, popularity: 50
+        )
+        .sets(seed: 3)
         var verdicts = try learning("known factors", made.train, made.test, factors: 8, l2: 0.05)
         if let data {
             let all = try RatingsReader(team: Self.team(1)).read(DataInput(data, format: .ratings)).dataset
