@@ -10,6 +10,9 @@ internal import Objectives
 /// pass `outputCount` floats to each other, in the worker's own memory. Loops are generic, and specialised for each type of step: see
 /// `InPlaceAlgorithm.run(_:blocks:stepSize:on:)`.
 protocol RowStep {
+    /// Whether the step is only used on single rows of a shared model, without checks for lost updates. The other loops are then not compiled
+    /// for it. Default: false.
+    static var isPlain: Bool { get }
     /// Floats stored for a row between reading and changing the parameters; the same for all rows.
     var outputCount: Int { get }
     /// The weight of the penalty (l2/2) norm(w)^2.
@@ -41,6 +44,9 @@ protocol RowStep {
 }
 
 extension RowStep {
+    @inline(__always) static var isPlain: Bool { false }
+    @inline(__always) var isPlain: Bool { Self.isPlain }
+
     /// Reads the parameters for a row and writes the derivatives of its loss; returns false if one is not finite.
     @inline(__always) func read(_ row: Int, into derivatives: UnsafeMutablePointer<Float>) -> Bool {
         unsafe predict(row, into: derivatives)

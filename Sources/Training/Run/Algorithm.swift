@@ -1,8 +1,6 @@
 // Lists the built-in algorithms, and parses `--algorithm`. Any thread may use these plain values.
 
 public import CommandOptions
-internal import Datasets
-internal import Measurement
 public import Platform
 
 /// An algorithm's facts, and its initialiser, which refuses unsupported runs. `SharedAlgorithm` and `MessageAlgorithm` add the training loop.
@@ -13,92 +11,6 @@ public protocol TrainingAlgorithm: Sendable {
     ///
     /// Throws if the algorithm does not support a setting, an option, a codec or the kind of data.
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError)
-}
-
-/// An algorithm that gives the step size `auto` a meaning of its own.
-protocol AutomaticStepChooser {
-    /// The step size `auto` for this run; nil for the problem's.
-    func automaticStepSize() throws(InputError) -> Double?
-}
-
-/// What an algorithm knows about its run when it is created.
-public struct RunPlan: Sendable {
-    public let problem: any MinibatchProblem
-    /// N, the number of workers.
-    public let workers: Int
-    public let options: TrainingOptions
-    /// The requested row order. After `movingRows`, `options.order` differs from it, because the rows are already in a
-    /// random order.
-    let order: RowOrder
-    /// The checksum of the rows before they were moved; nil if `problem` still has the original rows.
-    private let originalChecksum: UInt64?
-
-    public init(problem: any MinibatchProblem, workers: Int, options: TrainingOptions) {
-        self.init(problem, workers, options, order: options.order, originalChecksum: nil)
-    }
-
-    private init(
-        _ problem: any MinibatchProblem, _ workers: Int, _ options: TrainingOptions, order: RowOrder,
-        originalChecksum: UInt64?
-    ) {
-        self.problem = problem
-        self.workers = workers
-        self.options = options
-        self.order = order
-        self.originalChecksum = originalChecksum
-    }
-
-    /// A checksum of the training rows, which a replay compares with the recorded one.
-    var dataChecksum: UInt64 { originalChecksum ?? problem.dataChecksum }
-
-    /// The size in bytes of the copy of the rows that `movingRows` makes; 0 if it leaves the rows in place.
-    ///
-    /// Rows stay in place if each worker has its own (`--partition`), or if memory is short. Workers then visit them in the same order, only more
-    /// slowly.
-    var movedBytes: Int {
-        let hasOwnRows = options.partitioning != nil && options.algorithm.facts.options.contains(.partition)
-        let usesOrder = (options.algorithm.type as? any SharedAlgorithm.Type)?.usesRowOrder ?? true
-        guard options.order == .shuffleOnce, !hasOwnRows, usesOrder, let bytes = problem.shuffledBytes
-        else { return 0 }
-        // Querying the free memory takes longer than moving a few rows.
-        return bytes < 1 << 26 || bytes < (availableMemoryBytes() ?? .max) / 2 ? bytes : 0
-    }
-
-    /// The run with its rows moved to their random order in memory, if the order is `shuffleOnce`. Blocks of neighbours then contain the same rows as
-    /// before, but are faster to read.
-    func movingRows(team: WorkerTeam) throws(InputError) -> RunPlan {
-        guard movedBytes > 0 else { return self }
-        var options = options
-        options.order = .blocks
-        let needsChecksum = options.recordsOrder || options.replay != nil
-        return RunPlan(
-            try problem.shuffled(seed: options.seed, team: team), workers, options, order: order,
-            originalChecksum: needsChecksum ? problem.dataChecksum : nil)
-    }
-
-    /// The rows of each worker if `--partition` is given and the algorithm supports it; otherwise nil.
-    func partitions() throws(InputError) -> RowPartitions? {
-        guard let partitioning = options.partitioning, options.algorithm.facts.options.contains(.partition) else {
-            return nil
-        }
-        let column: String? = if case .column(let name) = partitioning { name } else { nil }
-        return try RowPartitions(
-            partitioning, rowCount: problem.rowCount,
-            values: partitioning.looksAtValues ? problem.values(ofColumn: column) : [], workers: workers,
-            seed: options.seed,
-            name: problem.summary.train.name)
-    }
-
-    /// x_0: `startParameters` of the options if given, otherwise the problem's initial parameters.
-    func startParameters() throws(InputError) -> [Float] {
-        guard let start = options.startParameters else { return problem.initialParameters(seed: options.seed) }
-        guard start.count == problem.parameterCount else {
-            throw InputError(
-                at: "\(Options.files.modelIn)", found: "\(start.count) parameters",
-                expected: "\(problem.parameterCount), to match the data")
-        }
-        return start
-    }
 }
 
 /// An algorithm with its settings, written as in `local-sgd:period=10`.
