@@ -4,24 +4,50 @@
 internal import CPlatformShims
 internal import Glibc
 
+/// How long a waiting thread spins before it gives up its core.
+package enum Spinning: UInt8, Sendable, BitwiseCopyable {
+    /// For a thread that shares its core, perhaps with the thread that it waits for.
+    case never
+    /// Some microseconds.
+    case briefly
+    /// Two milliseconds, for a thread with a core of its own. Waking a thread takes so long that the threads that wait
+    /// for it would fall asleep after a brief spin, too. From then on, every wait would be a sleep.
+    case long
+
+    /// `long` if each of `threads` threads can have a CPU of its own, otherwise `never`.
+    package init(threads: Int) { self = threads <= Affinity.processCPUCount ? .long : .never }
+}
+
 /// The state of one wait. The waiting thread calls `pause` or `pauseBriefly` between two checks of its condition. The
 /// first calls spin, and later ones yield the CPU or sleep.
 public struct Backoff: Sendable {
-    /// The number of processor pauses before the first yield. Together they take a few microseconds.
+    /// The number of processor pauses of a brief spin. Together they take a few microseconds.
     package static let spinRounds = 128
     private static let yieldRounds = 8
+    /// A long spin yields the CPU once in this many nanoseconds, in case another program needs it.
+    private static let nanosecondsPerYield: UInt64 = 100_000
+    private static let longSpinYields = 20
+
     private var round: Int
+    /// The yields that are left of a long spin.
+    private var yieldsLeft: Int
+    /// When a long spin yields next; 0 before its first check of the clock.
+    private var nextYield: UInt64 = 0
 
     /// A wait among `threads` threads. If they outnumber the CPUs, it does not spin, because the awaited thread may need this CPU.
-    public init(threads: Int = 2) {
-        round = threads <= Affinity.processCPUCount ? 0 : Self.spinRounds
+    public init(threads: Int = 2) { self.init(threads <= Affinity.processCPUCount ? .briefly : .never) }
+
+    package init(_ spinning: Spinning) {
+        round = spinning == .never ? Self.spinRounds : 0
+        yieldsLeft = spinning == .long ? Self.longSpinYields : 0
     }
 
-    /// Pauses the processor once or, after `spinRounds` pauses, yields the CPU. Returns false at once when it is time to sleep on a futex
-    /// instead.
+    /// Pauses the processor once or, after spinning, yields the CPU. Returns false at once when it is time to sleep on a futex instead.
     public mutating func pauseBriefly() -> Bool {
         if round < Self.spinRounds {
             relaxed_pause()
+        } else if yieldsLeft > 0 {
+            extendSpin()
         } else if round < Self.spinRounds + Self.yieldRounds {
             sched_yield()
         } else {
@@ -29,6 +55,19 @@ public struct Backoff: Sendable {
         }
         round += 1
         return true
+    }
+
+    /// Adds the next rounds of a long spin. It follows the clock, because a pause takes 3 to 50 ns, depending on the processor.
+    private mutating func extendSpin() {
+        let now = monotonicNanoseconds()
+        if now >= nextYield {
+            if nextYield != 0 {
+                sched_yield()
+                yieldsLeft -= 1
+            }
+            nextYield = now + Self.nanosecondsPerYield
+        }
+        round = -3 * Self.spinRounds
     }
 
     /// Waits like `pauseBriefly`, and sleeps when that returns false: at first for 50 microseconds, later for up to a

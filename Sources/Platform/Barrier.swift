@@ -5,41 +5,101 @@ internal import Synchronization
 
 /// A reusable barrier for `count` threads. Everything that a thread wrote before the barrier is visible to all threads
 /// after it.
-public struct Barrier: ~Copyable, Sendable {
+///
+/// Threads meet in groups of eight. The last thread of each group continues to a group of the next level, and releases its
+/// own group when it returns. So at most eight threads use a cache line, and a wait takes time in proportion to log N.
+@safe public struct Barrier: ~Copyable, @unchecked Sendable {
+    // Sendable: the pointer never changes, and the groups change only atomically.
+
+    private struct Group: ~Copyable {
+        /// The number of threads that meet here.
+        let size: UInt64
+        /// The group to which the last thread continues; nil at the top.
+        let parent: Int?
+        /// Arrivals since the barrier was made.
+        let arrived = PaddedCounter()
+        let sleepers = PaddedCounter()
+        /// The number of rounds that are complete.
+        let completed = Futex(0)
+    }
+
     public let count: Int
-    private let arrived = PaddedCounter()
-    private let sleepers = PaddedCounter()
-    private let generation = Futex(0)
+    private let spinning: Spinning
+    private let groupSize: Int
+    /// The groups, level by level, from the lowest.
+    private let groups: UnsafeMutablePointer<Group>
+    private let groupCount: Int
+    /// The calls of `wait()` so far.
+    private let calls = PaddedCounter()
 
     /// A barrier for `count` threads, at least 1.
     public init(count: Int) {
+        let spinning = Spinning(threads: count)
+        // Threads that take turns on their cores form one group, because each level would cost them another turn.
+        self.init(count: count, groupSize: spinning == .never ? count : 8, spinning)
+    }
+
+    init(count: Int, groupSize: Int, _ spinning: Spinning) {
         precondition(count >= 1, "a barrier for \(count) threads")
         self.count = count
+        self.groupSize = groupSize
+        self.spinning = spinning
+        var all: [(size: Int, parent: Int?)] = []
+        var members = count
+        repeat {
+            let groups = (members + groupSize - 1) / groupSize
+            let above = all.count + groups
+            all += (0..<groups).map {
+                (min(groupSize, members - $0 * groupSize), groups > 1 ? above + $0 / groupSize : nil)
+            }
+            members = groups
+        } while members > 1
+        groupCount = all.count
+        unsafe groups = .allocate(capacity: all.count)
+        for (index, group) in all.enumerated() {
+            unsafe (groups + index).initialize(to: Group(size: UInt64(group.size), parent: group.parent))
+        }
+    }
+
+    deinit {
+        unsafe groups.deinitialize(count: groupCount)
+        unsafe groups.deallocate()
     }
 
     /// Waits until all `count` threads have called this method.
     public func wait() {
-        // Relaxed: the generation cannot change between here and this thread's own arrival below.
-        let before = unsafe generation.word.pointee.load(ordering: .relaxed)
+        // Relaxed: the number only chooses a group. No thread draws another one before all have drawn theirs.
+        wait(rank: groupCount == 1 ? 0 : Int(calls.value.wrappingAdd(1, ordering: .relaxed).oldValue % UInt64(count)))
+    }
+
+    /// Like `wait()`, for threads that are numbered from 0. It is faster, because neighbouring ranks share a cache.
+    package func wait(rank: Int) { unsafe meet(at: groups + rank / groupSize) }
+
+    private func meet(at group: UnsafeMutablePointer<Group>) {
         // Acquire and release: each arrival releases its thread's writes to the last one, which acquires all of them.
-        if arrived.value.add(1, ordering: .acquiringAndReleasing).newValue == UInt64(count) {
-            // Relaxed: the generation below publishes this store, and no thread arrives again before it has seen the
-            // new generation.
-            arrived.value.store(0, ordering: .relaxed)
-            // Releases all threads' writes: pairs with the acquiring loads below. Sequentially consistent, like the count of sleepers: either
-            // this thread sees a sleeper, or the kernel sees the new generation and does not let that thread sleep.
-            unsafe generation.word.pointee.store(before &+ 1, ordering: .sequentiallyConsistent)
-            if sleepers.value.load(ordering: .sequentiallyConsistent) > 0 { generation.wakeAll() }
+        let before = unsafe group.pointee.arrived.value.wrappingAdd(1, ordering: .acquiringAndReleasing).oldValue
+        let (round, place) = unsafe before.quotientAndRemainder(dividingBy: group.pointee.size)
+        let (completed, end) = (unsafe group.pointee.completed.word, UInt32(truncatingIfNeeded: round &+ 1))
+        if unsafe place + 1 == group.pointee.size {
+            if let parent = unsafe group.pointee.parent { unsafe meet(at: groups + parent) }
+            // Releases all threads' writes: pairs with the acquiring load below. Sequentially consistent, like the count of sleepers: either
+            // this thread sees a sleeper, or the kernel sees the new round and does not let that thread sleep.
+            unsafe completed.pointee.store(end, ordering: .sequentiallyConsistent)
+            if unsafe group.pointee.sleepers.value.load(ordering: .sequentiallyConsistent) > 0 {
+                unsafe group.pointee.completed.wakeAll()
+            }
             return
         }
-        var backoff = Backoff(threads: count)
-        // Acquires all threads' writes: pairs with the store of the last thread to arrive.
-        while unsafe generation.word.pointee.load(ordering: .acquiring) == before {
+        var backoff = Backoff(spinning)
+        // Acquires all threads' writes: pairs with the store of the last thread to arrive. A thread from another group
+        // may arrive before the previous round is marked as complete here, so it waits for its own round.
+        while case let found = unsafe completed.pointee.load(ordering: .acquiring), Int32(bitPattern: found &- end) < 0
+        {
             if backoff.pauseBriefly() { continue }
-            sleepers.value.add(1, ordering: .sequentiallyConsistent)
-            while unsafe generation.word.pointee.load(ordering: .acquiring) == before { generation.wait(while: before) }
+            unsafe group.pointee.sleepers.value.add(1, ordering: .sequentiallyConsistent)
+            unsafe Futex.wait(on: completed, while: found)
             // Relaxed: a count that is too high only costs a needless wake.
-            sleepers.value.subtract(1, ordering: .relaxed)
+            unsafe group.pointee.sleepers.value.subtract(1, ordering: .relaxed)
         }
     }
 }

@@ -10,19 +10,23 @@ public struct Placement: Sendable, Equatable, Encodable {
         public let core: Int?
         public let package: Int?
         public let node: Int?
+        /// The number of the CPU's last-level cache, counted from 0. Nil also if the kernel lists no caches.
+        public let cache: Int?
         /// The node from which the worker gets its memory: its own, or the nearest one that has memory this process may use.
         public let memoryNode: Int?
         /// The index in 0..<`replicaCount` of the node-local replica that it uses.
         public let replica: Int
 
         package init(
-            rank: Int, cpu: Int?, core: Int?, package: Int?, node: Int?, memoryNode: Int?, replica: Int
+            rank: Int, cpu: Int?, core: Int?, package: Int?, node: Int?, memoryNode: Int?, replica: Int,
+            cache: Int? = nil
         ) {
             self.rank = rank
             self.cpu = cpu
             self.core = core
             self.package = package
             self.node = node
+            self.cache = cache
             self.memoryNode = memoryNode
             self.replica = replica
         }
@@ -65,13 +69,17 @@ public struct Placement: Sendable, Equatable, Encodable {
         let memoryNodes = cores.map { core in core.flatMap { nearest[$0.node] } }
 
         let replicaNodes = Set(memoryNodes.compactMap { $0 }).sorted()
+        var cacheOf: [Int: Int] = [:]
+        for (index, cpus) in topology.lastCaches.enumerated() { for cpu in cpus { cacheOf[cpu] = index } }
         self.policy = policy
         self.replicaNodes = replicaNodes
         self.workers = (0..<count).map { rank in
-            Worker(
-                rank: rank, cpu: order.isEmpty ? nil : order[rank % order.count], core: cores[rank]?.core,
+            let cpu = order.isEmpty ? nil : order[rank % order.count]
+            return Worker(
+                rank: rank, cpu: cpu, core: cores[rank]?.core,
                 package: cores[rank]?.package, node: cores[rank]?.node, memoryNode: memoryNodes[rank],
-                replica: memoryNodes[rank].flatMap { replicaNodes.firstIndex(of: $0) } ?? 0)
+                replica: memoryNodes[rank].flatMap { replicaNodes.firstIndex(of: $0) } ?? 0,
+                cache: cpu.flatMap { cacheOf[$0] })
         }
 
         // The kernel spreads unpinned threads over all usable CPUs.

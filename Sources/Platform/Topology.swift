@@ -173,6 +173,13 @@ public struct Topology: Sendable, Equatable, Codable {
         return max(1, Int(cpuQuota.rounded(.up)))
     }
 
+    /// The CPUs of each last-level cache.
+    package var lastCaches: [[Int]] {
+        let data = caches.filter { $0.type != "Instruction" }
+        let last = data.map(\.level).max()
+        return data.filter { $0.level == last }.map(\.cpus)
+    }
+
     /// The usable memory node nearest to `node`: `node` itself if possible, and the lowest number among equally near ones; nil if no memory node
     /// is usable.
     func memoryNode(nearestTo node: Int) -> Int? {

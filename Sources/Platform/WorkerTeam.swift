@@ -211,6 +211,7 @@ private final class Shared: @unchecked Sendable {
         unsafe relaxed_name_thread("relaxed-\(rank)")
         var seen: UInt32 = 0
         while true {
+            // An idle worker spins only briefly, because another team may need its core.
             var backoff = Backoff(threads: count + 1)
             // Acquires the body and the counters: pairs with the release in `advance`.
             while unsafe generation.word.pointee.load(ordering: .acquiring) == seen {
@@ -233,7 +234,7 @@ private final class Shared: @unchecked Sendable {
     private func runBody(_ rank: Int) {
         // Relaxed: the caller reads the maximum after all workers have finished, which orders it.
         lastArrival.value.max(monotonicNanoseconds(), ordering: .relaxed)
-        start.wait()
+        start.wait(rank: rank)
         body!(rank)
         lastEnd.value.max(monotonicNanoseconds(), ordering: .relaxed)
     }

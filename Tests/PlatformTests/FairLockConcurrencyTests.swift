@@ -11,12 +11,14 @@ import Testing
         var turns: [Int] = []
     }
 
-    /// The limits cover four cases: threads always sleep, spin, spin briefly and then sleep, or skip a late thread at
-    /// once.
-    @Test(arguments: [1, 2, 3, 16], [(0, 0), (2_000, 64), (3, 1), (200, 0)])
-    func `a contended fair lock loses no update`(workers: Int, limits: (spins: Int, patience: Int)) throws {
+    /// The limits cover five cases: there are no turns, or threads spin long, briefly or not at all before they sleep, or they pass over an absent
+    /// thread at once.
+    @Test(
+        arguments: [1, 2, 3, 16],
+        [(nil, 0), (.long, 64), (.briefly, 1), (.never, 64), (.briefly, 0)] as [(Spinning?, Int)])
+    func `a contended fair lock loses no update`(workers: Int, limits: (turns: Spinning?, patience: Int)) throws {
         let team = try WorkerTeam(placement: .unpinned(workers: workers))
-        let lock = FairLock(threads: workers, spins: limits.spins, patience: limits.patience)
+        let lock = FairLock(threads: workers, turns: limits.turns, patience: limits.patience)
         let shared = Unprotected()
         team.run { rank in
             for _ in 0..<1_000 {
@@ -32,10 +34,33 @@ import Testing
         for rank in 0..<workers { #expect(shared.turns.count { $0 == rank } == 1_000) }
     }
 
+    @Test func `turns that were drawn for all threads are taken in order, or passed over`() throws {
+        let team = try WorkerTeam(placement: .unpinned(workers: 5))
+        let lock = FairLock(threads: 5, turns: .never, patience: 0)
+        let first = try #require(lock.drawForAll())
+        #expect(lock.drawForAll() == nil, "the lock is no longer free")
+        #expect(lock.waiting == 4)
+        let shared = Unprotected()
+        // One thread stands for all, so that none is absent at its turn.
+        for turn in 0..<4 {
+            lock.lock(at: first + UInt64(turn))
+            shared.turns.append(turn)
+            lock.unlock()
+        }
+        // The last turn is never used. It is passed over.
+        team.run { _ in
+            lock.lock()
+            shared.turns.append(9)
+            lock.unlock()
+        }
+        #expect(shared.turns == [0, 1, 2, 3, 9, 9, 9, 9, 9])
+        #expect(lock.drawForAll() != nil)
+    }
+
     @Test func `who has released the lock does not take it again before one that waits for it`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         for _ in 0..<20 {
-            let lock = FairLock(threads: 2, spins: .max, patience: .max)
+            let lock = FairLock(threads: 2, turns: .long, patience: .max)
             let isHeld = Atomic(false)
             let shared = Unprotected()
             team.run { rank in
@@ -59,27 +84,80 @@ import Testing
         }
     }
 
-    @Test(arguments: [0, 1]) func `nobody waits for those that sleep`(spins: Int) throws {
-        let team = try WorkerTeam(placement: .unpinned(workers: 2))
-        // The other thread may be asleep when its turn comes. `patience` is unlimited, so the test hangs if the lock
-        // waits for a sleeping thread.
-        let lock = FairLock(threads: 2, spins: spins, patience: .max)
+    private static func awaitSleepers(_ count: Int, of lock: borrowing FairLock) {
+        while lock.sleepers < count { sched_yield() }
+    }
+
+    @Test(.timeLimit(.minutes(20)), arguments: [2, 3, 32])
+    func `after one stall of the holder, all waiters sleep, and each still gets every turn`(workers: Int) throws {
+        let team = try WorkerTeam(placement: .unpinned(workers: workers))
+        let lock = FairLock(threads: workers, turns: .briefly, patience: 64)
         let isHeld = Atomic(false)
         let shared = Unprotected()
         team.run { rank in
-            if rank == 1 { while !isHeld.load(ordering: .acquiring) { sched_yield() } }
-            for _ in 0..<200 {
+            if rank == 0 {
                 lock.lock()
                 isHeld.store(true, ordering: .releasing)
+                Self.awaitSleepers(workers - 1, of: lock)
+                lock.unlock()
+            }
+            while !isHeld.load(ordering: .acquiring) { sched_yield() }
+            for _ in 0..<50 {
+                lock.lock()
                 shared.turns.append(rank)
                 lock.unlock()
             }
         }
-        #expect(shared.turns.count == 400)
+        #expect(shared.turns.sorted() == (0..<50 * workers).map { $0 / 50 })
+        #expect(lock.sleepers == 0 && lock.waiting == 0)
+    }
+
+    @Test(.timeLimit(.minutes(20))) func `a thread that sleeps keeps its place in the queue`() throws {
+        let team = try WorkerTeam(placement: .unpinned(workers: 2))
+        let lock = FairLock(threads: 3, turns: .never, patience: 0)
+        let (isHeld, drawn) = (Atomic(false), Atomic<UInt64>(0))
+        team.run { rank in
+            if rank == 1 {
+                while !isHeld.load(ordering: .acquiring) { sched_yield() }
+                lock.lock()
+                return lock.unlock()
+            }
+            let first = lock.draw()
+            lock.lock(at: first)
+            isHeld.store(true, ordering: .releasing)
+            Self.awaitSleepers(1, of: lock)
+            lock.unlock()
+            drawn.store(first, ordering: .relaxed)
+        }
+        // The sleeper has drawn no second turn.
+        #expect(lock.draw() == drawn.load(ordering: .relaxed) + 2)
+    }
+
+    @Test(.timeLimit(.minutes(20))) func `a thread that was passed over gets the lock before those that wait`() throws {
+        let team = try WorkerTeam(placement: .unpinned(workers: 2))
+        // A request can end just before the holder releases the lock, so one of several tries must show the order.
+        let isFirst = (0..<200).contains { _ in
+            let lock = FairLock(threads: 3, turns: .long, patience: 100_000)
+            let away = lock.draw()
+            lock.lock()
+            let behind = lock.draw()
+            let shared = Unprotected()
+            team.run { rank in
+                if rank == 0 {
+                    while !lock.hasLateRequest && lock.waiting == 1 { sched_yield() }
+                    lock.unlock()
+                }
+                lock.lock(at: rank == 0 ? behind : away)
+                shared.turns.append(rank)
+                lock.unlock()
+            }
+            return shared.turns == [1, 0]
+        }
+        #expect(isFirst)
     }
 
     @Test func `a thread that is away when its turn comes is passed over, and comes again`() {
-        let lock = FairLock(threads: 2, spins: 1_000, patience: 1)
+        let lock = FairLock(threads: 2, turns: .briefly, patience: 1)
         for _ in 0..<100 {
             // This thread simulates one that took a ticket and was then preempted.
             let away = lock.draw()
@@ -98,7 +176,7 @@ import Testing
 
     @Test(.timeLimit(.minutes(20)), arguments: [29, 30, 31, 32, 33])
     func `a thread that was away for billions of turns finds that it was passed over`(bits: UInt64) {
-        let lock = FairLock(threads: 2, spins: 1_000, patience: 1, turnsBefore: 1 << 40)
+        let lock = FairLock(threads: 2, turns: .briefly, patience: 1, turnsBefore: 1 << 40)
         for _ in 0..<8 {
             lock.lock()
             lock.unlock()

@@ -1,6 +1,7 @@
-import Platform
 import Synchronization
 import Testing
+
+@testable import Platform
 
 @Suite struct WaitingConcurrencyTests {
     /// A plain counter. If a lock fails, an update is lost or the sanitizer reports a race.
@@ -36,6 +37,35 @@ import Testing
             }
         }
         #expect(wrong.load(ordering: .relaxed) == 0)
+    }
+
+    @Test(arguments: [(3, 2), (9, 8), (21, 4), (128, 8)], [false, true])
+    func `a barrier with several levels lets nobody through early, with and without ranks`(
+        shape: (workers: Int, groupSize: Int), hasRanks: Bool
+    ) throws {
+        let team = try WorkerTeam(placement: .unpinned(workers: shape.workers))
+        let barrier = Barrier(count: shape.workers, groupSize: shape.groupSize, .never)
+        let counter = Unprotected()
+        let wrong = Atomic<Int>(0)
+        team.run { rank in
+            func wait() { if hasRanks { barrier.wait(rank: rank) } else { barrier.wait() } }
+            for round in 0..<30 {
+                if rank == 7 * round % shape.workers { counter.value += 1 }
+                wait()
+                if counter.value != round + 1 { wrong.add(1, ordering: .relaxed) }
+                wait()
+            }
+        }
+        #expect(wrong.load(ordering: .relaxed) == 0 && counter.value == 30)
+    }
+
+    @Test func `a long spin takes more rounds than a brief one, and ends`() {
+        let rounds = [Spinning.never, .briefly, .long].map { spinning in
+            var (backoff, rounds) = (Backoff(spinning), 0)
+            while backoff.pauseBriefly() { rounds += 1 }
+            return rounds
+        }
+        #expect(rounds[1] == rounds[0] + Backoff.spinRounds && rounds[2] > 20 * rounds[1])
     }
 
     @Test func `backing off turns from pausing to asking for a sleep after a bounded number of rounds`() {
