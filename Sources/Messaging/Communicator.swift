@@ -77,6 +77,9 @@ internal import SwitchModel
     /// value, so only differences between its times have a meaning.
     public var now: Double { native?.now ?? transport.now }
 
+    /// Like `now`, but without the time by which this machine lags behind the wall clock's model.
+    package var modelledSeconds: Double { transport.modelledSeconds }
+
     /// Whether `Fabric.endWallWaits` has ended all waits for the wall clock. Steps after that take less time than the model prescribes.
     public var hasEndedWallWaits: Bool { signals.endsWallWaits }
 

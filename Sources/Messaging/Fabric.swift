@@ -50,6 +50,11 @@ public final class Fabric: Sendable {
     let scheduler: VirtualScheduler?
     let barrier: DisseminationBarrier
     let sleepers: RankSleepers
+    let cores: RankCores
+    /// The number of ranks that run a program.
+    private let activeCount: Int
+    /// Whether ranks meet in shared memory by a `TreeRendezvous`.
+    private let meetsByTree: Bool
     /// Nil unless the fabric spans processes.
     let post: RankPost?
     /// One for each rank of this process, if the fabric spans processes.
@@ -98,9 +103,13 @@ public final class Fabric: Sendable {
     }
 
     /// With `processes`, this process runs only some of the ranks, and `placement` is theirs. The clock must be native.
+    ///
+    /// - `passiveRanks`: how many of the last ranks only own windows.
+    /// - `meetsByTree`: overrides the choice of a `TreeRendezvous`, which otherwise depends on the number of cores.
     package init(
         count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
-        placement: Placement? = nil, keptEvents: Int = 0, processes: RankLayout?
+        placement: Placement? = nil, keptEvents: Int = 0, processes: RankLayout?, passiveRanks: Int = 0,
+        meetsByTree: Bool? = nil
     ) throws(InputError) {
         precondition(count >= 1, "a fabric of \(count) ranks")
         precondition(processes.map { !clock.isModel && count <= $0.capacity } ?? true, "\(count) ranks in processes")
@@ -122,14 +131,20 @@ public final class Fabric: Sendable {
         blocks = try PageBuffer(count: arenas.count)
         for (rank, arena) in arenas.enumerated() { unsafe blocks.pointer[rank] = UInt(bitPattern: arena.block.pointer) }
         // No rank sleeps on the virtual clock, which has no arenas.
-        let sleeping = arenas.count
+        cores =
+            clock.isVirtual
+            ? RankCores([])
+            : RankCores(count: count, passive: passiveRanks, placement: placement, spansProcesses: processes != nil)
+        activeCount = count - passiveRanks
+        // If ranks take turns on their cores, each level of a tree would cost them another turn.
+        self.meetsByTree = meetsByTree ?? (count > RankTree.span(1) && cores.mostHaveOwn)
         let barrierBytes = DisseminationBarrier.byteCount(ranks: count)
         let sharedBytes = clock.isModel ? 0 : MemoryRendezvous.byteCount(ranks: count)
-        meetingPlace = try PageBuffer(count: barrierBytes + sharedBytes + RankSleepers.byteCount(ranks: sleeping))
+        meetingPlace = try PageBuffer(count: barrierBytes + sharedBytes + RankSleepers.byteCount(ranks: arenas.count))
         let memory = unsafe UnsafeMutableRawPointer(meetingPlace.pointer)
-        sleepers = unsafe RankSleepers(count: sleeping, memory: memory + barrierBytes + sharedBytes)
+        sleepers = unsafe RankSleepers(cores, sleepsOften: clock.isModel, memory: memory + barrierBytes + sharedBytes)
         barrier = unsafe DisseminationBarrier(count: count, memory: memory, sleepers: sleepers)
-        gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty)
+        gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty, resumesTogether: cores.mostHaveOwn)
         post = try processes.map { [sleepers] layout throws(InputError) in
             try RankPost(layout, count: count, sleepers: sleepers)
         }
@@ -182,6 +197,13 @@ public final class Fabric: Sendable {
         }
     }
 
+    /// If many ranks in shared memory all use one window, lines them up at its lock. Call this while no rank runs.
+    func lineUpRanks() {
+        guard !clock.isModel, post == nil, activeCount > RankTree.span(1) else { return }
+        let opened = openedWindows
+        if opened.count == 1 { opened[0].lineUp(ranks: activeCount) }
+    }
+
     func use() {
         // Relaxed: the flag orders nothing.
         precondition(!isUsed.exchange(true, ordering: .relaxed), "a fabric can run one program only")
@@ -204,14 +226,24 @@ public final class Fabric: Sendable {
         _ name: WindowName, on owner: Int, count: Int, serverState: Int = 0, isCounted: Bool = true,
         lastVersion: UInt64 = .max
     ) throws(InputError) -> Vector {
+        try openWindow(
+            name, on: owner, count: count, serverState: serverState, isCounted: isCounted, lastVersion: lastVersion,
+            isFair: true)
+    }
+
+    /// Without `isFair`, ranks get the window's lock in any order.
+    package func openWindow(
+        _ name: WindowName, on owner: Int, count: Int, serverState: Int, isCounted: Bool, lastVersion: UInt64,
+        isFair: Bool
+    ) throws(InputError) -> Vector {
         precondition((0..<self.count).contains(owner), "a window on rank \(owner) of \(self.count)")
         let vector = try Vector(count: count)
         // The vector is bound explicitly, because the coordinator touches it first and may run on another node.
         if let node = memoryNodes[owner] { vector.place(onNodes: [node]) }
         let memory = try WindowMemory(
             owner: owner, vector: vector, serverState: Vector(count: serverState), ranks: self.count,
-            isCounted: isCounted,
-            lastVersion: lastVersion, signals: failure.signals)
+            isCounted: isCounted, lastVersion: lastVersion, lock: FairLock(threads: activeCount, isFair: isFair),
+            signals: failure.signals)
         let before = windows.withLock { windows in
             memory.index = windows.count
             return windows.updateValue(memory, forKey: WindowKey(name: name, owner: owner))
@@ -229,7 +261,7 @@ public final class Fabric: Sendable {
     /// The update counts of a window. Call this in a pause or after the run.
     public func state(of name: WindowName, on owner: Int) -> WindowState {
         let window = windowMemory(name, on: owner)
-        return window.withLock { window.state }
+        return window.withLock { window.snapshot }
     }
 
     /// The vector of a window. Call this in a pause or after the run.
@@ -250,7 +282,7 @@ public final class Fabric: Sendable {
         if clock.isModel || post != nil { return nil }
         let memory = unsafe UnsafeMutableRawPointer(meetingPlace.pointer) + DisseminationBarrier.byteCount(ranks: count)
         return unsafe MemoryRendezvous(
-            seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals)
+            seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals, byTree: meetsByTree)
     }
 
     func makeTransport(rank: Int) -> any Transport {

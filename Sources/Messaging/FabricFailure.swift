@@ -85,6 +85,8 @@ final class FabricFailure: Sendable {
             known = unsafe leaversEnd.pointee.compareExchange(expected: known, desired: ~endsBefore, ordering: .relaxed)
                 .original
         }
+        // Relaxed: released with the flag below, so that the count is never less than the number of flags.
+        if !hasLeft(rank) { unsafe leavers.pointee.add(1, ordering: .relaxed) }
         // Releases the rank's sends and reads: pairs with the acquire in `hasLeft`.
         unsafe flag(128 + rank).pointee.store(true, ordering: .releasing)
         sleepers.wakeAll(awaiting: rank)
@@ -99,8 +101,17 @@ final class FabricFailure: Sendable {
     /// The smallest `endsBefore` of all ranks that have left. Relaxed: callers read it after `hasLeft`, which acquires.
     var endKnownToLeavers: UInt64 { unsafe ~leaversEnd.pointee.load(ordering: .relaxed) }
 
+    private var leavers: UnsafeMutablePointer<Atomic<Int>> {
+        unsafe (flags + 72).assumingMemoryBound(to: Atomic<Int>.self)
+    }
+
+    /// The number of ranks that have left or are leaving. Relaxed: it only tells whether to check `hasLeft`.
+    var leaverCount: Int { unsafe leavers.pointee.load(ordering: .relaxed) }
+
     /// Whether all of `count` ranks except `rank` have left.
-    func isAlone(_ rank: Int, of count: Int) -> Bool { (0..<count).allSatisfy { $0 == rank || hasLeft($0) } }
+    func isAlone(_ rank: Int, of count: Int) -> Bool {
+        leaverCount + 1 >= count && (0..<count).allSatisfy { $0 == rank || hasLeft($0) }
+    }
 
     /// Whether the rank has left. If so, everything that it sent before is visible.
     func hasLeft(_ rank: Int) -> Bool {

@@ -89,8 +89,11 @@ public final class FabricRun<Result: Sendable> {
         let fabric = ranks.fabric
         switch stage {
         case .ended: return false
-        case .paused: fabric.gate.open()
+        case .paused:
+            fabric.lineUpRanks()
+            fabric.gate.open()
         case .ready:
+            fabric.lineUpRanks()
             fabric.gate.ring(team)
             start()
         }

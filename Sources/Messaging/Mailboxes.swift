@@ -188,9 +188,11 @@ public struct MailboxClosed: Error, Sendable, Equatable, CustomStringConvertible
 struct WaitPoint: ~Copyable, Sendable {
     private let futex: Futex
     private let order: WakeOrder
+    private let spinning: Spinning
 
     init(threads: Int) {
-        order = WakeOrder(threads: threads)
+        spinning = Spinning(threads: threads)
+        order = WakeOrder(sleepsRarely: spinning != .never)
         futex = Futex(order.idle)
     }
 
@@ -200,6 +202,6 @@ struct WaitPoint: ~Copyable, Sendable {
     }
 
     func wait(until condition: () -> Bool) {
-        if !condition() { unsafe order.wait(at: futex.word, token: 1, until: condition) }
+        if !condition() { unsafe order.wait(at: futex.word, token: 1, spinning, until: condition) }
     }
 }

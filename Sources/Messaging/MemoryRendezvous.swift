@@ -2,98 +2,11 @@ internal import CPlatformShims
 internal import Platform
 internal import Synchronization
 
-extension Communicator {
-    /// Whether all ranks can use each other's memory: on the native clock, in one process.
-    package var sharesMemory: Bool { shared != nil }
-    /// Whether the fabric has several processes.
-    package var spansProcesses: Bool { processes != nil }
-
-    /// Runs `body` once all ranks have called this function, with access to the `memory` that each of them has passed.
-    /// Returns once the bodies of all ranks are done.
-    ///
-    /// Each body may read and write the memory of all ranks. No two of them may write the same part.
-    ///
-    /// Works only on the native clock. On the others it throws `FabricError.needsNativeClock`, which names `operation`.
-    /// Throws `lengthMismatch` if the ranks pass memory of different lengths.
-    public func withSharedMemory(
-        _ memory: UnsafeMutableRawBufferPointer, operation: StaticString,
-        _ body: (_ shared: MemoryRendezvous) -> Void
-    ) throws(FabricError) {
-        let shared = try unsafe show(memory, operation: operation)
-        body(shared)
-        shared.finish()
-    }
-
-    /// The first part of `withSharedMemory`, without a body. The caller must call `finish` on the result.
-    package func show(
-        _ memory: UnsafeMutableRawBufferPointer, operation: StaticString
-    ) throws(FabricError) -> MemoryRendezvous {
-        try unsafe show(memory, asBytes: false, operation)
-    }
-
-    /// Calls `body` with copies of the memory that all ranks have passed, once all of them have called this function.
-    /// Ranks wait for each other only once, and not twice as in `withSharedMemory`.
-    ///
-    /// Returns false at once, on all ranks, if copying would take longer than waiting a second time. This is so if
-    /// `memory` is longer than `MemoryRendezvous.mostBytes` (with two ranks, half of that), or if the memory of all ranks
-    /// together is longer than four times `MemoryRendezvous.mostBytes`. Also returns false if `memory` is empty. Otherwise
-    /// like `withSharedMemory`.
-    package func withCopies(
-        of memory: UnsafeMutableRawBufferPointer, operation: StaticString,
-        _ body: (_ copy: (_ rank: Int) -> UnsafeRawPointer) -> Void
-    ) throws(FabricError) -> Bool {
-        let bytes = memory.count
-        let most = MemoryRendezvous.mostBytes
-        if bytes == 0 || bytes > (count == 2 ? most / 2 : most) || bytes * count > 4 * most { return false }
-        let shared = try unsafe show(memory, asBytes: true, operation)
-        unsafe body { unsafe shared.bytes(of: $0) }
-        return true
-    }
-
-    /// Waits for the next message from each of two peers, or for the next two from one, and calls `body` with both in place.
-    ///
-    /// Returns false on a modelled clock, without receiving anything: reading two messages at once saves nothing there.
-    public func receiveBoth(
-        byteCount: Int, from first: Int, and second: Int,
-        _ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
-    ) throws(FabricError) -> Bool {
-        if isModel { return false }
-        // A message stays in place until it is released, even after `finishMessage`.
-        let one = try unsafe awaitMessage(byteCount: byteCount, from: first)
-        try finishMessage(from: first, false)
-        let other = try unsafe awaitMessage(byteCount: byteCount, from: second)
-        try finishMessage(from: second, false)
-        unsafe body(one, other)
-        try release(from: first)
-        if second != first { try release(from: second) }
-        return true
-    }
-
-    @inline(__always) private func show(
-        _ memory: UnsafeMutableRawBufferPointer, asBytes: Bool, _ operation: StaticString
-    ) throws(FabricError) -> MemoryRendezvous {
-        guard let shared else { throw leaveRun(.needsNativeClock(operation: "\(operation)")) }
-        let meeting = unsafe shared.show(memory, asBytes: asBytes, endsBefore: &endsBefore)
-        if meeting == .all { return shared }
-        throw refusal(of: meeting, shared)
-    }
-
-    @inline(never) private func refusal(of meeting: MemoryRendezvous.Meeting, _ shared: MemoryRendezvous) -> FabricError
-    {
-        if case .misses(let rank) = meeting { return lost(rank) }
-        // All ranks find the mismatch, so none reads or writes another's memory.
-        let expected = shared.byteCount(of: 0)
-        let other = (1..<count).first { shared.byteCount(of: $0) != expected }!
-        let found = shared.byteCount(of: other)
-        shared.finish()
-        return leaveRun(.lengthMismatch(from: other, to: 0, foundBytes: found, expectedBytes: expected))
-    }
-}
-
 /// A rendezvous of all ranks, at which each shows the others a piece of its memory: the address, or a copy of a few bytes.
 ///
 /// Each rank has two places, which it uses in turn. A place holds a phase number and what the rank shows. A barrier has
-/// log2 N rounds. Here one round is enough, because each rank reads the places of all others anyway.
+/// log2 N rounds. Here one round is enough, because each rank reads the places of all others anyway. That takes N^2
+/// transfers of cache lines, so many ranks with cores of their own use a `TreeRendezvous` instead.
 ///
 /// A rank enters its next phase when it shows something, and again when it has finished its work on the others' memory.
 /// Ranks that exchange copies skip the second phase. That is safe because a place is only overwritten two phases later,
@@ -119,6 +32,7 @@ extension Communicator {
         let places: UnsafeMutableRawPointer
         let sleepers: RankSleepers
         let signals: FailureSignals
+        let tree: TreeRendezvous?
         /// The phase whose places are read.
         var phase: UInt64 = 0
         /// The memory that the rank shows.
@@ -131,17 +45,24 @@ extension Communicator {
     private var rank: Int { unsafe own.pointee.rank }
     private var count: Int { unsafe own.pointee.count }
 
-    /// Bytes of zeroed memory that the rendezvous needs: for each rank two places and its private state.
-    static func byteCount(ranks: Int) -> Int { (2 * placeBytes + ownBytes) * ranks }
+    var tree: TreeRendezvous? { unsafe own.pointee.tree }
+
+    /// Bytes of zeroed memory that the rendezvous needs: for each rank two places or its part of the tree, and its private state.
+    static func byteCount(ranks: Int) -> Int { (sharedBytes + ownBytes) * ranks }
+    private static let sharedBytes = max(2 * placeBytes, TreeRendezvous.bytesPerRank)
     private static let ownBytes = (unsafe MemoryLayout<Own>.size + 127) & ~127
 
     /// The view that `rank` has of `memory`, which `count` ranks share.
     init(
         seenBy rank: Int, of count: Int, memory: UnsafeMutableRawPointer, sleepers: RankSleepers,
-        signals: FailureSignals
+        signals: FailureSignals, byTree: Bool = false
     ) {
-        unsafe own = (memory + 2 * Self.placeBytes * count + Self.ownBytes * rank).assumingMemoryBound(to: Own.self)
-        unsafe own.initialize(to: Own(rank: rank, count: count, places: memory, sleepers: sleepers, signals: signals))
+        let tree = unsafe TreeRendezvous(rank: rank, count: count, memory: memory, sleepers: sleepers, signals: signals)
+        unsafe own = (memory + Self.sharedBytes * count + Self.ownBytes * rank).assumingMemoryBound(to: Own.self)
+        unsafe own.initialize(
+            to: Own(
+                rank: rank, count: count, places: memory, sleepers: sleepers, signals: signals,
+                tree: byTree ? tree : nil))
     }
 
     private func place(_ rank: Int, _ phase: UInt64) -> UnsafeMutableRawPointer {
@@ -159,6 +80,7 @@ extension Communicator {
 
     /// The memory that `rank` shows. Valid until this rank calls `finish`.
     public func memory(of rank: Int) -> UnsafeMutableRawBufferPointer {
+        if let tree { return unsafe tree.shown(by: rank).pointee }
         if rank == self.rank { return unsafe own.pointee.memory }
         let place = unsafe place(rank, own.pointee.phase)
         let address = unsafe relaxed_foreseen(place.load(fromByteOffset: 8, as: UInt.self), own.pointee.lastAddress)
@@ -174,7 +96,8 @@ extension Communicator {
 
     /// The number of bytes that `rank` shows.
     func byteCount(of rank: Int) -> Int {
-        unsafe rank == self.rank
+        if let tree { return unsafe tree.shown(by: rank).pointee.count }
+        return unsafe rank == self.rank
             ? own.pointee.memory.count : place(rank, own.pointee.phase).load(fromByteOffset: 16, as: Int.self)
     }
 
@@ -196,6 +119,7 @@ extension Communicator {
         _ memory: UnsafeMutableRawBufferPointer, asBytes: Bool, endsBefore: inout UInt64,
         or isLost: ((Int) -> Bool)? = nil
     ) -> Meeting {
+        if tree != nil { return unsafe meetByTree(memory, summing: false, endsBefore: &endsBefore) }
         unsafe own.pointee.memory = memory
         let phase = beginPhase()
         let shown = unsafe place(rank, phase)
@@ -214,9 +138,22 @@ extension Communicator {
         return differs ? .differs : .all
     }
 
+    /// See `TreeRendezvous.meet`.
+    @inline(never) func meetByTree(_ memory: UnsafeMutableRawBufferPointer, summing: Bool, endsBefore: inout UInt64)
+        -> Meeting
+    {
+        unsafe tree!.meet(beginPhase(), showing: memory, summing: summing, endsBefore: &endsBefore)
+    }
+
+    /// Waits for this rank's group at a level of the `RankTree`. All ranks must make the same calls. Requires `Communicator.meetsByTree`.
+    @inline(never) package func waitForGroup(level: Int) { tree!.wait(beginPhase(), level: level) }
+
     /// Tells the others that this rank has finished with their memory, and waits until all ranks have. All came to the rendezvous, so all will come
     /// here.
-    package func finish() { _ = meet(beginPhase()) { _ in false } }
+    package func finish() {
+        if tree != nil { return waitForGroup(level: RankTree.top(count)) }
+        _ = meet(beginPhase()) { _ in false }
+    }
 
     private func beginPhase() -> UInt64 {
         let phase = unsafe own.pointee.phase &+ 1
@@ -235,7 +172,7 @@ extension Communicator {
         var hasWaited = false
         for other in 0..<count where other != rank && !hasCome(other, phase) {
             hasWaited = true
-            if unsafe !own.pointee.sleepers.order.spin(until: { hasCome(other, phase) }) {
+            if unsafe !own.pointee.sleepers.spinBriefly(rank, until: { hasCome(other, phase) }) {
                 return sleep(phase, other, or: isLost)
             }
         }
@@ -245,7 +182,7 @@ extension Communicator {
         return nil
     }
 
-    /// The part of `meet` that yields and sleeps, because `first` and maybe others are missing.
+    /// The part of `meet` that spins on, yields and sleeps, because `first` and maybe others are missing.
     @inline(never) private func sleep(_ phase: UInt64, _ first: Int, or isLost: ((Int) -> Bool)?) -> Int? {
         let (rank, count, sleepers) = unsafe (rank, count, own.pointee.sleepers)
         let isLost = unsafe isLost ?? own.pointee.signals.isLost
@@ -263,7 +200,7 @@ extension Communicator {
             }
             return true
         }
-        sleepers.sleep(rank, for: .anything, until: isOver)
+        sleepers.keepWaiting(rank, for: .anything, until: isOver)
         if awaited < count { return awaited }
         sleepers.wakeAll()
         return nil

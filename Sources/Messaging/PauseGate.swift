@@ -13,11 +13,18 @@ internal import Synchronization
         var waiting = 0
         /// When the gate closed, on the monotonic clock.
         var since: UInt64 = 0
+        /// When it opened, if ranks are still resuming.
+        var opened: UInt64 = 0
     }
 
     private let count: Int
     /// Whether one rank that pauses stops all. On the virtual clock all ranks share a thread.
     private let oneStopsAll: Bool
+    /// Whether the ranks wait for each other after a pause. Waking 128 threads takes longer than a short epoch, so
+    /// otherwise the first ranks would train alone, and the run's time would include the waking.
+    private let resumesTogether: Bool
+    /// One more than the number of ranks that have not woken up since the gate opened; 0 once all may continue.
+    private let resuming = PaddedCounter()
     private let state = Locked(State())
     /// Counts the openings; paused ranks sleep on it. It changes only under the lock of `state`, together with
     /// `paused`. A rank that saw only one of the two changes could pause again and return from that pause at once, and
@@ -28,7 +35,8 @@ internal import Synchronization
     /// The team whose coordinator is told that all ranks have paused.
     private let bell = Locked<WorkerTeam?>(nil)
 
-    init(count: Int, oneStopsAll: Bool) {
+    init(count: Int, oneStopsAll: Bool, resumesTogether: Bool = false) {
+        self.resumesTogether = resumesTogether
         self.count = count
         self.oneStopsAll = oneStopsAll
         unsafe paused = .allocate(capacity: 1)
@@ -54,6 +62,22 @@ internal import Synchronization
         while unsafe !isOver() && generation.word.pointee.load(ordering: .acquiring) == seen {
             generation.wait(while: seen)
         }
+        if resumesTogether && !isOver() { resume(unless: isOver) }
+    }
+
+    /// Waits until all ranks have woken up. The last one adds the time of waking to the pause.
+    private func resume(unless isOver: () -> Bool) {
+        // Relaxed: only the store below publishes anything.
+        if resuming.value.wrappingSubtract(1, ordering: .relaxed).newValue != 1 { return awaitResumed(unless: isOver) }
+        state.withLock { _ = unsafe paused.pointee.add(monotonicNanoseconds() - $0.opened, ordering: .relaxed) }
+        // Releases the length of the pause: pairs with the acquire in `awaitResumed`.
+        resuming.value.store(0, ordering: .releasing)
+    }
+
+    /// All ranks poll one word here. That is cheap enough, because it happens once in a pause.
+    private func awaitResumed(unless isOver: () -> Bool) {
+        var backoff = Backoff(.long)
+        while resuming.value.load(ordering: .acquiring) != 0 && !isOver() { backoff.pause() }
     }
 
     /// Records that the program of a rank has ended, so that pauses no longer wait for this rank.
@@ -77,7 +101,7 @@ internal import Synchronization
                 state.waiting -= 1
                 return true
             }
-            if mayContinue { return }
+            if mayContinue { return awaitResumed(unless: isOver) }
             generation.wait(while: seen)
         }
     }
@@ -111,9 +135,11 @@ internal import Synchronization
     /// Lets the ranks continue.
     func open() {
         state.withLock { state in
-            // Relaxed: ranks acquire it with the generation or with the lock, and read the clock only after that.
+            // Relaxed: ranks acquire both with the generation or with the lock, and read the clock only after that.
             if state.paused > 0 && state.since > 0 {
-                unsafe paused.pointee.add(monotonicNanoseconds() - state.since, ordering: .relaxed)
+                state.opened = monotonicNanoseconds()
+                unsafe paused.pointee.add(state.opened - state.since, ordering: .relaxed)
+                if resumesTogether { resuming.value.store(UInt64(state.paused) + 1, ordering: .relaxed) }
             }
             state.paused = 0
             state.since = 0

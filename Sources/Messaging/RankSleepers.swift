@@ -30,12 +30,21 @@ internal import Synchronization
     /// Bytes of zeroed memory that the words need.
     static func byteCount(ranks: Int) -> Int { 128 * ranks }
 
-    init(count: Int, memory: UnsafeMutableRawPointer) {
-        self.count = count
+    /// With `sleepsOften`, even ranks that have a core of their own sleep regularly.
+    init(_ cores: RankCores, sleepsOften: Bool = false, memory: UnsafeMutableRawPointer) {
+        count = cores.spinning.count
         unsafe words = memory
-        order = WakeOrder(threads: count)
-        // Relaxed: no rank runs yet.
-        for rank in 0..<count { unsafe word(rank).pointee.store(order.idle, ordering: .relaxed) }
+        order = WakeOrder(sleepsRarely: cores.allSpin && !sleepsOften)
+        for (rank, spinning) in cores.spinning.enumerated() {
+            // Relaxed: no rank runs yet.
+            unsafe word(rank).pointee.store(order.idle, ordering: .relaxed)
+            unsafe words.storeBytes(of: spinning, toByteOffset: 128 * rank + 8, as: Spinning.self)
+        }
+    }
+
+    /// How long `rank` spins before it sleeps. This is stored next to its word.
+    @inline(__always) func spinning(of rank: Int) -> Spinning {
+        unsafe words.load(fromByteOffset: 128 &* rank &+ 8, as: Spinning.self)
     }
 
     @inline(__always) private func word(_ rank: Int) -> UnsafeMutablePointer<Atomic<UInt32>> {
@@ -45,19 +54,24 @@ internal import Synchronization
     /// Waits until `condition` holds. `awaited` says what can make it hold. The caller has already found that the
     /// condition does not hold yet. Only the thread of `rank` may call this.
     @inline(__always) func wait(_ rank: Int, for awaited: Awaited, until condition: () -> Bool) {
-        unsafe order.wait(at: word(rank), token: awaited.token, until: condition)
+        unsafe order.wait(at: word(rank), token: awaited.token, spinning(of: rank), until: condition)
     }
 
-    /// The part of `wait` that follows `order.spin`.
-    func sleep(_ rank: Int, for awaited: Awaited, until condition: () -> Bool) {
-        unsafe order.sleep(at: word(rank), token: awaited.token, until: condition)
+    /// The first part of `wait`. Returns whether `condition` came to hold.
+    @inline(__always) func spinBriefly(_ rank: Int, until condition: () -> Bool) -> Bool {
+        order.spinBriefly(spinning(of: rank), until: condition)
+    }
+
+    /// The part of `wait` that follows `spinBriefly`.
+    func keepWaiting(_ rank: Int, for awaited: Awaited, until condition: () -> Bool) {
+        unsafe order.keepWaiting(at: word(rank), token: awaited.token, spinning(of: rank), until: condition)
     }
 
     /// Sleeps for at most `nanoseconds`. Ends earlier if `isOver` holds at the start, if a peer does what is `awaited`,
     /// or if the run ends. Only the thread of `rank` may call this.
     func sleep(_ rank: Int, nanoseconds: Int64, for awaited: Awaited = .time, unless isOver: () -> Bool) {
         let token = awaited.token | order.idle
-        // Relaxed: as in `WakeOrder.sleep`.
+        // Relaxed: as in `WakeOrder.keepWaiting`.
         unsafe word(rank).pointee.store(token, ordering: .relaxed)
         order.beforeLastLook()
         if !isOver() { unsafe Futex.wait(on: word(rank), while: token, nanoseconds: nanoseconds) }

@@ -1,5 +1,5 @@
 public import CPlatformShims
-internal import Platform
+package import Platform
 public import Synchronization
 
 /// Decides which side pays for the fences that prevent a lost wake-up.
@@ -14,15 +14,9 @@ public import Synchronization
 @usableFromInline package struct WakeOrder: Sendable {
     /// The content of a sleeper's word while no thread sleeps there: 0, or a bit that no token has and that asks wakers for a fence.
     @usableFromInline package let idle: UInt32
-    /// How often a waiting thread checks its condition before it yields to others; 0 if threads outnumber processors.
-    private let spins: Int
 
-    /// The fences for `threads` threads that may wait.
-    @usableFromInline package init(threads: Int) {
-        let hasProcessors = threads <= Affinity.processCPUCount
-        idle = hasProcessors && Self.canFenceAll ? 0 : 1 << 31
-        spins = hasProcessors ? Backoff.spinRounds : 0
-    }
+    /// The fences for threads that sleep only rarely, or often.
+    package init(sleepsRarely: Bool) { idle = sleepsRarely && Self.canFenceAll ? 0 : 1 << 31 }
 
     /// Whether the kernel can fence all threads of this process.
     private static let canFenceAll = relaxed_register_fence_all_threads() == 0
@@ -65,28 +59,29 @@ public import Synchronization
     /// While the thread sleeps, `word` holds `token`, which must be in 1 ..< 2^31. The thread may wake up for no reason, so it checks the condition
     /// again.
     ///
-    /// Spinning is inlined: an answer often comes within 50 ns, and a function call at each look would take part of that.
+    /// The first spins are inlined: an answer often comes within 50 ns, and a function call at each look would take part of that.
     @inline(__always) package func wait(
-        at word: UnsafeMutablePointer<Atomic<UInt32>>, token: UInt32, until condition: () -> Bool
+        at word: UnsafeMutablePointer<Atomic<UInt32>>, token: UInt32, _ spinning: Spinning, until condition: () -> Bool
     ) {
-        if !spin(until: condition) { unsafe sleep(at: word, token: token, until: condition) }
+        if !spinBriefly(spinning, until: condition) {
+            unsafe keepWaiting(at: word, token: token, spinning, until: condition)
+        }
     }
 
-    /// The first part of `wait`: spins. Returns whether `condition` came to hold.
-    @inline(__always) package func spin(until condition: () -> Bool) -> Bool {
-        for _ in 0..<spins {
+    /// The first part of `wait`. Returns whether `condition` came to hold.
+    @inline(__always) package func spinBriefly(_ spinning: Spinning, until condition: () -> Bool) -> Bool {
+        for _ in 0..<(spinning == .never ? 0 : Backoff.spinRounds) {
             relaxed_pause()
             if condition() { return true }
         }
         return false
     }
 
-    /// The second part of `wait`: yields, then sleeps.
-    @inline(never) package func sleep(
-        at word: UnsafeMutablePointer<Atomic<UInt32>>, token: UInt32, until condition: () -> Bool
+    /// The second part of `wait`: completes a long spin, yields, then sleeps.
+    @inline(never) package func keepWaiting(
+        at word: UnsafeMutablePointer<Atomic<UInt32>>, token: UInt32, _ spinning: Spinning, until condition: () -> Bool
     ) {
-        // The thread has already spun, so it only yields.
-        var backoff = Backoff(threads: .max)
+        var backoff = Backoff(spinning == .long ? .long : .never)
         while backoff.pauseBriefly() {
             if condition() { return }
         }

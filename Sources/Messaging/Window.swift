@@ -15,33 +15,6 @@ public struct WindowName: Hashable, Sendable {
     }
 }
 
-/// The update counts of a window.
-public struct WindowState: Sendable {
-    /// Updates applied so far.
-    public internal(set) var version: UInt64 = 0
-    var updates: [UInt64]
-    var ended: [Bool]
-    /// The running rank with the fewest updates.
-    var slowest: Int?
-
-    /// The number of updates that `rank` has made.
-    public func updates(by rank: Int) -> UInt64 { updates[rank] }
-
-    /// Whether the program of `rank` has ended, so that it makes no more updates.
-    public func hasEnded(_ rank: Int) -> Bool { ended[rank] }
-
-    /// The smallest number of updates that a running rank in `ranks` has made; `UInt64.max` if none of them is running.
-    /// Bounded staleness limits how far a rank may be ahead of this number.
-    public func fewestUpdates(by ranks: Range<Int>) -> UInt64 {
-        // The fast path: waiting ranks ask for this again and again, usually for all ranks.
-        guard let slowest else { return .max }
-        if ranks.contains(slowest) { return updates[slowest] }
-        var fewest = UInt64.max
-        for rank in ranks where !ended[rank] { fewest = min(fewest, updates[rank]) }
-        return fewest
-    }
-}
-
 /// One rank's access to a window. A window is a vector of float32 in the memory of its owner, whose program takes no
 /// part in the operations on it.
 ///
@@ -58,6 +31,9 @@ public struct Window {
     /// The server state next to x: see `Fabric.openWindow`. Only the closures `read` and `apply` may use it, because no
     /// other operation on the window runs at the same time.
     public var serverState: Vector { memory.serverState }
+
+    /// The number of updates so far, read without the lock. It may already be outdated. Only for the native clock in one process.
+    package var recentVersion: UInt64 { memory.version }
 
     /// Fetches the floats in `chunk`, by default all, into the same places of `target`. Returns how many updates the window had by then.
     ///
@@ -164,142 +140,6 @@ public struct Window {
         }
         if isClosed { throw .windowClosed }
         return version
-    }
-}
-
-/// A window's vector and its counts, in memory that all ranks share.
-@safe final class WindowMemory: @unchecked Sendable {
-    // Sendable: on the native and the wall clock everything is accessed under the lock only; on the virtual clock only the running rank accesses it.
-
-    let owner: Int
-    let vector: Vector
-    let serverState: Vector
-    let signals: FailureSignals
-    /// A fair lock, so that a rank that has just pushed cannot push again before a rank that is already waiting.
-    private let lock: FairLock
-    /// Each rank's updates so far, on a cache line of its own. Only that rank writes it.
-    private let updates: PageBuffer<UInt64>
-    private static let stride = 128 / MemoryLayout<UInt64>.stride
-
-    /// The data that the lock protects. It shares a cache line with the lock, so that one transfer between cores brings
-    /// both.
-    private let held: UnsafeMutablePointer<Held>
-
-    private struct Held: BitwiseCopyable {
-        /// Updates so far.
-        var version: UInt64 = 0
-        /// The smallest `endsBefore` of all ranks that have used this window.
-        var endsBefore = UInt64.max
-        /// The window takes no more updates after this many.
-        var lastVersion = UInt64.max
-    }
-
-    /// Whether `Communicator.newestVersion` counts this window's updates.
-    let isCounted: Bool
-
-    /// The number of windows that were opened before this one. Other processes know the window by it.
-    var index = 0
-    /// Across processes: whether a rank has borrowed the window. See `WindowOwner`.
-    var isLent = false
-    /// Across processes: how updates are applied, and a buffer for their vectors.
-    var rule: (rule: any WindowRule, payload: Vector)?
-
-    /// The number of ranks that wait for a condition.
-    let waiters = PaddedCounter()
-    /// The time of the last update on the wall clock.
-    var changedSeconds = 0.0
-    /// On the wall clock, the posted pushes that are in flight, in the order in which they arrive.
-    private var posted: [PostedPush] = []
-    /// On the virtual clock: the waiting ranks with their conditions, and whether the scheduler knows that there are
-    /// any.
-    var waiting: [(rank: Int, condition: (WindowState) -> Bool)] = []
-    var isAwaited = false
-    /// The state that is passed to conditions, under the lock. It is reused, to avoid an allocation for each check.
-    private var shown = WindowState(updates: [], ended: [])
-
-    init(
-        owner: Int, vector: Vector, serverState: Vector, ranks: Int, isCounted: Bool, lastVersion: UInt64,
-        signals: FailureSignals
-    ) throws(InputError) {
-        self.owner = owner
-        self.isCounted = isCounted
-        self.vector = vector
-        self.serverState = serverState
-        self.signals = signals
-        lock = FairLock(threads: ranks)
-        precondition(MemoryLayout<Held>.size <= FairLock.heldByteCount, "\(MemoryLayout<Held>.size) bytes held")
-        unsafe held = lock.held.assumingMemoryBound(to: Held.self)
-        unsafe held.initialize(to: Held(lastVersion: lastVersion))
-        // These pages are not counted: if every rank owns a window, few ranks update each one, so most pages stay
-        // untouched.
-        updates = try PageBuffer(count: ranks * Self.stride, touching: 0)
-    }
-
-    /// Runs `body` under the window's lock.
-    @inline(__always) func withLock<Result>(_ body: () -> Result) -> Result {
-        lock.lock()
-        defer { lock.unlock() }
-        return body()
-    }
-
-    /// Lowers both the rank's `endsBefore` and the window's to the smaller of the two.
-    @inline(__always) func merge(_ endsBefore: inout UInt64) {
-        let here = unsafe held.pointee.endsBefore
-        if here == endsBefore { return }
-        if here < endsBefore { endsBefore = here } else { unsafe held.pointee.endsBefore = endsBefore }
-    }
-
-    func post(_ push: PostedPush) {
-        let place = posted.firstIndex { push < $0 } ?? posted.count
-        posted.insert(push, at: place)
-    }
-
-    /// Merges the posted pushes that have arrived by `seconds`.
-    func merge(postedUntil seconds: Double) {
-        while let first = posted.first, first.seconds <= seconds {
-            posted.removeFirst()
-            first.apply(first.seconds)
-            changedSeconds = max(changedSeconds, first.seconds)
-        }
-    }
-
-    var version: UInt64 { unsafe held.pointee.version }
-
-    var isClosed: Bool { unsafe held.pointee.version >= held.pointee.lastVersion }
-
-    func close() { unsafe held.pointee.lastVersion = min(held.pointee.lastVersion, held.pointee.version) }
-
-    /// Takes over the counts of the window that this one mirrors.
-    func mirror(version: UInt64, isClosed: Bool) {
-        unsafe held.pointee.version = version
-        unsafe held.pointee.lastVersion = isClosed ? version : .max
-    }
-
-    @inline(__always) func note(updateBy rank: Int) {
-        unsafe held.pointee.version &+= 1
-        // Writes through a pointer, because ThreadSanitizer takes a change of `updates.pointer[...]` for a change of
-        // `updates` itself. All ranks would make that change at the same time.
-        let own = unsafe updates.pointer + rank &* Self.stride
-        unsafe own.pointee &+= 1
-    }
-
-    var state: WindowState {
-        if shown.updates.isEmpty {
-            // Allocated on first use: with a window on every rank, these arrays would take N^2 entries.
-            let ranks = updates.count / Self.stride
-            shown = WindowState(
-                updates: Array(repeating: 0, count: ranks), ended: Array(repeating: false, count: ranks))
-        }
-        shown.version = version
-        shown.slowest = nil
-        for rank in shown.updates.indices {
-            // Read before the count: a rank that has left has made its last update.
-            shown.ended[rank] = signals.hasLeft(rank)
-            let own = unsafe updates.pointer[rank &* Self.stride]
-            shown.updates[rank] = own
-            if !shown.ended[rank], shown.slowest.map({ own < shown.updates[$0] }) ?? true { shown.slowest = rank }
-        }
-        return shown
     }
 }
 

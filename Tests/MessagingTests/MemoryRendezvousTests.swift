@@ -9,7 +9,7 @@ import Testing
         let sleepersAt = MemoryRendezvous.byteCount(ranks: 2)
         let block = try PageBuffer<UInt8>(count: sleepersAt + RankSleepers.byteCount(ranks: 2))
         let memory = unsafe UnsafeMutableRawPointer(block.pointer)
-        let sleepers = unsafe RankSleepers(count: 2, memory: memory + sleepersAt)
+        let sleepers = unsafe RankSleepers(RankCores([.briefly, .briefly]), memory: memory + sleepersAt)
         let flags = try PageBuffer<UInt8>(count: 130)
         let signals = unsafe FailureSignals(flags: UnsafeMutableRawPointer(flags.pointer), sleepers: sleepers)
         let (one, other) = unsafe (

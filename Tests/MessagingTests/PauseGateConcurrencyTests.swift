@@ -6,6 +6,27 @@ import Testing
 @testable import Messaging
 
 @Suite struct PauseGateConcurrencyTests {
+    @Test(.timeLimit(.minutes(20))) func `ranks that resume together never see the clock go back`() throws {
+        let (ranks, pauses) = (5, 40)
+        let gate = PauseGate(count: ranks, oneStopsAll: false, resumesTogether: true)
+        let backwards = Atomic(0)
+        try WorkerTeam(placement: .unpinned(workers: ranks + 1)).run { thread in
+            for _ in 0..<pauses {
+                if thread == ranks {
+                    while !gate.isClosed { sched_yield() }
+                    gate.open()
+                    continue
+                }
+                let before = gate.time.nanoseconds
+                gate.pause { false }
+                let after = gate.time.nanoseconds
+                sched_yield()
+                if after < before || gate.time.nanoseconds < after { backwards.add(1, ordering: .relaxed) }
+            }
+        }
+        #expect(backwards.load(ordering: .relaxed) == 0 && gate.openings == pauses)
+    }
+
     /// If the gate opened before it counted the opening, a rank could see it open, pause again, return at once and
     /// still be counted as paused.
     @Test(.timeLimit(.minutes(20))) func `the gate opens and counts the opening atomically`() throws {

@@ -176,8 +176,8 @@ final class ProcessTransport: Transport {
             context.sleepers.wake(context.rank, from: .anything)
         }
         post.send(packet, from: rank)
-        // The rank sleeps at once, and leaves its core to the library.
-        context.sleepers.sleep(rank, for: .anything) { seconds.withLock { $0 != nil } }
+        // The rank does not spin, and leaves its core to the library.
+        context.sleepers.keepWaiting(rank, for: .anything) { seconds.withLock { $0 != nil } }
         return seconds.withLock { $0! }
     }
 }

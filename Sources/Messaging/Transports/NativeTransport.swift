@@ -98,7 +98,7 @@ internal import Synchronization
     // nanoseconds.
 
     func pull(_ window: WindowMemory, _ read: (Vector) -> Void) -> UInt64 {
-        window.withLock {
+        window.withLock(for: rank) {
             read(window.vector)
             window.merge(&messages.endsBefore)
             return window.version
@@ -108,7 +108,7 @@ internal import Synchronization
     @inline(__always) func push(
         _ window: WindowMemory, _ apply: (Vector, UInt64) -> Bool
     ) -> (t: UInt64, isUpdate: Bool) {
-        let found = window.withLock {
+        let found = window.withLock(for: rank) {
             let t = window.version
             let isUpdate = apply(window.vector, t)
             if isUpdate { window.note(updateBy: rank) }
@@ -124,7 +124,7 @@ internal import Synchronization
         _ read: () -> Void
     ) throws(FabricError) {
         while true {
-            let holds = window.withLock {
+            let holds = window.withLock(for: rank) {
                 if let condition, !condition(window.state) { return false }
                 read()
                 window.merge(&endsBefore)
@@ -137,17 +137,25 @@ internal import Synchronization
 
     /// Waits until the condition holds. It may be false again when this returns. Meanwhile pauses do not wait for this rank.
     func wait(for condition: (WindowState) -> Bool, of window: WindowMemory) throws(FabricError) {
-        // Relaxed: the sleeper's fence orders it, as it orders the sleeper's word.
+        // Relaxed: the lock below orders it with the updates that the check misses.
         window.waiters.value.add(1, ordering: .relaxed)
         context.gate.beginWait()
         var isHopeless = false
+        // The changes and leavers at the last check, if no rank was in the middle of leaving.
+        var checked: (changes: UInt64, leavers: Int)?
         sleepers.wait(rank, for: .anything) { [signals] in
             if signals.isOver { return true }
+            // Relaxed: the lock orders the window's data, and the sleeper's fence orders this load.
+            let now = (window.changes.value.load(ordering: .relaxed), signals.leaverCount)
+            if let checked, checked == now { return false }
             // Read this before checking the condition, so that the check sees the final update of the last rank to
             // leave.
             isHopeless = signals.isAlone(rank, of: context.count)
-            if window.withLock({ condition(window.state) }) { isHopeless = false } else { return isHopeless }
-            return true
+            let (holds, leavers) = window.withLock { (condition(window.state), window.knownLeavers) }
+            // A rank that has left since `isAlone` makes another check necessary.
+            checked = leavers == now.1 && (isHopeless || leavers + 1 < context.count) ? now : nil
+            if holds { isHopeless = false }
+            return holds || isHopeless
         }
         context.gate.endWait { [signals] in signals.isOver }
         window.waiters.value.subtract(1, ordering: .relaxed)
@@ -156,7 +164,7 @@ internal import Synchronization
     }
 
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) {
-        let isUpdate = window.withLock {
+        let isUpdate = window.withLock(for: rank) {
             let isUpdate = apply()
             window.merge(&messages.endsBefore)
             return isUpdate
@@ -189,9 +197,11 @@ internal import Synchronization
     }
 
     func wakeWaiters(of window: WindowMemory) {
-        sleepers.order.afterChange()
-        // Relaxed: ordered by the fence.
-        if window.waiters.value.load(ordering: .relaxed) > 0 { sleepers.wakeAll() }
+        // Relaxed: a waiter that has missed the update counted itself before it took the lock.
+        guard window.waiters.value.load(ordering: .relaxed) > 0 else { return }
+        // Relaxed: ordered by the fence in `wakeAll`.
+        window.changes.value.wrappingAdd(1, ordering: .relaxed)
+        sleepers.wakeAll()
     }
 
     func exchange(_ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void) {

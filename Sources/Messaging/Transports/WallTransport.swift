@@ -52,7 +52,7 @@ final class WallTransport: Transport {
     }
 
     private func wait(until due: Double) throws(FabricError) {
-        let late = wall.wait(until: due, or: endsWaits) { nanoseconds in
+        let late = wall.wait(until: due, context.sleepers.spinning(of: rank), or: endsWaits) { nanoseconds in
             context.sleepers.sleep(rank, nanoseconds: nanoseconds, unless: endsWaits)
         }
         if let late { largestLatenessSeconds = max(largestLatenessSeconds, late) }
@@ -65,19 +65,19 @@ final class WallTransport: Transport {
     /// Whether an event at `time` has already happened for a rank whose due time is `due`.
     private func hasCome(_ time: Double, due: Double) -> Bool { time <= max(due, wall.seconds) }
 
-    // Once waits have been ended, the next two functions no longer use the reservation book, which is slow while many messages are in flight. A
+    // Once waits have been ended, the next two functions no longer use the reservation book. A
     // sender that skips the book has seen the flag before it sends, so the receiver of its message sees the flag too and does not look the message
     // up.
 
     /// Reserves the ports for a message. Returns when it arrives, as far as is known.
     private func reserve(at due: Double, from sender: Int, to receiver: Int, bytes: Int) -> Double {
         if context.signals.endsWallWaits { return due }
-        return wall.ports.withLock { $0.reserve(at: due, from: sender, to: receiver, bytes: bytes) }
+        return wall.ports.reserve(at: due, from: sender, to: receiver, bytes: bytes)
     }
 
     /// When the oldest message from `peer` arrives, as far as is known.
     private func arrival(from peer: Int) -> Double {
-        context.signals.endsWallWaits ? -.infinity : wall.ports.withLock { $0.arrival(from: peer, to: rank) }
+        context.signals.endsWallWaits ? -.infinity : wall.ports.arrival(from: peer, to: rank)
     }
 
     var modelledSeconds: Double { enter() }
@@ -120,7 +120,7 @@ final class WallTransport: Transport {
     func awaitSendPort() throws(FabricError) {
         var due = enter()
         while true {
-            let free = wall.ports.withLock { $0.sendPortFree(of: rank) }
+            let free = wall.ports.sendPortFree(of: rank)
             if free <= due { break }
             due = free
             try wait(until: due)
@@ -182,7 +182,7 @@ final class WallTransport: Transport {
             due = max(due, arrival)
             try wait(until: due)
             if context.signals.endsWallWaits { return due }
-            arrival = wall.ports.withLock { $0.settle(from: sender, to: receiver ?? rank, at: due) }
+            arrival = wall.ports.settle(from: sender, to: receiver ?? rank, at: due)
             if arrival <= due { return due }
         }
     }
@@ -323,7 +323,7 @@ final class WallTransport: Transport {
             arrival = reserve(at: due, from: rank, to: stream.owner, bytes: stream.byteCount)
             // No rank asks for this message again when it arrives, so it is accepted in advance.
             if !context.signals.endsWallWaits {
-                arrival = wall.ports.withLock { $0.settle(from: rank, to: stream.owner, at: arrival) }
+                arrival = wall.ports.settle(from: rank, to: stream.owner, at: arrival)
             }
         }
         let transfer = wall.cost.between(rank, stream.owner).transferSeconds(megabytes: Double(stream.byteCount) / 1e6)

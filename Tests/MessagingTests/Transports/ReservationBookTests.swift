@@ -22,7 +22,7 @@ import Testing
             }.sorted { $0.at < $1.at }
         }
         let expected = Timeline(of: waiting.flatMap { $0 }, ranks: ranks, cost: cost).passages
-        var book = ReservationBook(ranks: ranks, cost: cost)
+        let book = ReservationBook(ranks: ranks, cost: cost)
         var posted: [Posting] = []
         while posted.count < expected.count {
             let sender = draw(ranks)
@@ -40,7 +40,7 @@ import Testing
 
     @Test func `a settled message keeps its time, and a late message delays only those after it`() throws {
         let cost = try NetworkCost(latencySeconds: 1, secondsPerMegabyte: 0)
-        var book = ReservationBook(ranks: 4, cost: cost)
+        let book = ReservationBook(ranks: 4, cost: cost)
         #expect(book.reserve(at: 2, from: 1, to: 0, bytes: 4) == 3)
         #expect(book.reserve(at: 2.5, from: 2, to: 0, bytes: 4) == 4)
         // Rank 3 was held up: its message of time 0 arrives at 1 and delays no other.
@@ -54,7 +54,7 @@ import Testing
 
     @Test func `a message that is never read does not delay others`() throws {
         let cost = try NetworkCost(latencySeconds: 1, secondsPerMegabyte: 0)
-        var book = ReservationBook(ranks: 4, cost: cost)
+        let book = ReservationBook(ranks: 4, cost: cost)
         _ = book.reserve(at: 0, from: 0, to: 1, bytes: 4)
         for i in 0..<1_000 {
             let end = Double(i + 1)

@@ -1,0 +1,32 @@
+internal import Platform
+
+/// Which ranks of a fabric have a core of their own, and therefore how they wait for each other.
+struct RankCores: Sendable {
+    /// How long each rank spins.
+    let spinning: [Spinning]
+
+    init(_ spinning: [Spinning]) { self.spinning = spinning }
+
+    /// - `placement`: where the ranks run; nil if they are not pinned.
+    /// - `passive`: the number of ranks at the end that run no program, and so need no core.
+    /// - `spansProcesses`: whether a service thread competes with the ranks for their cores.
+    init(count: Int, passive: Int, placement: Placement?, spansProcesses: Bool) {
+        let active = count - passive
+        let cpus = placement?.workers.prefix(active).compactMap(\.cpu) ?? []
+        let all = Spinning(threads: active)
+        if spansProcesses {
+            self.init(Array(repeating: Spinning(threads: count) == .never ? .never : .briefly, count: count))
+        } else if cpus.count == active {
+            let ranksOnCPU = Dictionary(cpus.map { ($0, 1) }, uniquingKeysWith: +)
+            self.init(cpus.map { ranksOnCPU[$0] == 1 ? .long : .never } + Array(repeating: .never, count: passive))
+        } else {
+            self.init((0..<count).map { $0 < active ? all : .never })
+        }
+    }
+
+    /// Whether no rank needs to sleep while the run goes well.
+    var allSpin: Bool { !spinning.contains(.never) }
+
+    /// Whether more than half of the ranks have a core of their own. A server that shares a core does not change that.
+    var mostHaveOwn: Bool { 2 * spinning.count { $0 == .long } > spinning.count }
+}

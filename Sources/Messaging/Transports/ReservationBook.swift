@@ -1,0 +1,161 @@
+internal import DequeModule
+internal import Platform
+package import SwitchModel
+internal import Synchronization
+
+/// The arrival times of messages, as if each had been posted on time. All ranks use it at once.
+///
+/// On the wall clock, a rank that the machine has delayed posts its message after others that come later in the order of (time, rank). If those kept
+/// the ports, one late wake-up would cost the time of whole messages. So the book inserts the message before them, and messages behind it that are
+/// still in flight arrive later than first announced. A receiver therefore asks again, with `settle`, before it accepts a message.
+///
+/// Each port has a lock and a list of its recent messages, so ranks that use different ports never wait for each other. An insertion can only delay
+/// messages. Threads therefore pass delays on from port to port in any order, with one lock at a time, and end with the times of `Switch`.
+package final class ReservationBook: Sendable {
+    private final class Message: Sendable {
+        /// Its place in the order of both its ports: the time of posting, the sender, and a number within the sender's port.
+        let order: (at: Double, from: Int, number: Int)
+        let to: Int
+        /// Seconds from its start until the send port is free, and until all of it has arrived.
+        let hold: Double
+        let duration: Double
+        /// Seconds from its start until it needs the receive port.
+        let lead: Double
+        /// Relaxed, both: a thread that changes the start visits the message's other port afterwards, under that port's lock.
+        let start: Atomic<Double>
+        let isSettled = Atomic(false)
+
+        init(_ order: (at: Double, from: Int, number: Int), to: Int, bytes: Int, over link: NetworkCost) {
+            (self.order, self.to) = (order, to)
+            hold = link.holdSeconds(megabytes: Double(bytes) / 1e6)
+            duration = link.messageSeconds(megabytes: Double(bytes) / 1e6)
+            lead = link.ports == .pipelined ? link.latencySeconds : 0
+            start = Atomic(order.at)
+        }
+
+        var end: Double { start.load(ordering: .relaxed) + duration }
+
+        /// Makes the message start at `time` or later. Returns whether that has delayed it.
+        func delay(until time: Double) -> Bool {
+            var found = start.load(ordering: .relaxed)
+            while found < time {
+                let result = start.compareExchange(expected: found, desired: time, ordering: .relaxed)
+                if result.exchanged { return true }
+                found = result.original
+            }
+            return false
+        }
+    }
+
+    private struct Port {
+        let sends: Bool
+        /// The latest messages, in their order.
+        var messages: Deque<Message> = []
+        /// When the port became free after all older messages.
+        var freeBefore = -Double.infinity
+        /// The number of messages so far.
+        var count = 0
+        /// At a receive port: the messages that have not been accepted, by sender, the oldest first.
+        var inFlight: [Int: Deque<Message>] = [:]
+
+        /// When the port is free after the messages before `place`.
+        func free(before place: Int) -> Double {
+            guard place > 0 else { return freeBefore }
+            let message = messages[place - 1]
+            return sends ? message.start.load(ordering: .relaxed) + message.hold : message.end
+        }
+
+        /// The number of messages that come before `message`.
+        func place(of message: Message) -> Int {
+            var place = messages.count
+            while place > 0 && messages[place - 1].order >= message.order { place -= 1 }
+            return place
+        }
+
+        /// Inserts a message. Forgets old ones, which a late message can then no longer precede.
+        mutating func insert(_ message: Message, ranks: Int) {
+            // A message that no rank accepts must not keep all later ones in the list.
+            while messages.count > 64, messages[0].isSettled.load(ordering: .relaxed) || messages.count > 64 + 8 * ranks
+            {
+                freeBefore = free(before: 1)
+                messages.removeFirst()
+            }
+            messages.insert(message, at: place(of: message))
+            count += 1
+        }
+
+        /// Delays `first` and the messages behind it until the port is free for them. Returns those that it has delayed.
+        func makeRoom(from first: Message) -> [Message] {
+            var delayed: [Message] = []
+            for place in place(of: first)..<messages.count {
+                let message = messages[place]
+                if message.delay(until: free(before: place) - (sends ? 0 : message.lead)) {
+                    delayed.append(message)
+                } else if message !== first {
+                    break
+                }
+            }
+            return delayed
+        }
+    }
+
+    private final class LockedPort: Sendable {
+        let port: Locked<Port>
+        init(sends: Bool) { port = Locked(Port(sends: sends)) }
+    }
+
+    private let cost: NetworkCost
+    private let sendPorts: [LockedPort]
+    private let receivePorts: [LockedPort]
+
+    package init(ranks: Int, cost: NetworkCost) {
+        self.cost = cost
+        sendPorts = (0..<ranks).map { _ in LockedPort(sends: true) }
+        receivePorts = (0..<ranks).map { _ in LockedPort(sends: false) }
+    }
+
+    /// Reserves the ports for a message that should have been posted at `at` seconds. Returns when it arrives, as far as is known.
+    package func reserve(at: Double, from: Int, to: Int, bytes: Int) -> Double {
+        let (link, ranks) = (cost.between(from, to), sendPorts.count)
+        let message = sendPorts[from].port.withLock { port in
+            let message = Message((at, from, port.count), to: to, bytes: bytes, over: link)
+            port.insert(message, ranks: ranks)
+            return message
+        }
+        receivePorts[to].port.withLock { port in
+            port.insert(message, ranks: ranks)
+            port.inFlight[from, default: []].append(message)
+        }
+        var visits: Deque<(message: Message, sends: Bool)> = [(message, true), (message, false)]
+        while let (first, sends) = visits.popFirst() {
+            let delayed = (sends ? sendPorts[first.order.from] : receivePorts[first.to]).port.withLock {
+                $0.makeRoom(from: first)
+            }
+            visits += delayed.map { ($0, !sends) }
+        }
+        return message.end
+    }
+
+    /// Accepts the oldest message from `from` to `to`, unless it arrives after `time`. Returns when it arrives.
+    package func settle(from: Int, to: Int, at time: Double) -> Double {
+        receivePorts[to].port.withLock { port in
+            guard let message = port.inFlight[from]?.first else {
+                preconditionFailure("no message from rank \(from) to rank \(to) is in flight")
+            }
+            let end = message.end
+            if end <= time {
+                message.isSettled.store(true, ordering: .relaxed)
+                port.inFlight[from]?.removeFirst()
+            }
+            return end
+        }
+    }
+
+    /// When the oldest message from `from` to `to` arrives, as far as is known.
+    package func arrival(from: Int, to: Int) -> Double { settle(from: from, to: to, at: -.infinity) }
+
+    /// When the send port of `rank` becomes free for its next message; minus infinity if it has sent nothing.
+    package func sendPortFree(of rank: Int) -> Double {
+        sendPorts[rank].port.withLock { $0.free(before: $0.messages.count) }
+    }
+}

@@ -1,0 +1,150 @@
+internal import Kernels
+internal import Platform
+internal import Synchronization
+
+/// One rank's part in a rendezvous along the `RankTree`. The leader of a group waits for its parts, reports to its own
+/// leader, and passes the answer down. A rank polls at most seven others at a time, and most of them share its cache.
+///
+/// Each rank has one report and one answer. It overwrites its report only after the answer, and its answer only after
+/// all its parts have reported again. This is only a view. The fabric owns the memory, which outlives the view.
+@safe struct TreeRendezvous {
+    /// What a report says about a group, and an answer about all ranks. Floats may follow it.
+    private struct Head: ~Copyable {
+        /// The number of the rendezvous. It is stored last.
+        let phase: Atomic<UInt64>
+        /// The smallest `Communicator.endsBefore`.
+        var endsBefore: UInt64
+        /// The number of bytes that each rank shows, or `differs`.
+        var byteCount: Int
+    }
+
+    private static var differs: Int { -1 }
+    /// A head has a cache line to itself, because others poll it while the floats are written.
+    private static var headBytes: Int { 64 }
+    private static var noteBytes: Int { (headBytes + MemoryRendezvous.mostBytes + 127) & ~127 }
+    /// A report, an answer, and a pair of cache lines for the memory that the rank shows.
+    static var bytesPerRank: Int { 2 * noteBytes + 128 }
+
+    private let rank: Int
+    private let count: Int
+    private let base: UnsafeMutableRawPointer
+    private let sleepers: RankSleepers
+    private let signals: FailureSignals
+
+    init(rank: Int, count: Int, memory: UnsafeMutableRawPointer, sleepers: RankSleepers, signals: FailureSignals) {
+        (self.rank, self.count, self.sleepers, self.signals) = (rank, count, sleepers, signals)
+        unsafe base = memory
+    }
+
+    private func report(_ rank: Int) -> UnsafeMutablePointer<Head> {
+        unsafe (base + Self.bytesPerRank &* rank).assumingMemoryBound(to: Head.self)
+    }
+
+    private func answer(_ rank: Int) -> UnsafeMutablePointer<Head> {
+        unsafe (base + Self.bytesPerRank &* rank + Self.noteBytes).assumingMemoryBound(to: Head.self)
+    }
+
+    private func floats(_ head: UnsafeMutablePointer<Head>) -> UnsafeMutablePointer<Float> {
+        unsafe (UnsafeMutableRawPointer(head) + Self.headBytes).assumingMemoryBound(to: Float.self)
+    }
+
+    /// The memory that `rank` shows. It is written only when it changes, so the readers keep it in their caches.
+    func shown(by rank: Int) -> UnsafeMutablePointer<UnsafeMutableRawBufferPointer> {
+        unsafe (base + Self.bytesPerRank &* rank + 2 * Self.noteBytes)
+            .assumingMemoryBound(to: UnsafeMutableRawBufferPointer.self)
+    }
+
+    /// Shows `memory`, and waits for all ranks. With `summing`, it also replaces the floats in `memory` by their sums
+    /// over all ranks; there may be `MemoryRendezvous.mostBytes` at most. Lowers `endsBefore` to the smallest value of all ranks.
+    func meet(
+        _ phase: UInt64, showing memory: UnsafeMutableRawBufferPointer, summing: Bool, endsBefore: inout UInt64
+    ) -> MemoryRendezvous.Meeting {
+        let before = unsafe shown(by: rank).pointee
+        if unsafe before.baseAddress != memory.baseAddress || before.count != memory.count {
+            unsafe shown(by: rank).pointee = memory
+        }
+        let sum = unsafe summing ? memory.baseAddress?.assumingMemoryBound(to: Float.self) : nil
+        var byteCount = memory.count
+        func read(_ head: UnsafeMutablePointer<Head>, adding: Bool) {
+            endsBefore = unsafe min(endsBefore, head.pointee.endsBefore)
+            if unsafe head.pointee.byteCount != byteCount { byteCount = Self.differs }
+            guard let sum = unsafe sum, byteCount > 0 else { return }
+            if adding {
+                unsafe add(into: sum, from: floats(head), count: byteCount / 4)
+            } else {
+                unsafe copy(into: sum, from: floats(head), count: byteCount / 4)
+            }
+        }
+        func write(_ head: UnsafeMutablePointer<Head>) {
+            if let sum = unsafe sum, byteCount > 0 { unsafe copy(into: floats(head), from: sum, count: byteCount / 4) }
+            unsafe head.pointee.endsBefore = endsBefore
+            unsafe head.pointee.byteCount = byteCount
+        }
+        let missing = unsafe pass(phase, upTo: RankTree.top(count), isLost: signals.isLost, read, write)
+        return missing.map { .misses($0) } ?? (byteCount == Self.differs ? .differs : .all)
+    }
+
+    /// Waits for the ranks in this rank's group at `level`. All of them have come to the last `meet`, so all will come here.
+    func wait(_ phase: UInt64, level: Int) {
+        _ = unsafe pass(phase, upTo: level, isLost: { _ in false }, { _, _ in }, { _ in })
+    }
+
+    /// Goes up the tree to level `top`, and down again. Returns nil, or a rank that will never come.
+    @inline(__always) private func pass(
+        _ phase: UInt64, upTo top: Int, isLost: (Int) -> Bool,
+        _ read: (UnsafeMutablePointer<Head>, _ adding: Bool) -> Void, _ write: (UnsafeMutablePointer<Head>) -> Void
+    ) -> Int? {
+        func publish(_ head: UnsafeMutablePointer<Head>) {
+            unsafe write(head)
+            // Releases what this rank and the ranks before it wrote: pairs with the acquire in `awaitAll`.
+            unsafe head.pointee.phase.store(phase, ordering: .releasing)
+        }
+        // The number of levels at which this rank leads its group.
+        var led = 0
+        while led < top && rank & (RankTree.span(led + 1) - 1) == 0 {
+            led += 1
+            if let missing = unsafe awaitAll(parts(led), phase, isLost, report) { return missing }
+            for part in parts(led) { unsafe read(report(part), true) }
+        }
+        if led < top {
+            let leader = RankTree.group(of: rank, level: led + 1, count: count).lowerBound
+            unsafe publish(report(rank))
+            sleepers.wake(leader, from: .anything)
+            if let missing = unsafe awaitAll(stride(from: leader, to: leader + 1, by: 1), phase, isLost, answer) {
+                return missing
+            }
+            unsafe read(answer(leader), false)
+        }
+        if led == 0 { return nil }
+        unsafe publish(answer(rank))
+        for level in (1...led).reversed() { for part in parts(level) { sleepers.wake(part, from: .anything) } }
+        return nil
+    }
+
+    /// The leaders of the other parts of the group that this rank leads at `level`.
+    @inline(__always) private func parts(_ level: Int) -> StrideTo<Int> {
+        let step = RankTree.span(level - 1)
+        return stride(from: rank + step, to: min(count, rank + RankTree.span(level)), by: step)
+    }
+
+    /// Waits until the heads of all `ranks` have reached `phase`. Returns nil, or a rank that will never come.
+    @inline(__always) private func awaitAll(
+        _ ranks: StrideTo<Int>, _ phase: UInt64, _ isLost: (Int) -> Bool, _ head: (Int) -> UnsafeMutablePointer<Head>
+    ) -> Int? {
+        /// Acquires what the other rank has released: pairs with the store in `publish`.
+        func hasCome(_ other: Int) -> Bool { unsafe head(other).pointee.phase.load(ordering: .acquiring) >= phase }
+        var missing: Int?
+        func isOver() -> Bool {
+            var isComplete = true
+            // Reads all heads in each pass, so that the transfers of their cache lines overlap.
+            for other in ranks where !hasCome(other) {
+                isComplete = false
+                // The rank may have come and left since the first check.
+                if isLost(other) && !hasCome(other) { missing = missing ?? other }
+            }
+            return isComplete || missing != nil
+        }
+        if !isOver() { sleepers.wait(rank, for: .anything, until: isOver) }
+        return missing
+    }
+}

@@ -1,0 +1,186 @@
+internal import Platform
+internal import Synchronization
+
+/// A window's vector and its counts, in memory that all ranks share.
+@safe final class WindowMemory: @unchecked Sendable {
+    // Sendable: on the native and the wall clock everything is accessed under the lock only; on the virtual clock only the running rank accesses it.
+
+    let owner: Int
+    let vector: Vector
+    let serverState: Vector
+    let signals: FailureSignals
+    /// By default a fair lock, so that a rank that has just pushed cannot push again before a rank that is already waiting.
+    private let lock: FairLock
+    /// Each rank's updates so far, on a cache line of its own. Only that rank writes it.
+    private let updates: PageBuffer<UInt64>
+    private static let stride = 128 / MemoryLayout<UInt64>.stride
+
+    /// The data that the lock protects. It shares a cache line with the lock, so that one transfer between cores brings
+    /// both.
+    private let held: UnsafeMutablePointer<Held>
+
+    private struct Held: ~Copyable {
+        /// Updates so far. Relaxed: only the holder of the lock writes it, and readers without the lock need no other data.
+        let version = Atomic<UInt64>(0)
+        /// The smallest `endsBefore` of all ranks that have used this window.
+        var endsBefore = UInt64.max
+        /// The window takes no more updates after this many.
+        var lastVersion = UInt64.max
+        /// Whether `tracked` exists.
+        var isTracked = false
+    }
+
+    /// Whether `Communicator.newestVersion` counts this window's updates.
+    let isCounted: Bool
+
+    /// The number of windows that were opened before this one. Other processes know the window by it.
+    var index = 0
+    /// Across processes: whether a rank has borrowed the window. See `WindowOwner`.
+    var isLent = false
+    /// Across processes: how updates are applied, and a buffer for their vectors.
+    var rule: (rule: any WindowRule, payload: Vector)?
+
+    /// The number of ranks that wait for a condition.
+    let waiters = PaddedCounter()
+    /// Rises with each update during which ranks wait. They poll it instead of taking the lock.
+    let changes = PaddedCounter()
+    /// The time of the last update on the wall clock.
+    var changedSeconds = 0.0
+    /// On the wall clock, the posted pushes that are in flight, in the order in which they arrive.
+    private var posted: [PostedPush] = []
+    /// On the virtual clock: the waiting ranks with their conditions, and whether the scheduler knows that there are
+    /// any.
+    var waiting: [(rank: Int, condition: (WindowState) -> Bool)] = []
+    var isAwaited = false
+    /// The state that is passed to conditions, under the lock. It is made on first use: with a window on every rank, all
+    /// states together would take N^2 entries. It has memory of its own, because the holder of the lock writes it.
+    private let tracked: UnsafeMutablePointer<TrackedState?>
+
+    init(
+        owner: Int, vector: Vector, serverState: Vector, ranks: Int, isCounted: Bool, lastVersion: UInt64,
+        lock: consuming FairLock, signals: FailureSignals
+    ) throws(InputError) {
+        // These pages are not counted: if every rank owns a window, few ranks update each one, so most pages stay
+        // untouched.
+        updates = try PageBuffer(count: ranks * Self.stride, touching: 0)
+        self.owner = owner
+        self.isCounted = isCounted
+        self.vector = vector
+        self.serverState = serverState
+        self.signals = signals
+        precondition(MemoryLayout<Held>.size <= FairLock.heldByteCount, "\(MemoryLayout<Held>.size) bytes held")
+        unsafe held = lock.held.assumingMemoryBound(to: Held.self)
+        unsafe held.initialize(to: Held(lastVersion: lastVersion))
+        self.lock = lock
+        unsafe tracked = UnsafeMutableRawPointer.allocate(byteCount: 128, alignment: 128)
+            .bindMemory(to: TrackedState?.self, capacity: 1)
+        unsafe tracked.initialize(to: nil)
+    }
+
+    deinit { unsafe tracked.deinitialize(count: 1).deallocate() }
+
+    /// Runs `body` under the window's lock.
+    @inline(__always) func withLock<Result>(_ body: () -> Result) -> Result {
+        lock.lock()
+        defer { lock.unlock() }
+        return body()
+    }
+
+    /// Like `withLock`, but uses the turn that `lineUp` has drawn for `rank`. Only the thread of `rank` may call this.
+    @inline(__always) func withLock<Result>(for rank: Int, _ body: () -> Result) -> Result {
+        // Relaxed: a turn is only a number.
+        let turn = unsafe drawnTurn(of: rank).pointee.load(ordering: .relaxed)
+        if turn == 0 {
+            lock.lock()
+        } else {
+            unsafe drawnTurn(of: rank).pointee.store(0, ordering: .relaxed)
+            lock.lock(at: turn)
+        }
+        defer { lock.unlock() }
+        return body()
+    }
+
+    /// Lets the first `ranks` ranks, for which the lock was made, have it in the order of their numbers. Neighbouring
+    /// ranks share a cache, so most hand-overs then stay within one. Call this while no rank runs.
+    func lineUp(ranks: Int) {
+        guard let first = lock.drawForAll() else { return }
+        // Relaxed: the ranks acquire it when they start or resume.
+        for rank in 0..<ranks { unsafe drawnTurn(of: rank).pointee.store(first + UInt64(rank), ordering: .relaxed) }
+    }
+
+    /// The turn that waits for a rank, or 0. It follows the rank's count of updates.
+    @inline(__always) private func drawnTurn(of rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
+        unsafe UnsafeMutableRawPointer(updates.pointer + rank &* Self.stride + 1)
+            .assumingMemoryBound(to: Atomic<UInt64>.self)
+    }
+
+    /// Lowers both the rank's `endsBefore` and the window's to the smaller of the two.
+    @inline(__always) func merge(_ endsBefore: inout UInt64) {
+        let here = unsafe held.pointee.endsBefore
+        if here == endsBefore { return }
+        if here < endsBefore { endsBefore = here } else { unsafe held.pointee.endsBefore = endsBefore }
+    }
+
+    func post(_ push: PostedPush) {
+        let place = posted.firstIndex { push < $0 } ?? posted.count
+        posted.insert(push, at: place)
+    }
+
+    /// Merges the posted pushes that have arrived by `seconds`.
+    func merge(postedUntil seconds: Double) {
+        while let first = posted.first, first.seconds <= seconds {
+            posted.removeFirst()
+            first.apply(first.seconds)
+            changedSeconds = max(changedSeconds, first.seconds)
+        }
+    }
+
+    var version: UInt64 { unsafe held.pointee.version.load(ordering: .relaxed) }
+
+    var isClosed: Bool { unsafe version >= held.pointee.lastVersion }
+
+    func close() { unsafe held.pointee.lastVersion = min(held.pointee.lastVersion, version) }
+
+    /// Takes over the counts of the window that this one mirrors.
+    func mirror(version: UInt64, isClosed: Bool) {
+        unsafe held.pointee.version.store(version, ordering: .relaxed)
+        unsafe held.pointee.lastVersion = isClosed ? version : .max
+    }
+
+    @inline(__always) func note(updateBy rank: Int) {
+        unsafe held.pointee.version.store(version &+ 1, ordering: .relaxed)
+        // Writes through a pointer, because ThreadSanitizer takes a change of `updates.pointer[...]` for a change of
+        // `updates` itself. All ranks would make that change at the same time.
+        let own = unsafe updates.pointer + rank &* Self.stride
+        unsafe own.pointee &+= 1
+        if unsafe held.pointee.isTracked { track(updateBy: rank) }
+    }
+
+    @inline(never) private func track(updateBy rank: Int) { unsafe tracked.pointee?.note(updateBy: rank) }
+
+    /// The state for a condition. From the first call on, every update keeps it up to date.
+    var state: WindowState {
+        if unsafe !held.pointee.isTracked {
+            unsafe held.pointee.isTracked = true
+            unsafe tracked.pointee = TrackedState(updates: counts)
+        }
+        return unsafe state(of: &tracked.pointee!)
+    }
+
+    /// The number of ranks that have ended according to the latest `state`.
+    var knownLeavers: Int { unsafe tracked.pointee?.leavers ?? 0 }
+
+    /// Like `state`, for a rare caller. It takes time in proportion to the number of ranks, but adds none to the updates.
+    var snapshot: WindowState {
+        var own = TrackedState(updates: counts)
+        return state(of: &own)
+    }
+
+    private var counts: [UInt64] { (0..<updates.count / Self.stride).map { unsafe updates.pointer[$0 &* Self.stride] } }
+
+    private func state(of tracked: inout TrackedState) -> WindowState {
+        if tracked.leavers < signals.leaverCount { tracked.noteLeavers(signals.hasLeft) }
+        tracked.note(version: version)
+        return tracked.state
+    }
+}

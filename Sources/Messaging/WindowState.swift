@@ -1,0 +1,61 @@
+/// The update counts of a window.
+public struct WindowState: Sendable {
+    /// Updates applied so far.
+    public internal(set) var version: UInt64 = 0
+    var updates: [UInt64]
+    var ended: [Bool]
+    /// The running rank with the fewest updates.
+    var slowest: Int?
+
+    /// The number of updates that `rank` has made.
+    public func updates(by rank: Int) -> UInt64 { updates[rank] }
+
+    /// Whether the program of `rank` has ended, so that it makes no more updates.
+    public func hasEnded(_ rank: Int) -> Bool { ended[rank] }
+
+    /// The smallest number of updates that a running rank in `ranks` has made; `UInt64.max` if none of them is running.
+    /// Bounded staleness limits how far a rank may be ahead of this number.
+    public func fewestUpdates(by ranks: Range<Int>) -> UInt64 {
+        // The fast path: waiting ranks ask for this again and again, usually for all ranks.
+        guard let slowest else { return .max }
+        if ranks.contains(slowest) { return updates[slowest] }
+        var fewest = UInt64.max
+        for rank in ranks where !ended[rank] { fewest = min(fewest, updates[rank]) }
+        return fewest
+    }
+}
+
+/// Keeps a `WindowState` up to date, at a cost for each update that does not grow with the number of ranks.
+struct TrackedState {
+    private(set) var state: WindowState
+    /// The number of ranks that `state` knows to have ended.
+    private(set) var leavers = 0
+
+    init(updates: [UInt64]) {
+        state = WindowState(updates: updates, ended: Array(repeating: false, count: updates.count))
+        findSlowest()
+    }
+
+    mutating func note(version: UInt64) { state.version = version }
+
+    /// `slowest` is the first rank with the fewest updates, and counts only rise. So the search continues behind it, and
+    /// begins again only when every running rank has made an update.
+    mutating func note(updateBy rank: Int) {
+        let before = state.updates[rank]
+        state.updates[rank] = before + 1
+        guard rank == state.slowest else { return }
+        state.slowest = (rank + 1..<state.updates.count).first { state.updates[$0] == before && !state.ended[$0] }
+        if state.slowest == nil { findSlowest() }
+    }
+
+    mutating func noteLeavers(_ hasLeft: (_ rank: Int) -> Bool) {
+        state.ended = state.ended.indices.map(hasLeft)
+        leavers = state.ended.count { $0 }
+        findSlowest()
+    }
+
+    private mutating func findSlowest() {
+        state.slowest = state.updates.indices.lazy.filter { [state] in !state.ended[$0] }
+            .min { [state] in state.updates[$0] < state.updates[$1] }
+    }
+}
