@@ -1,17 +1,22 @@
 // AllReduce by ranks that read and write each other's memory, which is the speed limit for the other algorithms.
 //
 // Rank r adds chunk r of all vectors and writes the sum to all of them, between two barriers. Chunks are whole cache lines. With short vectors each
-// rank shows a copy and adds up the copies of all ranks: that needs only one barrier, and a second one would take most of the time.
+// rank shows a copy and adds up the copies of all ranks: that needs only one barrier, and a second one would take most of the time. More than eight
+// ranks with cores of their own work level by level instead: see `TreeSum`. All ways give the same bits.
 
 internal import Kernels
 public import Messaging
 
 extension Communicator {
-    /// Replaces every rank's vector by the sum of all, added in the order of the ranks. All ranks must call it with the same number of elements.
+    /// Replaces every rank's vector by the sum of all. All ranks must call it with the same number of elements.
+    ///
+    /// The order of additions depends only on the rank numbers: groups of 8 ranks are added in the order of the ranks,
+    /// then their sums in groups of 32, 64, 256 ranks and so on.
     ///
     /// Across processes it sends messages. On a modelled clock it throws `FabricError.needsNativeClock`.
     public func directAllReduce(_ vector: FloatVector) throws(FabricError) {
         if spansProcesses { return try unsafe sumChunksByMessages(vector) }
+        if count > RankTree.span(1) { return try unsafe sumInGroups(vector) }
         let isDone = try unsafe withCopies(of: UnsafeMutableRawBufferPointer(vector), operation: "direct") { copy in
             guard let sum = vector.baseAddress else { return }
             if count == 2 {
@@ -43,6 +48,21 @@ extension Communicator {
         shared.finish()
     }
 
+    /// `directAllReduce` for more than one group of ranks.
+    @inline(never) private func sumInGroups(_ vector: FloatVector) throws(FabricError) {
+        if meetsByTree, try unsafe sumAlongTree(vector) { return }
+        let memory = UnsafeMutableRawBufferPointer(vector)
+        let isDone = try unsafe withCopies(of: memory, operation: "direct") { copy in
+            unsafe TreeSum.sum(ranks: count, into: vector) { rank, sum, adding in
+                unsafe sum.take(copy(rank), adding: adding)
+            }
+        }
+        if isDone { return }
+        let sum = TreeSum(
+            try unsafe show(memory, operation: "direct"), rank: rank, count: count, elements: vector.count)
+        if meetsByTree { sum.reduceByLevels() } else { sum.reduceAtOnce() }
+    }
+
     /// The same sums in the same order for ranks that share no memory, with the messages of `multiServerAllReduce`.
     private func sumChunksByMessages(_ vector: FloatVector) throws(FabricError) {
         func chunk(_ rank: Int) -> FloatVector {
@@ -50,6 +70,28 @@ extension Communicator {
         }
         for distance in 1..<count { try unsafe lend(chunk(right(by: distance)), to: right(by: distance)) }
         let own = unsafe chunk(rank)
+        if count > RankTree.span(1) {
+            var all = [Float](repeating: 0, count: own.count)
+            try unsafe all.withUnsafeMutableBufferPointer { all throws(FabricError) in
+                try unsafe TreeSum.sum(ranks: count, into: all) { other, sum, adding throws(FabricError) in
+                    if other == rank { return unsafe sum.take(own.baseAddress, adding: adding) }
+                    try unsafe receive(into: sum, adding: adding, from: other)
+                }
+                unsafe own.take(all.baseAddress, adding: false)
+            }
+        } else {
+            try unsafe sumInOrder(own)
+        }
+        try completeAll()
+        for distance in 1..<count { try unsafe lend(own, to: right(by: distance)) }
+        for distance in 1..<count {
+            try unsafe receive(into: chunk(left(by: distance)), adding: false, from: left(by: distance))
+        }
+        try completeAll()
+    }
+
+    /// Adds the chunks that the other ranks of a single group send to `own`.
+    private func sumInOrder(_ own: FloatVector) throws(FabricError) {
         // The earlier ranks are summed first, to keep the order. Ranks 0 and 1 need no buffer, because a + b = b + a.
         if rank > 1 {
             var earlier = [Float](repeating: 0, count: own.count)
@@ -61,19 +103,32 @@ extension Communicator {
         for other in (rank > 1 ? rank : 0)..<count where other != rank {
             try unsafe receive(into: own, adding: true, from: other)
         }
-        try completeAll()
-        for distance in 1..<count { try unsafe lend(own, to: right(by: distance)) }
-        for distance in 1..<count {
-            try unsafe receive(into: chunk(left(by: distance)), adding: false, from: left(by: distance))
-        }
-        try completeAll()
     }
 
     /// The elements that `rank` sums if all ranks can access the vectors. They are whole cache lines: a line that two ranks write, or that one reads
     /// while another writes it, is transferred more often.
     @inline(__always) func wholeLines(of elements: Int, for rank: Int) -> Range<Int> {
-        let perRank = ((elements + count - 1) / count + 15) & ~15
-        let start = min(elements, perRank * rank)
+        LineShares(elements: elements, ranks: 0..<count)[rank]
+    }
+}
+
+/// A division of a vector among some ranks, in whole cache lines.
+struct LineShares {
+    private let elements: Int
+    private let first: Int
+    private let perRank: Int
+
+    @inline(__always) init(elements: Int, ranks: Range<Int>) {
+        (self.elements, first) = (elements, ranks.lowerBound)
+        perRank = ((elements + ranks.count - 1) / ranks.count + 15) & ~15
+    }
+
+    /// The elements of a rank.
+    @inline(__always) subscript(rank: Int) -> Range<Int> {
+        let start = min(elements, perRank * (rank - first))
         return start..<min(elements, start + perRank)
     }
+
+    /// The rank that has an element.
+    @inline(__always) func owner(of element: Int) -> Int { first + element / perRank }
 }

@@ -1,0 +1,126 @@
+// Sums of many ranks' vectors in the order of the `RankTree`.
+
+internal import Kernels
+internal import Messaging
+
+/// One rank's part in a sum of vectors that all ranks can read and write.
+struct TreeSum {
+    /// The floats that are summed at a time, so that the sum stays in the first-level cache.
+    private static var blockCount: Int { 1_024 }
+
+    private let shared: MemoryRendezvous
+    private let rank: Int
+    private let count: Int
+    private let elements: Int
+
+    /// All ranks have shown their vectors of `elements` floats in `shared`.
+    init(_ shared: MemoryRendezvous, rank: Int, count: Int, elements: Int) {
+        (self.shared, self.rank, self.count, self.elements) = (shared, rank, count, elements)
+    }
+
+    /// Sums a term of each of `ranks` ranks. `take` copies or adds the term of a rank to a partial sum, and is called in the order of the ranks.
+    static func sum<Failure>(
+        ranks: Int, into total: FloatVector,
+        _ take: (_ rank: Int, _ sum: FloatVector, _ adding: Bool) throws(Failure) -> Void
+    ) throws(Failure) {
+        let top = RankTree.top(ranks)
+        // A partial sum for each level below the top.
+        let spare = UnsafeMutablePointer<Float>.allocate(capacity: max(1, top * total.count))
+        defer { unsafe spare.deallocate() }
+        func sum(_ group: Range<Int>, level: Int, into target: FloatVector) throws(Failure) {
+            for part in RankTree.parts(of: group, level: level) {
+                let isFirst = part == group.lowerBound
+                if level == 1 {
+                    try unsafe take(part, target, !isFirst)
+                    continue
+                }
+                let own =
+                    unsafe isFirst ? target : FloatVector(start: spare + (level - 1) * total.count, count: total.count)
+                try unsafe sum(RankTree.group(of: part, level: level - 1, count: ranks), level: level - 1, into: own)
+                if !isFirst { unsafe target.take(own.baseAddress, adding: true) }
+            }
+        }
+        try unsafe sum(0..<ranks, level: top, into: total)
+    }
+
+    /// Each rank sums its share of all vectors, and writes it to all of them. This needs the fewest waits.
+    func reduceAtOnce() {
+        unsafe forEachBlock(of: shares(of: rank, level: RankTree.top(count))[rank]) { block, sum in
+            unsafe Self.sum(ranks: count, into: sum) { other, sum, adding in
+                unsafe sum.take(floats(of: other) + block.lowerBound, adding: adding)
+            }
+            for other in 0..<count {
+                unsafe (floats(of: other) + block.lowerBound).update(from: sum.baseAddress!, count: sum.count)
+            }
+        }
+        shared.finish()
+    }
+
+    /// Each group sums its parts, level by level, and the total goes back the same way. The sum of a group is divided
+    /// among its ranks, in their own vectors. So only one vector's worth of data leaves a cache, a node or a socket.
+    func reduceByLevels() {
+        let top = RankTree.top(count)
+        for level in 1...top {
+            if level > 1 { shared.waitForGroup(level: level) }
+            unsafe forEachBlock(of: shares(of: rank, level: level)[rank]) { block, sum in
+                unsafe forEachPiece(of: block, below: level) { piece, offset, isFirst in
+                    unsafe FloatVector(start: sum.baseAddress! + offset, count: piece.count)
+                        .take(piece.baseAddress, adding: !isFirst)
+                }
+                unsafe (floats(of: rank) + block.lowerBound).update(from: sum.baseAddress!, count: sum.count)
+            }
+        }
+        for level in (1...top).reversed() {
+            let own = shares(of: rank, level: level)[rank]
+            for start in stride(from: own.lowerBound, to: own.upperBound, by: Self.blockCount) {
+                let total = unsafe floats(of: rank) + start
+                unsafe forEachPiece(of: start..<min(own.upperBound, start + Self.blockCount), below: level) {
+                    piece, offset, _ in
+                    if unsafe piece.baseAddress != total + offset { unsafe piece.take(total + offset, adding: false) }
+                }
+            }
+            shared.waitForGroup(level: level)
+        }
+    }
+
+    private func floats(of rank: Int) -> UnsafeMutablePointer<Float> {
+        unsafe shared.memory(of: rank).baseAddress!.assumingMemoryBound(to: Float.self)
+    }
+
+    /// How the group of `rank` at a level divides its sum.
+    private func shares(of rank: Int, level: Int) -> LineShares {
+        LineShares(elements: elements, ranks: RankTree.group(of: rank, level: level, count: count))
+    }
+
+    /// Calls `body` with consecutive blocks of `range`, and with room for the sum of each.
+    @inline(__always) private func forEachBlock(of range: Range<Int>, _ body: (Range<Int>, _ sum: FloatVector) -> Void)
+    {
+        var room = InlineArray<1_024, Float>(repeating: 0)
+        unsafe withUnsafeMutableBytes(of: &room) { room in
+            for start in stride(from: range.lowerBound, to: range.upperBound, by: Self.blockCount) {
+                let block = start..<min(range.upperBound, start + Self.blockCount)
+                unsafe body(block, FloatVector(rebasing: room.assumingMemoryBound(to: Float.self)[..<block.count]))
+            }
+        }
+    }
+
+    /// Calls `body` with the memory in which the parts of this rank's group at `level` keep `block` of their sums, part by
+    /// part. `offset` is the place of a piece in the block, and `isFirst` says whether it belongs to the first part.
+    @inline(__always) private func forEachPiece(
+        of block: Range<Int>, below level: Int, _ body: (_ piece: FloatVector, _ offset: Int, _ isFirst: Bool) -> Void
+    ) {
+        let group = RankTree.group(of: rank, level: level, count: count)
+        for part in RankTree.parts(of: group, level: level) {
+            let shares = shares(of: part, level: level - 1)
+            var start = block.lowerBound
+            while start < block.upperBound {
+                let owner = shares.owner(of: start)
+                let end = min(block.upperBound, shares[owner].upperBound)
+                unsafe body(
+                    FloatVector(start: floats(of: owner) + start, count: end - start), start - block.lowerBound,
+                    part == group.lowerBound)
+                start = end
+            }
+        }
+    }
+}
