@@ -1,5 +1,4 @@
 import Histogram
-internal import Platform
 
 /// The staleness of a run in updates: its distribution over all workers and for each worker, and related figures.
 public struct StalenessSummary: Codable, Sendable, Equatable {
@@ -179,6 +178,15 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var overTime: [Period]?
     /// A sample of the updates that waited for a lock, by the length of the wait.
     public var lockWaits: [LockWait]?
+    /// The part of the mean that arose while workers waited for the lock, from the same sample.
+    public var waitingForLock: StalenessParts.Mean?
+    /// The workers by last-level cache and by NUMA node, if they were pinned.
+    public var perCache: [Group]?
+    public var perNode: [Group]?
+    /// True if there were more workers than cores. The figures then show how the operating system let them take turns.
+    public var takesTurns: Bool?
+    /// True if only updates count that were made while all workers trained.
+    public var whileAllWork: Bool?
     /// The share of a worker's time between the start of a read and the start of the write, in stamped updates. If
     /// workers are always busy, their mean staleness is about N - 1 times this share.
     public var shareReadToWrite: Double?
@@ -210,7 +218,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         case method, every, perWorker, readSpan, delayedBy, shareReadToWrite, shareTogether, clock
         case lostUpdateRate, lostUpdateSamples, measurementCost
         case delayedByCount, perServer, reads, tornReads, concurrencyMean, concurrencyMax, meanSecondsUnderWay, overTime
-        case lockWaits, perNeighbour, parts, counts
+        case lockWaits, perNeighbour, parts, counts, waitingForLock, perCache, perNode, takesTurns, whileAllWork
     }
 
     public init(from decoder: any Decoder) throws {
@@ -239,6 +247,11 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         lockWaits = try container.decodeIfPresent([LockWait].self, forKey: .lockWaits)
         perNeighbour = try container.decodeIfPresent([Neighbour].self, forKey: .perNeighbour)
         parts = try container.decodeIfPresent(StalenessParts.self, forKey: .parts)
+        waitingForLock = try container.decodeIfPresent(StalenessParts.Mean.self, forKey: .waitingForLock)
+        perCache = try container.decodeIfPresent([Group].self, forKey: .perCache)
+        perNode = try container.decodeIfPresent([Group].self, forKey: .perNode)
+        takesTurns = try container.decodeIfPresent(Bool.self, forKey: .takesTurns)
+        whileAllWork = try container.decodeIfPresent(Bool.self, forKey: .whileAllWork)
     }
 
     public func encode(to encoder: any Encoder) throws {
@@ -267,6 +280,11 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         try container.encodeIfPresent(lockWaits, forKey: .lockWaits)
         try container.encodeIfPresent(perNeighbour, forKey: .perNeighbour)
         try container.encodeIfPresent(parts, forKey: .parts)
+        try container.encodeIfPresent(waitingForLock, forKey: .waitingForLock)
+        try container.encodeIfPresent(perCache, forKey: .perCache)
+        try container.encodeIfPresent(perNode, forKey: .perNode)
+        try container.encodeIfPresent(takesTurns, forKey: .takesTurns)
+        try container.encodeIfPresent(whileAllWork, forKey: .whileAllWork)
     }
 }
 
@@ -401,43 +419,6 @@ public struct StalenessOverTime: Sendable {
         periods.map {
             StalenessSummary.Period(
                 updates: $0.updates, count: $0.count, mean: $0.count > 0 ? Double($0.sum) / Double($0.count) : nil)
-        }
-    }
-}
-
-/// A histogram of one worker's sampled waits for a lock, with the staleness of the updates that waited.
-///
-/// Bin k has the waits of 2^k to 2^(k + 1) clock ticks.
-public struct LockWaits: Sendable {
-    /// One update in this many is timed. The number is prime, so that the sample does not keep step with a regular
-    /// pattern of the workers.
-    ///
-    /// Sampling more often costs throughput: before the processor reads the clock, it completes all pending
-    /// instructions, and other workers wait for the lock meanwhile. Timing one update in 61 reduced the throughput by 1
-    /// percent.
-    public static let period = 251
-
-    private var counts = [UInt64](repeating: 0, count: 64)
-    private var sums = [UInt64](repeating: 0, count: 64)
-    public init() {}
-
-    /// Adds a wait of `ticks` by an update of staleness `tau`.
-    public mutating func record(ticks: UInt64, tau: UInt64) {
-        let place = 63 - min(ticks, 1 << 62).leadingZeroBitCount
-        counts[max(0, place)] += 1
-        sums[max(0, place)] &+= tau
-    }
-
-    /// The waits of all workers, the shortest first. Waits that are too short to measure count as 0 seconds.
-    public static func summary(of waits: [LockWaits]) -> [StalenessSummary.LockWait] {
-        let tick = 1 / StampClock.best.ticksPerSecond
-        return (0..<64).compactMap { place in
-            let count = waits.reduce(0) { $0 + $1.counts[place] }
-            let sum = waits.reduce(0) { $0 &+ $1.sums[place] }
-            guard count > 0 else { return nil }
-            return StalenessSummary.LockWait(
-                atLeastSeconds: place == 0 ? 0 : Double(UInt64(1) << UInt64(place)) * tick, count: count,
-                meanStaleness: Double(sum) / Double(count))
         }
     }
 }

@@ -35,15 +35,31 @@ public struct UpdateMerge {
         rank: Int, of probes: [UpdateProbe], staleness: StalenessRecorder, readSpan: StalenessRecorder,
         into result: inout Result
     ) {
+        merge(rank: rank, of: probes, during: nil, staleness: staleness, readSpan: readSpan, into: &result)
+    }
+
+    /// The time in which all workers trained; nil if one had finished before another began.
+    package static func timeTogether(_ probes: [UpdateProbe]) -> ClosedRange<UInt64>? {
+        guard let begin = probes.map(\.work.lowerBound).max(), let end = probes.map(\.work.upperBound).min(),
+            begin < end
+        else { return nil }
+        return begin...end
+    }
+
+    /// With `time`, only updates whose reads begin in this time count.
+    package static func merge(
+        rank: Int, of probes: [UpdateProbe], during time: ClosedRange<UInt64>?, staleness: StalenessRecorder,
+        readSpan: StalenessRecorder, into result: inout Result
+    ) {
         let own = probes[rank]
         var peers = probes.indices.filter { $0 != rank }.map { (rank: $0, place: AppliedUpdates(probes[$0])) }
         result.add(own.work, others: peers.map { probes[$0.rank].work })
         result.windows = []
         let isSample = !own.windows.isAlwaysOpen
-        if isSample { result.logged.add(rank: rank, of: probes) }
+        if isSample { result.logged.add(rank: rank, of: probes, during: time) }
         for index in 0..<own.count {
             let update = own[index]
-            guard update.write != 0 else { continue }
+            guard update.write != 0, time?.contains(update.begin) ?? true else { continue }
             // There is always a next entry, because the log also records the end of a stamped update.
             let end = own[index + 1].begin
             // If only a sample of the updates is stamped, `logged` counts the absences. Shorter disturbances must stay
@@ -158,12 +174,19 @@ struct LoggedDelays: Sendable {
         (missedInUpdate, missedElsewhere, missedAnywhere) = (passed, passed, passed)
     }
 
-    /// Adds a stretch of training. `probes` are the logs of all workers.
-    mutating func add(rank: Int, of probes: [UpdateProbe]) {
+    /// Adds a stretch of training. `probes` are the logs of all workers. With `time`, only that part of the stretch counts.
+    mutating func add(rank: Int, of probes: [UpdateProbe], during time: ClosedRange<UInt64>? = nil) {
         let own = probes[rank]
         guard own.count > 1 else { return }
         let last = own.count - 1
-        updates &+= own[last].completed &- own[0].completed
+        if let time {
+            var place = AppliedUpdates(own)
+            let before = place.count(at: time.lowerBound)
+            updates &+= place.count(at: time.upperBound) &- before
+        } else {
+            updates &+= own[last].completed &- own[0].completed
+        }
+        let time = time ?? own.work
         // Times at which to count the others' updates: the start and the end of each absence.
         var absences: [(from: UInt64, to: UInt64, place: UpdateStamps.Absence)] = []
         for index in 1...last {
@@ -173,12 +196,13 @@ struct LoggedDelays: Sendable {
             // absence, half after it.
             let work = Double(after.completed &- before.completed) * own.usualUpdateTicks
             let margin = UInt64(min(work, Double(after.begin &- before.begin)) / 2)
-            absences.append((before.begin &+ margin, after.begin &- margin, place))
+            let (from, to) = (max(time.lowerBound, before.begin &+ margin), min(time.upperBound, after.begin &- margin))
+            if from <= to { absences.append((from, to, place)) }
         }
         var missed = [UInt64](repeating: 0, count: absences.count)
         for peer in probes.indices where peer != rank {
             var place = AppliedUpdates(probes[peer])
-            let atBegin = place.count(at: own[0].begin)
+            let atBegin = place.count(at: time.lowerBound)
             for (index, absence) in absences.enumerated() {
                 let before = place.count(at: absence.from)
                 let count = place.count(at: absence.to) &- before
@@ -189,7 +213,7 @@ struct LoggedDelays: Sendable {
                 case .unknown: missedAnywhere[peer] &+= count
                 }
             }
-            passed[peer] &+= place.count(at: own[last].begin) &- atBegin
+            passed[peer] &+= place.count(at: time.upperBound) &- atBegin
         }
         self.absences += absences.count
         for (absence, count) in zip(absences, missed) {

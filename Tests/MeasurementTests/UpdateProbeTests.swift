@@ -23,6 +23,31 @@ import Testing
         }
     }
 
+    @Test(arguments: [1, 7]) func `within a given time, only the updates of that time count`(every: Int) throws {
+        var simulated = SimulatedWorkers(workers: 3)
+        try simulated.run(every: every, ticks: 400_000, seed: 7)
+        let together = try #require(UpdateMerge.timeTogether(simulated.probes))
+        #expect(together.lowerBound == simulated.truth.map { $0[0].begin }.max())
+        #expect(together.upperBound == simulated.truth.map { $0.last!.end }.min())
+
+        let time: ClosedRange<UInt64> = 1_100_000...1_200_000
+        let recorder = StalenessRecorder()
+        var result = UpdateMerge.Result(workers: 3)
+        UpdateMerge.merge(
+            rank: 0, of: simulated.probes, during: time, staleness: recorder, readSpan: StalenessRecorder(),
+            into: &result)
+        let exact = zip(simulated.truth[0], simulated.exactStaleness(of: 0)).filter { time.contains($0.0.begin) }
+        if every == 1 {
+            #expect(recorder.count == exact.count && recorder.sum == exact.flatMap(\.1).reduce(0, +))
+        } else {
+            // The log is interpolated between its entries.
+            let passed = simulated.applied(by: 1, at: time.upperBound) - simulated.applied(by: 1, at: time.lowerBound)
+            #expect(
+                abs(Int(result.logged.updates) - exact.count) < 25
+                    && abs(Int(result.logged.passed[1]) - Int(passed)) < 25)
+        }
+    }
+
     /// The reported mean agrees with the true mean of workers that stamp hardly any update.
     @Test(arguments: [1, 2, 7, 61, 1_009])
     func `the mean does not depend on how many updates are looked at, nor on what stamping them costs`(every: Int)

@@ -1,0 +1,46 @@
+// Relates the staleness of a run to the places of its workers on the machine. Any thread may use these plain values.
+
+package import Platform
+
+extension StalenessSummary {
+    /// The workers that share a last-level cache or a NUMA node.
+    public struct Group: Codable, Sendable, Equatable {
+        /// The number of the cache or of the node.
+        public let number: Int
+        public let ranks: [Int]
+        /// The number of their recorded updates, and the mean tau of these; nil without updates.
+        public let count: UInt64
+        public let mean: Double?
+        /// The sums of `StalenessSummary.delayedBy` over these workers' rows, with a column for each group.
+        public let delayedBy: [UInt64]?
+    }
+
+    /// Adds the figures that depend on where the workers ran. `places` has the workers by rank, and may have servers behind
+    /// them. `cpuCount` is the number of CPUs that workers share if they are not pinned.
+    package mutating func note(_ places: [Placement.Worker], cpuCount: Int) {
+        guard method == .exact || method == .sampled, perWorker.count > 1, places.count >= perWorker.count else {
+            return
+        }
+        let places = places.prefix(perWorker.count)
+        let cpus = Set(places.compactMap(\.cpu))
+        if places.count > (cpus.isEmpty ? cpuCount : cpus.count) { takesTurns = true }
+        perCache = groups(by: places.map(\.cache))
+        perNode = groups(by: places.map(\.node))
+    }
+
+    /// `numbers` has the group of each worker. Nil if one is unknown.
+    private func groups(by numbers: [Int?]) -> [Group]? {
+        guard !numbers.contains(nil) else { return nil }
+        let groups = Dictionary(grouping: numbers.indices) { numbers[$0]! }.sorted { $0.key < $1.key }
+        return groups.map { number, ranks in
+            let count = ranks.reduce(0) { $0 + perWorker[$1].count }
+            let sum = ranks.reduce(0) { $0 + perWorker[$1].mean * Double(perWorker[$1].count) }
+            let delays = delayedBy.map { matrix in
+                groups.map { _, others in ranks.reduce(0) { sum, i in others.reduce(sum) { $0 + matrix[i][$1] } } }
+            }
+            return Group(
+                number: number, ranks: ranks, count: count, mean: count > 0 ? sum / Double(count) : nil,
+                delayedBy: delays)
+        }
+    }
+}

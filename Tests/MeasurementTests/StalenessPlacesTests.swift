@@ -1,0 +1,47 @@
+import Measurement
+import Platform
+import Testing
+
+/// Staleness by the places of the workers, and by its wait for the lock.
+@Suite struct StalenessPlacesTests {
+    private func summary(cpus: [Int?]) -> StalenessSummary {
+        let recorders = [(2, 1), (4, 3), (5, 2)].map { tau, count in
+            let recorder = StalenessRecorder()
+            recorder.record(UInt64(tau), count: UInt64(count))
+            return recorder
+        }
+        var summary = StalenessSummary(method: .exact, every: 1, recorders: recorders)
+        summary.delayedBy = [[0, 2, 0], [5, 0, 7], [1, 9, 0]]
+        summary.note(
+            cpus.enumerated().map { rank, cpu in
+                Placement.Worker(
+                    rank: rank, cpu: cpu, core: cpu, package: 0, node: cpu.map { $0 / 8 }, memoryNode: nil, replica: 0,
+                    cache: cpu.map { $0 / 4 })
+            }, cpuCount: 2)
+        return summary
+    }
+
+    @Test func `caches and nodes have the updates, the mean tau and the delays of their workers`() throws {
+        let found = summary(cpus: [0, 1, 4])
+        let caches = try #require(found.perCache)
+        #expect(caches.map(\.number) == [0, 1] && caches.map(\.ranks) == [[0, 1], [2]])
+        #expect(caches.map(\.count) == [4, 2] && caches.map(\.mean) == [3.5, 5])
+        #expect(caches.map(\.delayedBy) == [[7, 7], [10, 0]])
+        #expect(found.perNode?.map(\.mean) == [4] && found.perNode?.map(\.delayedBy) == [[24]])
+    }
+
+    @Test func `workers take turns if they share CPUs, but not because a server does`() {
+        let all: [[Int?]] = [[0, 1, 4], [0, 1, 4, 0], [0, 1, 0], [nil, nil, nil]]
+        #expect(all.map { summary(cpus: $0).takesTurns } == [nil, nil, true, true])
+        #expect(summary(cpus: all[3]).perCache == nil)
+    }
+
+    @Test func `the part of tau that is waiting for the lock is the mean over all workers' samples`() throws {
+        var waits = [LockWaits(), LockWaits()]
+        #expect(LockWaits.meanMissed(of: waits) == nil)
+        for (worker, missed) in [(0, 1), (0, 3), (1, 5), (1, 11)] { waits[worker].record(missed: UInt64(missed)) }
+        let mean = try #require(LockWaits.meanMissed(of: waits))
+        // The squared deviations are 16, 4, 0 and 36.
+        #expect(mean.meanUpdates == 5 && abs(mean.standardErrorUpdates - (56.0 / 3 / 4).squareRoot()) < 1e-12)
+    }
+}
