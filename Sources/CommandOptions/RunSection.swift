@@ -32,8 +32,9 @@ public final class RunSection: OptionSection {
         OptionTraits(
             otherNames: ["threads"], soughtAs: ["jobs", "np", "num-workers", "processes", "cores"],
             help: [
-                .train: onePerCore, .machine: onePerCore, .benchCollectives: onePerCore,
-                .staleness: "N, or several: 1-8 means 1, 2, 4 and 8. Default: 1, 2, half of the cores, and all.",
+                .train: "N, the number of workers. Default: one per core; for hogwild, the fastest number.",
+                .machine: onePerCore, .benchCollectives: onePerCore,
+                .staleness: "N, or several: 1-8 means 1, 2, 4 and 8. Default: 1, 2, 4 and so on, and all cores.",
                 .advise: "N, or several: 2-16 means 2, 4, 8 and 16. Default: 8.",
                 .theory: eight, .topology: eight, .generateQuadratic: eight, .simulate: "N, the number of workers.",
                 .predict: "The number of threads. Default: one per core.",
@@ -45,7 +46,10 @@ public final class RunSection: OptionSection {
         "epochs", "Passes over the rows. Default: 5; for ratings 20.", .problems,
         OptionTraits(
             soughtAs: ["iterations", "passes"],
-            help: [.theory: "Passes over the rows. Default: 5.", .advise: "Passes over the rows. Default: 2."]))
+            help: [
+                .staleness: "Passes over the rows. Default: 5 to 40, more for more workers.",
+                .theory: "Passes over the rows. Default: 5.", .advise: "Passes over the rows. Default: 2.",
+            ]))
 
     public let batchSize = count(
         "batch-size", value: "rows", in: 1...Int(Int32.max),
@@ -60,8 +64,8 @@ public final class RunSection: OptionSection {
     public let stepSize = text(
         "step-size", "schedule",
         """
-        gamma: a number, auto (default), theory, or a schedule such as 0.1*0.9^epoch, 0.1/t or 0.1/sqrt(1+0.01t), \
-        where t counts updates.
+        gamma: a number, auto, theory, or a schedule such as 0.1*0.9^epoch or 0.1/t. Default: auto; for steps along \
+        single rows auto*0.3^epoch, which decays more slowly beyond 5 epochs.
         """, .training, OptionTraits(otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"]),
         example: "0.1")
 

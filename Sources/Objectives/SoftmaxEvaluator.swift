@@ -9,7 +9,7 @@ internal import Synchronization
 public final class SoftmaxEvaluator {
     /// Number of rows per worker whose scores are in memory at once.
     private static let blockRows = 256
-    /// Number of feature ranges that the workers divide among themselves to compute a gradient.
+    /// The fewest feature ranges that the workers divide among themselves to compute a gradient.
     private static let shares = 16
 
     public let data: SparseDataset
@@ -79,7 +79,7 @@ public final class SoftmaxEvaluator {
             _ = unsafe softmaxDerivatives(scores, label: Int(rows.labels[row]), classes: classes)
         }
         let (mean, l2) = (1 / Double(max(1, data.rowCount)), objective.l2)
-        let (features, shares, workers) = (features, Self.shares, team.count)
+        let (features, shares, workers) = (features, max(Self.shares, team.count), team.count)
         let source = unsafe SendablePointer(derivatives.pointer)
         unsafe parameters.withUnsafeBufferPointer { parameters in
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))

@@ -24,6 +24,7 @@ class Engine: SharedTrainer, @unchecked Sendable {
     var observation: Observation?
     /// The replicas that workers update instead of the model; nil if they update the model itself.
     private(set) var replicas: Replicas?
+    var ownStep: ResolvedStepSize?
     private var overTime = StalenessOverTime()
     /// Rows visited by each worker; `counters` has their updates.
     private let rowsVisited: WorkerCounters
@@ -51,7 +52,11 @@ class Engine: SharedTrainer, @unchecked Sendable {
                     rank: rank, workers: count, seed: options.seed, schedule: schedule, batchSize: batchSize,
                     outputs: problem.outputCount))
         }
-        problem.place(Self.places(ofRows: problem.rowCount, options.order, run.team.placement.workers.prefix(count)))
+        if !options.isTrial {
+            problem.place(
+                Self.places(ofRows: problem.rowCount, options.order, run.team.placement.workers.prefix(count)))
+        }
+        if run.team.placement.oversubscription > 1 { options.countsStalenessTogether = false }
         self.workers = workers
         observation = try Observation(of: problem, workers: workers, options)
         rowsVisited = WorkerCounters(workers: count)
@@ -124,9 +129,7 @@ class Engine: SharedTrainer, @unchecked Sendable {
                     }
                 },
                 whileWaiting: whileWaiting, every: 0.1)
-            if let replicas {
-                taken += team.run { rank in replicas.settle(rank: rank, of: team.count) }
-            }
+            taken += replicas?.settle(team: team) ?? 0
             seconds += taken
             observation?.merge(workers, team: team, updates: updates - before, seconds: taken)
         }
@@ -175,6 +178,7 @@ class Engine: SharedTrainer, @unchecked Sendable {
         result.workers = workers.count
         result.placement.cpus = Array(result.placement.cpus.prefix(workers.count))
         result.batchSize = batchSize
+        observation?.finish(workers, team: run.team)
         result.staleness = stalenessSummary
         if replicas == nil, status != .diverged && status != .interrupted && seconds > 0 {
             result.staleness.measurementCost = try recordingCost(
@@ -222,6 +226,7 @@ extension Engine {
                 readSpans: readSpans, logPeriod: observation.thresholds.logPeriod)
         }
         summary.overTime = overTime.summary
+        if observation.countsTogether { summary.whileAllWork = true }
         summary.clock = StampClock.best.source.rawValue
         let updateTicks = workers.reduce(0) { $0 + $1.merged.updateTicks }
         if updateTicks > 0 {

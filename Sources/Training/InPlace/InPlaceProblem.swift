@@ -20,6 +20,9 @@ protocol InPlaceProblem: MinibatchProblem {
     /// The mean number of cache lines of parameters that two rows both change.
     var linesInCommon: Double { get }
 
+    /// An estimate of L, the largest eigenvalue of the objective's second derivative; nil if there is none.
+    func largestCurvature() throws(InputError) -> Double?
+
     /// How often replicas must be merged. `rows` is the smallest number of rows that a replica has per epoch.
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod
 
@@ -34,4 +37,5 @@ extension InPlaceProblem {
     var canStepInPlace: Bool { true }
     var automaticInPlaceStepSize: Double { automaticRowStepSize }
     var hasSparseSteps: Bool { true }
+    func largestCurvature() throws(InputError) -> Double? { try LinearRows(self)?.largestCurvature() }
 }

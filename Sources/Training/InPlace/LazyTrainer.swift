@@ -84,7 +84,7 @@ final class LazyTrainer: SharedTrainer, @unchecked Sendable {
 
     func train(_ segment: Segment, whileWaiting: () -> Void) -> (seconds: Double, isFinite: Bool) {
         let start = monotonicNanoseconds()
-        if refresh == .beforeEpoch && segment.index == 0 {
+        if refresh == .beforeEpoch && segment.index == 0 && !run.plan.options.isTrial {
             workers.share(rows.count, chunk: 64, in: segment, whileWaiting: whileWaiting) { row, rank in
                 self.remember(row, self.readers[rank])
             }
@@ -189,6 +189,7 @@ final class LazyTrainer: SharedTrainer, @unchecked Sendable {
     /// Writes the scores of a row at x_t to the reader's outputs, and returns t, counted from the start of the stretch.
     @inline(__always) private func read(_ row: LinearRow, _ reader: RowReader, rank: Int) -> Int {
         let (outputs, weights) = (rows.outputs, rows.weightCount)
+        var own: UInt64?
         while true {
             let seen = workers.updates
             let interceptDrift = planned(Int(seen - first)).interceptDrift
@@ -203,8 +204,13 @@ final class LazyTrainer: SharedTrainer, @unchecked Sendable {
                 reader.scratch[2 * k + 1] = alongMean
                 reader.outputs[k] = rows.hasIntercept ? base[weights + k] + interceptDrift * mean[weights + k] : 0
             }
-            guard let label = workers.label(since: seen, atMost: stalenessBound, rank: rank) else { continue }
-            let now = planned(Int(label - first))
+            // A worker that reads again keeps its label, like one that is paused between its label and its write.
+            let end = own == nil ? workers.label() : workers.updates
+            let label = own ?? end
+            own = label
+            if end - seen > stalenessBound { continue }
+            workers.record(staleness: end - seen, rank: rank)
+            let now = planned(Int(end - first))
             for k in 0..<outputs {
                 reader.outputs[k] += now.scale * reader.scratch[2 * k] + now.drift * reader.scratch[2 * k + 1]
             }

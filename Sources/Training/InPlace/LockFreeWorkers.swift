@@ -27,22 +27,10 @@ final class LockFreeWorkers: Sendable {
     /// The number of updates that have a label. Acquiring: pairs with `label`, and keeps a later read behind this load.
     var updates: UInt64 { labels.value.load(ordering: .acquiring) }
 
-    /// Labels an update whose read began when there were `seen` updates. Returns nil, and takes no label, if its
-    /// staleness would exceed `bound`.
-    @inline(__always) func label(since seen: UInt64, atMost bound: UInt64 = .max, rank: Int) -> UInt64? {
-        var t = updates
-        while t &- seen <= bound {
-            // Pairs with itself on other workers: the read stays before the label, and the write after it.
-            let (isDone, found) = labels.value.weakCompareExchange(
-                expected: t, desired: t &+ 1, ordering: .acquiringAndReleasing)
-            if isDone {
-                if records { recorders[rank].record(t &- seen) }
-                return t
-            }
-            t = found
-        }
-        return nil
-    }
+    /// Takes the next label. Pairs with itself on other workers: the read stays before the label, and the write after it.
+    @inline(__always) func label() -> UInt64 { labels.value.wrappingAdd(1, ordering: .acquiringAndReleasing).oldValue }
+
+    @inline(__always) func record(staleness tau: UInt64, rank: Int) { if records { recorders[rank].record(tau) } }
 
     /// Calls `body` once for each item in 0 ..< count, unless the segment ends early. Workers take `chunk` items at a
     /// time. If `body` returns false, a value was not finite, and the segment is halted.

@@ -27,11 +27,12 @@ struct SpreadPenalty {
 /// the rest:
 ///
 /// - Drift along directions that combine many coordinates. Two replicas at most oscillate, until steps get smaller.
-///   With more replicas, the number of sparse rows between two merges stays below 2,500 / (N^2 s), where s is the step
-///   size times the mean curvature of a row's loss. Dense rows have directions in common: see
-///   `MergePeriod+DenseRows.swift`.
+///   With up to eight, the number of sparse rows between two merges stays below 2,500 / (N^2 s), where s is the step
+///   size times the mean curvature of a row's loss. Dense rows have directions in common: see their initialiser.
 /// - Coordinates that nearly all rows have, above all an intercept. They adapt to the other replicas' changes within 1 / (gamma h) rows, where h is
 ///   their curvature. So they are also merged separately, about that often, which costs little.
+///
+/// More replicas could not afford such periods. On sparse rows they use curvatures that bound all directions instead: see `isStableAtAnyPeriod`.
 final class MergePeriod: Sendable {
     /// The fewest rows between merges, unless drift requires fewer. With fewer rows, a merge always costs more than the training before it.
     static let fewestRows = 8
@@ -40,11 +41,15 @@ final class MergePeriod: Sendable {
     /// Merges per epoch if merging is expensive. All replicas are merged at the end of an epoch in any case.
     static let fewestMergesPerEpoch = 2
     private static let sparseDrift = 2_500.0
+    /// The most replicas on sparse rows whose drift the period limits.
+    private static let fewReplicas = 8
     /// The approximate number of nonzeros in the sample of rows.
     private static let nonzerosSeen = 1 << 21
 
     /// The curvature along each coordinate, in the format of `MergeShares`.
     let curvatures: PageBuffer<UInt16>
+    /// Whether the curvatures bound the curvature in any direction, so that merges may come late.
+    let isStableAtAnyPeriod: Bool
     /// The coordinates that nearly all rows have, ascending.
     let common: [Int]
     /// The largest curvature along the common coordinates.
@@ -58,11 +63,11 @@ final class MergePeriod: Sendable {
     /// - Parameters:
     ///   - curvatures: the curvature of the mean loss along each coordinate, including the effect of coordinates that change together with it.
     ///   - common: coordinates that nearly all rows have, ascending.
-    ///   - mostSteps: the largest sum of step sizes over a replica's rows between two merges.
+    ///   - mostSteps: the largest sum of step sizes over a replica's rows between two merges; nil if any period is stable.
     ///   - leastRows: the fewest rows between two merges, even if `mostSteps` asks for fewer.
     ///   - rows: the smallest number of rows that a replica has per epoch.
     init(
-        curvatures: borrowing PageBuffer<Float>, common: [Int], mostSteps: Double, leastRows: Int = fewestRows,
+        curvatures: borrowing PageBuffer<Float>, common: [Int], mostSteps: Double?, leastRows: Int = fewestRows,
         rows: Int
     ) throws(InputError) {
         let halves = try PageBuffer<UInt16>(count: curvatures.count)
@@ -72,7 +77,8 @@ final class MergePeriod: Sendable {
         commonCurvature = common.reduce(0) { unsafe max($0, Double(from[$1])) }
         self.curvatures = halves
         self.common = common
-        self.mostSteps = mostSteps
+        self.mostSteps = mostSteps ?? .infinity
+        isStableAtAnyPeriod = mostSteps == nil
         self.leastRows = leastRows
         mostRows = max(1, rows / Self.mergesPerEpoch)
         mostCostlyRows = max(1, rows / Self.fewestMergesPerEpoch)
@@ -117,11 +123,12 @@ final class MergePeriod: Sendable {
             }
         }
         withExtendedLifetime(data) {}
-        let common = data.commonFeatures + (intercept ? [data.featureCount] : [])
+        let isFew = replicas <= Self.fewReplicas
+        let common = isFew ? data.commonFeatures + (intercept ? [data.featureCount] : []) : []
+        let rowCurvature = Double(curvature) * squares / Double(max(1, seen))
         try self.init(
             curvatures: sums, common: common.flatMap { $0 * outputs..<($0 + 1) * outputs },
-            mostSteps: Self.mostSteps(
-                replicas: replicas, rowCurvature: Double(curvature) * squares / Double(max(1, seen))), rows: rows)
+            mostSteps: isFew ? Self.mostSteps(replicas: replicas, rowCurvature: rowCurvature) : nil, rows: rows)
     }
 
     /// The largest sum of step sizes between two merges, for sparse rows. `rowCurvature` is the mean curvature of a
@@ -130,9 +137,9 @@ final class MergePeriod: Sendable {
         replicas > 2 ? sparseDrift / (Double(replicas * replicas) * rowCurvature) : .infinity
     }
 
-    /// The weight with which a row's other coordinates add to a coordinate's curvature: 0 with 2 replicas, rising to 1
-    /// with 62 or more. At weight 1, the sum bounds the curvature in any direction.
-    private static func together(replicas: Int) -> Float { min(1, Float(replicas - 2) / 60) }
+    /// The weight with which a row's other coordinates add to a coordinate's curvature: 0 with 2 replicas, 0.1 with 8, and 1
+    /// with more. At weight 1, the sum bounds the curvature in any direction.
+    private static func together(replicas: Int) -> Float { replicas > fewReplicas ? 1 : Float(replicas - 2) / 60 }
 
     /// The most rows between two merges of a replica, with steps of `stepSize` per row. After fewer than `costlyRows`, a merge costs more than it
     /// gains.
@@ -165,11 +172,10 @@ extension SparseDataset {
 extension MergePeriod {
     /// The approximate number of floats in the sample of rows.
     private static let floatsSeen = 1 << 18
-    private static let iterations = 6
 
     /// The period for a model whose `outputs` predictions are linear in dense rows. The mean curvature of the loss
     /// along each prediction is `curvature`. The parameters are the weights of each output, one output after the other,
-    /// then all intercepts. `l2` is the penalty on the weights.
+    /// then all intercepts. `l2` is the penalty on the weights, and `largestEigenvalue` that of the mean of x x^T.
     ///
     /// All rows have a few directions in common, above all that of their mean. Along these directions, each replica may
     /// go all the way to the optimum, although the curvature of no single coordinate shows this. Let h be the largest
@@ -177,7 +183,8 @@ extension MergePeriod {
     /// to merge unless N gamma h R < 2. Two replicas only oscillate. Up to R = 7.5 / (gamma h), this oscillation is no
     /// larger than the noise.
     convenience init(
-        _ data: DenseDataset, outputs: Int, curvature: Float, l2: Float, replicas: Int, rows: Int
+        _ data: DenseDataset, outputs: Int, curvature: Float, l2: Float, largestEigenvalue: Double, replicas: Int,
+        rows: Int
     ) throws(InputError) {
         // The last column is 1, for the intercept.
         let width = data.columnCount + 1
@@ -203,36 +210,9 @@ extension MergePeriod {
             unsafe (found + k * (width - 1)).update(from: sums, count: width - 1)
             unsafe found[outputs * (width - 1) + k] = sums[width - 1]
         }
-        let largest = try Double(curvature) * Self.largestEigenvalue(sample, rows: seen, width: width) + Double(l2)
+        let largest = Double(curvature) * largestEigenvalue + Double(l2)
         try self.init(
             curvatures: curvatures, common: [],
             mostSteps: (replicas > 2 ? 2 / Double(replicas) : 7.5) / max(1e-30, largest), leastRows: 1, rows: rows)
-    }
-
-    /// The largest eigenvalue of the mean of x x^T, over `rows` rows x of `width` floats. Power iteration from the mean row gives a close lower
-    /// bound.
-    private static func largestEigenvalue(
-        _ sample: borrowing PageBuffer<Float>, rows: Int, width: Int
-    ) throws(InputError) -> Double {
-        let vector = try PageBuffer<Float>(count: width)
-        let next = try PageBuffer<Float>(count: width)
-        let (v, sum) = unsafe (vector.pointer, next.pointer)
-        var eigenvalue = 0.0
-        for iteration in 0...iterations {
-            unsafe sum.update(repeating: 0, count: width)
-            for i in 0..<rows {
-                let row = unsafe sample.pointer + i * width
-                var product: Float = iteration == 0 ? 1 : 0
-                if iteration > 0 {
-                    unsafe addRowProducts(to: &product, atomics(v), isShared: false, row, width: width, outputs: 1)
-                }
-                unsafe addRowSteps(
-                    &product, scale: 1 / Float(rows), to: atomics(sum), isShared: false, row, width: width, outputs: 1)
-            }
-            eigenvalue = unsafe sumOfSquares(sum, count: width).squareRoot()
-            guard eigenvalue > 0 else { return 0 }
-            for j in 0..<width { unsafe v[j] = sum[j] / Float(eigenvalue) }
-        }
-        return eigenvalue
     }
 }

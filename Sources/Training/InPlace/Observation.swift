@@ -25,6 +25,8 @@ final class Observation {
     let every: Int
     /// The estimates for the whole run, if only a sample of its updates is stamped.
     private(set) var estimate = StalenessEstimate()
+    /// Whether only updates count that are made while all workers train.
+    private(set) var countsTogether: Bool
     let thresholds: UpdateProbe.Thresholds
     /// What the default method reports for the same updates, if all are stamped and the comparison is requested.
     let comparison: MethodComparison?
@@ -52,7 +54,9 @@ final class Observation {
         rowsPerUpdate = batch
         let mostBytes = options.comparesStalenessMethods ? 8 * mostBytes : mostBytes
         let seconds = Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow)
-        every = Self.every(options, updates: Double(updatesPerEpoch) * Double(options.epochs), seconds: seconds)
+        let share = min(1, Double(workers.count) / Double(options.mostComparedWorkers))
+        every = Self.every(options, updates: share * Double(updatesPerEpoch) * Double(options.epochs), seconds: seconds)
+        countsTogether = options.countsStalenessTogether
         capacity = Self.capacity(
             every: every, updates: updatesPerEpoch, rowsPerUpdate: batch, mostBytes: mostBytes / workers.count)
         ticksPerSecond = StampClock.best.ticksPerSecond
@@ -120,13 +124,11 @@ final class Observation {
     /// Evaluates the logs of a stretch of `updates` updates, each worker's on its own thread.
     func merge(_ workers: [SharedWorker], team: WorkerTeam, updates: UInt64, seconds: Double) {
         let probes = workers.compactMap(\.probe)
-        team.run { rank in
-            guard rank < workers.count else { return }
-            let worker = workers[rank]
-            UpdateMerge.merge(
-                rank: rank, of: probes, staleness: worker.staleness, readSpan: worker.readSpan, into: &worker.merged)
+        if !countsTogether {
+            count(workers, team: team, during: nil)
+        } else if let together = UpdateMerge.timeTogether(probes) {
+            count(workers, team: team, during: together)
         }
-        if every > 1 { estimate.add(windowsOf: workers.map(\.merged)) }
         if let comparison, let start = probes.compactMap(\.start).min() {
             comparison.merge(probes, in: windows(every: StalenessRecording.defaultPeriod, from: start), team: team)
         }
@@ -134,6 +136,26 @@ final class Observation {
             let running = min(workers.count, Affinity.processCPUCount)
             updateTicks = seconds * Double(running) / Double(updates) * ticksPerSecond
         }
+    }
+
+    /// Call this after the last stretch. If no update was stamped while all workers trained, all updates of that stretch count.
+    func finish(_ workers: [SharedWorker], team: WorkerTeam) {
+        guard countsTogether, workers.allSatisfy({ $0.staleness.count == 0 }) else { return }
+        (countsTogether, estimate) = (false, StalenessEstimate())
+        for worker in workers { worker.merged = UpdateMerge.Result(workers: workers.count) }
+        count(workers, team: team, during: nil)
+    }
+
+    private func count(_ workers: [SharedWorker], team: WorkerTeam, during time: ClosedRange<UInt64>?) {
+        let probes = workers.compactMap(\.probe)
+        team.run { rank in
+            guard rank < workers.count else { return }
+            let worker = workers[rank]
+            UpdateMerge.merge(
+                rank: rank, of: probes, during: time, staleness: worker.staleness, readSpan: worker.readSpan,
+                into: &worker.merged)
+        }
+        if every > 1 { estimate.add(windowsOf: workers.map(\.merged)) }
     }
 
     /// The mean staleness so far, and its parts; nil if nothing was recorded.

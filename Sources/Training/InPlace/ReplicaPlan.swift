@@ -17,9 +17,9 @@ enum HogwildLayout: String, CaseIterable, Sendable {
     case perNode = "per-node"
 }
 
-/// The copies of a model and how they are merged. Replicas are merged into a copy on their node, and these copies into
-/// the model. If all workers are on one node, or if a node has only one replica, replicas are merged into the model
-/// directly.
+/// The copies of a model and how they are merged. They form a tree: replicas are merged into a copy for their last-level
+/// cache, these into a copy on their node, and these into the model. A cache or a node has no copy if it would hold
+/// only one other, or all of them.
 struct ReplicaPlan: Equatable, Sendable {
     struct Copy: Equatable, Sendable {
         /// The index of the copy that it is merged into, which is smaller than its own.
@@ -29,7 +29,7 @@ struct ReplicaPlan: Equatable, Sendable {
         /// The first worker that uses it; the copy is in this worker's memory.
         let owner: Int
         /// The number of copies that are merged into it.
-        let children: Int
+        fileprivate(set) var children: Int
     }
 
     /// The first copy is the model, which is its own parent. Empty if all workers update the model itself.
@@ -43,11 +43,12 @@ struct ReplicaPlan: Equatable, Sendable {
         let nodes = workers.map { $0.memoryNode ?? 0 }
         var cacheOf: [Int: Int] = [:]
         for (index, cpus) in caches.enumerated() { for cpu in cpus { cacheOf[cpu] = index } }
+        let cacheOfRank = workers.map { $0.cpu.flatMap { cacheOf[$0] } ?? -1 }
         let groups: [[Int]] =
             switch layout {
             case .auto, .shared: [workers.map(\.rank)]
             case .perCore: workers.map { [$0.rank] }
-            case .perCache: Self.groups(workers.map { $0.cpu.flatMap { cacheOf[$0] } ?? -1 })
+            case .perCache: Self.groups(cacheOfRank)
             case .perNode: Self.groups(nodes)
             }
         guard groups.count > 1 else {
@@ -55,27 +56,26 @@ struct ReplicaPlan: Equatable, Sendable {
             copyOfRank = workers.map { _ in 0 }
             return
         }
-        // A cache that several nodes share belongs to the node of its first worker.
-        let nodeOfGroup = groups.map { nodes[$0[0]] }
-        let used = Set(nodeOfGroup).sorted()
-        let shared = used.count > 1 ? used.filter { node in nodeOfGroup.count { $0 == node } > 1 } : []
         var copyOfRank = workers.map { _ in 0 }
-        var copies: [Copy] = []
-        for node in shared {
-            copies.append(
-                Copy(
-                    parent: 0, members: [], owner: groups[nodeOfGroup.firstIndex(of: node)!][0],
-                    children: nodeOfGroup.count { $0 == node }))
+        var copies = [Copy(parent: 0, members: [], owner: 0, children: 0)]
+        /// Adds `replicas` below the copy `parent`, grouped by `keys`, the widest first. A replica belongs to the node and the cache of its first worker.
+        func add(_ replicas: [[Int]], below parent: Int, by keys: ArraySlice<[Int]>) {
+            let parts =
+                keys.first.map { key in Self.groups(replicas.map { key[$0[0]] }) } ?? replicas.indices.map { [$0] }
+            if parts.count == 1 { return add(replicas, below: parent, by: keys.dropFirst()) }
+            for part in parts.map({ $0.map { replicas[$0] } }) {
+                copies[parent].children += 1
+                copies.append(
+                    Copy(parent: parent, members: part.count == 1 ? part[0] : [], owner: part[0][0], children: 0))
+                if part.count > 1 {
+                    add(part, below: copies.count - 1, by: keys.dropFirst())
+                } else {
+                    for rank in part[0] { copyOfRank[rank] = copies.count - 1 }
+                }
+            }
         }
-        for (group, node) in zip(groups, nodeOfGroup) {
-            for rank in group { copyOfRank[rank] = 1 + copies.count }
-            copies.append(
-                Copy(
-                    parent: shared.firstIndex(of: node).map { 1 + $0 } ?? 0, members: group, owner: group[0],
-                    children: 0))
-        }
-        let root = Copy(parent: 0, members: [], owner: 0, children: copies.count { $0.parent == 0 })
-        self.copies = [root] + copies
+        add(groups, below: 0, by: [nodes, cacheOfRank])
+        self.copies = copies
         self.copyOfRank = copyOfRank
     }
 
@@ -104,14 +104,5 @@ struct ReplicaPlan: Equatable, Sendable {
     /// and its value at the last merge. All copies share one curvature per parameter.
     func memoryBytes(parameters: Int) -> Int {
         copies.isEmpty ? 0 : parameters.multiplied(by: 8 * upwards.count + 2)
-    }
-}
-
-extension Topology {
-    /// The CPUs of each last-level cache.
-    var lastCaches: [[Int]] {
-        let data = caches.filter { $0.type != "Instruction" }
-        let last = data.map(\.level).max()
-        return data.filter { $0.level == last }.map(\.cpus)
     }
 }

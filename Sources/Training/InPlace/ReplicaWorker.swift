@@ -14,6 +14,11 @@ final class ReplicaWorker {
     /// The share of a worker's time allowed for the separate merges of the common coordinates.
     private static let mostTimeForCommon = 0.04
 
+    /// The share of the time for which the workers together may keep the copy busy that they merge into.
+    private static let mostBusy = 0.5
+    /// The rows after which a worker tries again if that copy was busy.
+    private static let rowsUntilRetry = 32
+
     let replicas: Replicas
     let copy: ReplicaCopy
     private let rank: Int
@@ -23,6 +28,8 @@ final class ReplicaWorker {
     private let period: MergePeriod
     /// The chunk with which a merge begins, different for each replica.
     private let firstChunk: Int
+    /// The shortest period, in merge times, if all workers that merge into the same copy get an equal share of it. 0 if merges cannot wait.
+    private let mergesPerTurn: Double
     private let clock = StampClock.best
     /// Updates until the next merge of the whole replica or of the common coordinates.
     private(set) var updatesUntilMerge: Int
@@ -71,6 +78,8 @@ final class ReplicaWorker {
         place = copy.plan.members.firstIndex(of: rank)!
         let leaves = replicas.plan.copies.indices.filter { !replicas.plan.copies[$0].members.isEmpty }
         firstChunk = leaves.firstIndex(of: replicas.plan.copyOfRank[rank])! * replicas.chunks / leaves.count
+        let rivals = Double(replicas.plan.copies[copy.plan.parent].children * copy.plan.members.count)
+        mergesPerTurn = period.isStableAtAnyPeriod ? rivals / (Self.mostBusy * Double(replicas.mostMergers)) : 0
         // `begin` sets the first merge, at a different time for each rank.
         updatesUntilMerge = 0
     }
@@ -124,14 +133,17 @@ final class ReplicaWorker {
         if updatesTimed > 0 {
             rowTicks = min(1.05 * rowTicks, Double(start &- begin) / Double(updatesTimed * rowsPerUpdate))
         }
-        let isWhole = updatesUntilWhole <= 0
-        if isWhole { replicas.merge(rank: rank, updates: updates, from: firstChunk, steps: steps(updatesUnmerged)) }
+        let isDue = updatesUntilWhole <= 0
+        let isWhole =
+            isDue && replicas.merge(rank: rank, updates: updates, from: firstChunk, steps: steps(updatesUnmerged))
         let end = clock.now()
         ticksMerging &+= end &- start
         ticksTraining &+= start &- begin
         begin = end
         updatesTimed = 0
-        guard isWhole else { return plan(whole: updatesUntilWhole, stepSize) }
+        guard isWhole else {
+            return plan(whole: isDue ? max(1, Self.rowsUntilRetry / rowsPerUpdate) : updatesUntilWhole, stepSize)
+        }
         merges += 1
         updatesUnmerged = 0
         mergeTicks = min(1.05 * mergeTicks, Double(end &- middle))
@@ -154,6 +166,6 @@ final class ReplicaWorker {
             stepSize: stepSize, costlyRows: rowsOfMerge.map { $0 / Self.mostTimeForLearning } ?? 0)
         let cheap = rowsOfMerge.map { $0 / Self.mostTime } ?? .infinity
         let rows = cheap < Double(most) ? min(most, max(MergePeriod.fewestRows, Int(cheap))) : most
-        return max(1, rows / rowsPerUpdate)
+        return max(1, max(rows, Int(min(1e9, (rowsOfMerge ?? 0) * mergesPerTurn))) / rowsPerUpdate)
     }
 }

@@ -4,7 +4,7 @@
 // Memory model, while workers train: a replica with one worker is accessed only by that worker. A replica with several
 // workers is accessed with relaxed atomics, like a shared model. For everything else a thread must hold the lock of the
 // chunk that it accesses: for the values at the last merge, for the copies that others are merged into, and for the
-// counts. Locks are taken in the order replica, node, model, so there is no deadlock.
+// counts. Locks are taken in the order of the tree, from a replica towards the model, so there is no deadlock.
 //
 // Between segments no locks are needed, because each rank has its own part of the vectors.
 
@@ -15,7 +15,7 @@ internal import Synchronization
 
 /// One copy of the model.
 final class ReplicaCopy: @unchecked Sendable {
-    // Sendable: `values` and `pending` are atomic. Only the first member sets `stepsUnmerged`, at the end of a segment.
+    // Sendable: `values`, `pending`, `mergers` and `steps` are atomic.
     // While workers train, everything else is accessed only under the lock of a chunk, and the counts under the first
     // chunk's lock.
 
@@ -44,10 +44,17 @@ final class ReplicaCopy: @unchecked Sendable {
     let staleness: [StalenessRecorder]
     /// For each member and rank, how many of the rank's updates the member's updates have missed.
     fileprivate(set) var delayedBy: [[UInt64]]
-    /// The number of merges into this copy.
-    fileprivate let pending = Atomic<Int>(0)
-    /// Set by the first member at the end of a segment: the sum of the step sizes of its rows since its last merge.
-    var stepsUnmerged: Float = 0
+    /// The number of workers that are merging into this copy.
+    fileprivate let mergers = PaddedCounter()
+    /// The merges into this copy since its own last merge. Relaxed: it only decides when to merge.
+    fileprivate let pending = Atomic(0)
+    private let steps = Atomic<Float>(0)
+    /// The sum of the step sizes of the rows that this copy has not passed on. The first member of a replica sets it at the
+    /// end of a segment. For other copies it changes under the first chunk's lock. Relaxed: it only weights a merge.
+    var stepsUnmerged: Float {
+        get { steps.load(ordering: .relaxed) }
+        set { steps.store(newValue, ordering: .relaxed) }
+    }
 
     private struct Shape {
         let chunks: Int
@@ -127,6 +134,8 @@ final class Replicas: Sendable {
     let period: MergePeriod
     let copies: [ReplicaCopy]
     let chunks: Int
+    /// The most workers that may merge into one copy at a time. With few of them for the chunks, none waits for a lock.
+    let mostMergers: Int
     private let recordsStaleness: Bool
     /// For each rank, how many updates it has published, and how many of them have been merged from its replica.
     private let made: WorkerCounters
@@ -149,6 +158,7 @@ final class Replicas: Sendable {
         }
         self.copies = copies
         chunks = (model.count + ReplicaCopy.chunkFloats - 1) / ReplicaCopy.chunkFloats
+        mostMergers = period.isStableAtAnyPeriod ? max(1, chunks / 8) : .max
         made = WorkerCounters(workers: ranks)
         merged = WorkerCounters(workers: ranks)
     }
@@ -177,40 +187,69 @@ final class Replicas: Sendable {
         }
     }
 
-    /// How much of a copy's changes counts in a merge. `steps` is the sum of the step sizes of a worker's rows since the last merge.
+    /// How much of a copy's changes counts in a merge. `steps` is the sum of the step sizes of its rows since the last merge.
     private func shares(_ index: Int, steps: Float) -> MergeShares {
-        let plan = copies[index].plan
-        return unsafe MergeShares(
-            curvatures: period.curvatures.pointer, replicas: copies[plan.parent].plan.children,
-            steps: steps * Float(max(1, plan.children)))
+        unsafe MergeShares(
+            curvatures: period.curvatures.pointer, replicas: copies[copies[index].plan.parent].plan.children,
+            steps: steps)
     }
 
-    /// Merges the replica of `rank`, beginning with chunk `first`. If it is merged into a copy on its node, that copy
-    /// is then merged into the model, but only after as many merges as the copy has replicas.
+    /// Merges the replica of `rank`, beginning with chunk `first`. The copy that it is merged into is then merged itself,
+    /// but only after as many merges as it has children, and so on up the tree. Returns false at once if too many other
+    /// workers are merging into that copy.
     ///
     /// `updates` is the rank's total, and `steps` the sum of the step sizes of its rows since the last merge. Must run
     /// on the rank's thread.
-    func merge(rank: Int, updates: UInt64, from first: Int, steps: Float) {
+    func merge(rank: Int, updates: UInt64, from first: Int, steps: Float) -> Bool {
         made.publish(updates, rank: rank)
-        var index = plan.copyOfRank[rank]
-        while true {
-            let shares = shares(index, steps: steps)
-            for chunk in first..<chunks { merge(index, chunk, shares) }
-            for chunk in 0..<first { merge(index, chunk, shares) }
-            index = copies[index].plan.parent
-            if index == 0 { return }
-            // Relaxed: it is only a count.
-            let pending = copies[index].pending.add(1, ordering: .relaxed).newValue
-            guard pending % copies[index].plan.children == 0 else { return }
+        return merge(plan.copyOfRank[rank], from: first, steps: steps)
+    }
+
+    private func merge(_ index: Int, from first: Int, steps: Float) -> Bool {
+        let (copy, above) = (copies[index], copies[index].plan.parent)
+        let parent = copies[above]
+        guard enter(parent) else { return false }
+        defer { leave(parent) }
+        let shares = shares(index, steps: steps)
+        for chunk in (first..<first + chunks).lazy.map({ [chunks] in $0 % chunks }) {
+            copy.claims.take(chunk)
+            parent.claims.take(chunk)
+            mergePart(index, chunk, 0..<ReplicaCopy.chunkFloats, shares)
+            if chunk == 0 {
+                copy.stepsUnmerged = 0
+                parent.stepsUnmerged += steps
+            }
+            parent.claims.leave(chunk)
+            copy.claims.leave(chunk)
         }
+        guard above != 0, parent.pending.add(1, ordering: .relaxed).newValue >= parent.plan.children else {
+            return true
+        }
+        // If the next copy is busy, the next worker that merges here tries again.
+        if merge(above, from: first, steps: parent.stepsUnmerged) { parent.pending.store(0, ordering: .relaxed) }
+        return true
+    }
+
+    /// Counts the calling worker among those that merge into `copy`, unless there are enough. Relaxed: the locks protect the data.
+    private func enter(_ copy: ReplicaCopy) -> Bool {
+        if mostMergers == .max { return true }
+        if copy.mergers.value.load(ordering: .relaxed) >= mostMergers { return false }
+        if copy.mergers.value.add(1, ordering: .relaxed).newValue <= mostMergers { return true }
+        leave(copy)
+        return false
+    }
+
+    private func leave(_ copy: ReplicaCopy) {
+        if mostMergers != .max { copy.mergers.value.subtract(1, ordering: .relaxed) }
     }
 
     /// Merges some coordinates of the replica of `rank`, chunk by chunk, all the way up to the model. Must run on the rank's thread.
     func merge(rank: Int, coordinates: [(chunk: Int, places: [Int])], steps: Float) {
-        var index = plan.copyOfRank[rank]
+        var (index, steps) = (plan.copyOfRank[rank], steps)
         while index != 0 {
-            let shares = shares(index, steps: steps)
             let copy = copies[index]
+            steps *= Float(max(1, copy.plan.children))
+            let shares = shares(index, steps: steps)
             let parent = copies[copy.plan.parent]
             for (chunk, places) in coordinates {
                 copy.claims.take(chunk)
@@ -243,47 +282,47 @@ final class Replicas: Sendable {
     /// Publishes how many updates a rank has made.
     func publish(_ updates: UInt64, rank: Int) { made.publish(updates, rank: rank) }
 
-    /// Makes all copies equal in the part of the vector that belongs to rank `rank` of `ranks`. All ranks call it while
-    /// no worker trains.
-    func settle(rank: Int, of ranks: Int) {
-        let steps = copies.reduce(0) { max($0, $1.stepsUnmerged) }
-        let shares = copies.indices.map { self.shares($0, steps: steps) }
-        // If there are few chunks, each is split, so that all ranks have a part.
-        let isWhole = copies[0].values.count <= ReplicaCopy.longestWhole
-        let leastFloats = 256
-        let mostParts = ReplicaCopy.chunkFloats / leastFloats
-        let parts = isWhole ? max(1, min(ranks / chunks, mostParts)) : 1
-        for share in stride(from: rank, to: chunks * parts, by: ranks) {
-            let (chunk, part) = share.quotientAndRemainder(dividingBy: parts)
-            let floats = mostParts * part / parts * leastFloats..<mostParts * (part + 1) / parts * leastFloats
+    /// Makes all copies equal while no worker trains. Returns the seconds that this took.
+    func settle(team: WorkerTeam) -> Double {
+        // A copy also passes on what the copies below it have not merged yet.
+        var steps = copies.map(\.stepsUnmerged)
+        for index in plan.upwards.reversed() { steps[copies[index].plan.parent] += steps[index] }
+        let seconds = team.run { [steps] rank in self.settle(rank: rank, of: team.count, steps: steps) }
+        for copy in copies {
+            copy.stepsUnmerged = 0
+            copy.pending.store(0, ordering: .relaxed)
+        }
+        return seconds
+    }
+
+    /// Makes all copies equal in the part of the vector that belongs to rank `rank` of `ranks`.
+    private func settle(rank: Int, of ranks: Int, steps: [Float]) {
+        let count = copies[0].values.count
+        // Long vectors are merged by whole chunks. Short ones are divided more finely, so that all ranks have a part.
+        let unit = count > ReplicaCopy.longestWhole ? ReplicaCopy.chunkFloats : 4 * lineFloats
+        let units = (count + unit - 1) / unit
+        var first = units * rank / ranks * unit
+        let end = units * (rank + 1) / ranks * unit
+        while first < end {
+            let (chunk, start) = first.quotientAndRemainder(dividingBy: ReplicaCopy.chunkFloats)
+            let floats = start..<min(ReplicaCopy.chunkFloats, start + end - first)
+            first += floats.count
             // Merges towards the model first, so that the model gets all changes, and then back to the replicas.
-            for index in plan.upwards.reversed() { mergePart(index, chunk, floats, shares[index]) }
-            for index in plan.upwards { mergePart(index, chunk, floats, shares[index]) }
-            if part > 0 { continue }
-            // All copies are equal now, so versions start again at 0. They cannot overflow before that.
-            for copy in copies {
-                let perChunk = ReplicaCopy.chunkFloats / lineFloats
-                let (versions, seen, stamps) = unsafe (
-                    copy.versions.pointer, copy.seen.pointer, copy.stamps.pointer
-                )
-                unsafe versions[chunk] = 0
-                unsafe seen[chunk] = 0
-                if copy.stamps.count > 0 {
-                    unsafe (stamps + chunk * perChunk).update(repeating: 0, count: perChunk)
-                }
-            }
+            for index in plan.upwards.reversed() { mergePart(index, chunk, floats, shares(index, steps: steps[index])) }
+            for index in plan.upwards { mergePart(index, chunk, floats, shares(index, steps: steps[index])) }
+            if copies[0].stamps.count > 0 { forgetVersions(of: chunk) }
         }
     }
 
-    /// Merges one chunk of a copy with the same chunk of its parent. Both are equal afterwards.
-    private func merge(_ index: Int, _ chunk: Int, _ shares: MergeShares) {
-        let copy = copies[index]
-        let parent = copies[copy.plan.parent]
-        copy.claims.take(chunk)
-        parent.claims.take(chunk)
-        mergePart(index, chunk, 0..<ReplicaCopy.chunkFloats, shares)
-        parent.claims.leave(chunk)
-        copy.claims.leave(chunk)
+    /// Starts the versions of a chunk again at 0, once all copies are equal. They cannot overflow before that.
+    private func forgetVersions(of chunk: Int) {
+        let perChunk = ReplicaCopy.chunkFloats / lineFloats
+        for copy in copies {
+            let (versions, seen, stamps) = unsafe (copy.versions.pointer, copy.seen.pointer, copy.stamps.pointer)
+            unsafe versions[chunk] = 0
+            unsafe seen[chunk] = 0
+            if copy.stamps.count > 0 { unsafe (stamps + chunk * perChunk).update(repeating: 0, count: perChunk) }
+        }
     }
 
     /// Merges `floats` of a chunk, or the whole chunk if vectors are merged by lines. No other thread may merge this part at the same time.

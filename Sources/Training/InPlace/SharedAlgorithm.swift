@@ -15,6 +15,8 @@ protocol SharedAlgorithm: TrainingAlgorithm {
     /// For an algorithm that can also exchange messages: whether this run shares memory. Nil (the default) leaves the
     /// choice to `RunPlan.inSharedMemory`.
     var sharesMemory: Bool? { get }
+    /// Whether a trial may choose the number of workers, because more of them can be slower. Default: false.
+    var triesWorkerCounts: Bool { get }
     /// Creates the trainer for the model of `run`.
     func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer
 }
@@ -22,6 +24,7 @@ protocol SharedAlgorithm: TrainingAlgorithm {
 extension SharedAlgorithm {
     static var usesRowOrder: Bool { true }
     var sharesMemory: Bool? { nil }
+    var triesWorkerCounts: Bool { false }
 }
 
 /// Trains the model of one run, from one evaluation to the next. The coordinator's thread uses it.
@@ -34,6 +37,8 @@ protocol SharedTrainer: AnyObject {
     var updates: UInt64 { get }
     /// The number of rows whose gradients were computed. Like `updates`, it may lag while workers run.
     var rowsDone: UInt64 { get }
+    /// The step size that replaces the plan's, once the first epoch is prepared. Default: none.
+    var ownStep: ResolvedStepSize? { get }
 
     /// Prepares an epoch that begins with steps of size `stepSize`. Returns the seconds that count as training. Default: does nothing.
     func prepare(epoch: Int, stepSize: EpochStepSize) throws(InputError) -> Double
@@ -46,6 +51,7 @@ protocol SharedTrainer: AnyObject {
 }
 
 extension SharedTrainer {
+    var ownStep: ResolvedStepSize? { nil }
     func fill() {}
     func prepare(epoch: Int, stepSize: EpochStepSize) -> Double { 0 }
 }

@@ -85,7 +85,7 @@ final class SharedRunner: Runner {
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
         let (epoch, index) = segment.quotientAndRemainder(dividingBy: count)
-        let gamma = run.stepSize.during(epoch: epoch)
+        var gamma: EpochStepSize { (trainer.ownStep?.size ?? run.stepSize).during(epoch: epoch) }
         if index == 0 {
             let preparation = try trainer.prepare(epoch: epoch, stepSize: gamma)
             state.orderSeconds += preparation
@@ -134,6 +134,7 @@ final class SharedRunner: Runner {
             batchSize: 1, samples: trainer.rowsDone,
             variesBy: run.plan.options.algorithm.facts.isRacing && team.count > 1 ? .threads : nil,
             hasExactTime: false, staleness: .serial(updates: state.updates), updateLog: [])
+        (result.places, result.step) = (team.placement.workers, trainer.ownStep)
         try trainer.complete(&result, seconds: state.seconds, status: status)
         result.parameters = run.kept.values
         return result

@@ -119,7 +119,8 @@ extension DenseProblem: InPlaceProblem {
         try MergePeriod(
             train, outputs: network.outputs,
             curvature: network.loss == .softmax ? meanClassCurvature(classes: network.outputs) : 1,
-            l2: Float(network.l2), replicas: replicas, rows: rows)
+            l2: Float(network.l2), largestEigenvalue: RowSample(LinearRows(self)!).largestEigenvalue,
+            replicas: replicas, rows: rows)
     }
 
     func makeSteps(spreadsPenalty: Bool) -> StepMaker {

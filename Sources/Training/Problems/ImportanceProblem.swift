@@ -75,6 +75,8 @@ final class ImportanceProblem: InPlaceProblem {
         try problem.makeEvaluator(team: team)
     }
 
+    func largestCurvature() throws(InputError) -> Double? { try problem.largestCurvature() }
+
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {
         try problem.mergePeriod(replicas: replicas, rows: rows)
     }

@@ -140,6 +140,8 @@ struct LinearRows: Sendable {
             data.indices + start, data.values + start, count: end &- start, features: features, intercept: intercept)
     }
 
+    func label(_ index: Int) -> Float { unsafe labels[index] }
+
     /// Replaces the scores in `outputs` by the derivatives of the loss of row `index`. Returns whether they are finite.
     @inline(__always) func differentiate(_ index: Int) -> Bool {
         let label = unsafe Double(labels[index])

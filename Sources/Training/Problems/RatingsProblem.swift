@@ -106,6 +106,14 @@ extension RatingsProblem: InPlaceProblem {
         return pairs + ratings * ratings
     }
 
+    /// The curvature of a rating's loss along its own step.
+    private var rowCurvature: Double { Double(2 + 2 * shape.deviation + Float(shape.l2)) }
+
+    /// The curvature is largest along the parameters of the user or the item with the most ratings.
+    func largestCurvature() -> Double? {
+        rowCurvature * Double(max(counts.users.max() ?? 0, counts.items.max() ?? 0)) / Double(rowCount)
+    }
+
     /// The curvature of a rating's loss along a factor of its user is the square of the item's factor, and the other
     /// way round. This is sigma / K on average, because the squared norm of the K factors of a user or an item is about
     /// sigma.
@@ -124,7 +132,7 @@ extension RatingsProblem: InPlaceProblem {
         add(counts.items, factors: shape.itemFactors, biases: shape.itemBiases)
         return try MergePeriod(
             curvatures: curvatures, common: [],
-            mostSteps: MergePeriod.mostSteps(replicas: replicas, rowCurvature: Double(2 + 2 * sigma + l2)), rows: rows)
+            mostSteps: MergePeriod.mostSteps(replicas: replicas, rowCurvature: rowCurvature), rows: rows)
     }
 
     /// With every algorithm, the step along a rating includes the penalty on the parameters that it changes.

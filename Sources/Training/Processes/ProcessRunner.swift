@@ -184,7 +184,7 @@ final class ProcessRunner: FabricRunner {
 
     private func takeReport(of process: Int, from letter: inout Letter, isLast: Bool) {
         let (seconds, ranks) = (letter.take(Double.self), layout.ranks(of: process, among: rankCount))
-        schedule?.note(reached: seconds)
+        schedule?.note(reached: seconds, modelled: seconds)
         if letter.take(Bool.self) { stop.request() }
         polling[process] = letter.take()
         if !isLast && schedule != nil { fabric.takeWindows(of: ranks, from: &letter) }

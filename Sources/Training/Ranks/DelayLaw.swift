@@ -96,6 +96,17 @@ struct DelayLaw: Sendable {
         }
     }
 
+    /// The mean delay of this law.
+    var mean: Double {
+        switch kind {
+        case .constant(let tau): Double(tau)
+        case .uniform(let range): Double(range.lowerBound + range.upperBound) / 2
+        case .geometric(let ratio): ratio / (1 - ratio)
+        case .cyclic(let period): Double(period - 1) / 2
+        case .trace(let delays): Double(delays.reduce(0, +)) / Double(delays.count)
+        }
+    }
+
     /// tau_t, which may be larger than t. The same arguments always give the same delay.
     func delay(_ t: UInt64, seed: UInt64) -> Int {
         switch kind {

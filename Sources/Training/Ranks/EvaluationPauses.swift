@@ -32,7 +32,7 @@ final class EvaluationPauses: @unchecked Sendable {
             let isEnd = segment + 1 == schedule.segmentCount
             if isEnd && !schedule.isCutShort { return false }
             if !schedule.hasPassed(endOf: segment) && mustPause(schedule) {
-                schedule.note(reached: (seconds ?? run.communicator.now) - run.beginSeconds)
+                run.noteTime(seconds)
                 try run.communicator.pause()
             }
             segment += 1

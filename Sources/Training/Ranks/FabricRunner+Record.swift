@@ -34,6 +34,7 @@ extension FabricRunner {
             computeWasMeasured: compute.wasMeasured)
         if cost != nil && !coded.isEmpty { figures.codecTime = clock.codecTime.description }
         figures.figures["network"] = cost?.links?.name
+        if case .wall = clock.kind { figures.figures["modelledSeconds"] = schedule?.modelledSeconds }
         figures.pricedParameters = clock.pricedParameters
         if let cost, let compute = compute.seconds, !clock.straggler.isDrawn {
             figures.predictedSecondsPerIteration = StepPricing(

@@ -87,6 +87,7 @@ extension FabricRunner {
         }
         let waits = LockWaits.summary(of: computing.map(\.recorder.lockWaits))
         if !waits.isEmpty { summary.lockWaits = waits }
+        summary.waitingForLock = LockWaits.meanMissed(of: computing.map(\.recorder.lockWaits))
         return summary
     }
 

@@ -51,7 +51,7 @@ class FabricRunner: Runner {
     private(set) var schedule: RankSchedule?
     /// The workers' own models, all after the same step, if their mean is evaluated.
     private(set) var models: [[Float]] = []
-    private var mean: [Double] = []
+    private var mean: ModelMean?
     /// The seconds of one minibatch on a modelled clock, and whether they were measured here.
     private(set) var compute: (seconds: Double?, wasMeasured: Bool)
 
@@ -77,7 +77,8 @@ class FabricRunner: Runner {
         // Create the fabric before allocating the workers: with very many ranks, the kernel refuses the stacks.
         fabric = try Fabric(
             count: rankCount, clock: options.clock.kind, straggler: options.clock.straggler,
-            placement: placement, keptEvents: options.keptEvents, processes: processes)
+            placement: placement, keptEvents: options.keptEvents, processes: processes,
+            passiveRanks: options.algorithm.facts.evaluates == .window ? max(0, count - plan.workers) : 0)
         partitions = try plan.partitions()
         evaluator = try Self.makeEvaluator(
             plan, team: evaluators, withGradient: partitions != nil || options.gradientNorm != .never)
@@ -92,7 +93,8 @@ class FabricRunner: Runner {
                 let vector = try fabric.openWindow(
                     .parameters(chunk: index), on: workers[0].owner(of: chunk), count: chunk.range.count,
                     serverState: index == 0 ? algorithm.serverStateCount : 0, isCounted: index == chunks.count - 1,
-                    lastVersion: UInt64(options.epochs.multiplied(by: stepsPerEpoch)))
+                    lastVersion: UInt64(options.epochs.multiplied(by: stepsPerEpoch)),
+                    isFair: (algorithm as? any ReplayableAlgorithm)?.layout.hasFairLock ?? true)
                 // All workers read and write this window equally often.
                 vector.place(onNodes: placement?.replicaNodes ?? [])
                 windows.append((chunk, vector))
@@ -247,9 +249,7 @@ class FabricRunner: Runner {
             if replicas.isEmpty {
                 workers.filter { !$0.isServer }.map { model(of: $0, atEndOf: segment) }
             } else { replicas.map(\.elements) }
-        mean = [Double](repeating: 0, count: start.count)
-        for model in models { for i in mean.indices { mean[i] += Double(model[i]) } }
-        for i in mean.indices { mean[i] /= Double(models.count) }
+        mean = ModelMean(of: models, team: evaluators)
     }
 
     /// The number of steps of the model.
@@ -343,19 +343,8 @@ class FabricRunner: Runner {
         switch plan.options.algorithm.facts.evaluates {
         case .rank0: return workers[0].x.elements
         case .window: return windows.flatMap { $0.vector.elements }
-        case .mean, .windows: return mean.map(Float.init)
+        case .mean, .windows: return mean?.values.map(Float.init) ?? []
         }
-    }
-
-    /// (1/N) sum_n norm(x_n - mean)^2, if workers have models of their own; 0 if it is no more than float32 rounding,
-    /// some units in the last place.
-    private var consensusDistance: Double? {
-        guard plan.options.algorithm.facts.evaluates.isMean else { return nil }
-        let sum = models.reduce(0.0) { sum, x in
-            mean.indices.reduce(sum) { $0 + (Double(x[$1]) - mean[$1]) * (Double(x[$1]) - mean[$1]) }
-        }
-        let distance = sum / Double(models.count)
-        return distance < mean.reduce(0) { $0 + $1 * $1 } * 0x1p-44 ? 0 : distance
     }
 
     func keep() { kept = parameters }
@@ -368,7 +357,7 @@ class FabricRunner: Runner {
         return ModelFigures(
             train: found.train, test: found.test, penalty: found.penalty,
             gradientNormSquared: wanted.contains(.gradient) ? gradient.reduce(0) { $0 + $1 * $1 } : nil,
-            consensusDistance: ofKept ? nil : consensusDistance,
+            consensusDistance: ofKept ? nil : mean?.consensusDistance(of: models, team: evaluators),
             bytesSent: ofKept ? nil : traffic.bytes)
     }
 
@@ -417,6 +406,7 @@ class FabricRunner: Runner {
         (result.partition, result.workerLosses) = (try partitionFigures(), try workerLosses(status))
         result.evaluationSeconds = Double(monotonicNanoseconds() - evaluation) / 1e9
         if let ranks { result.placement.cpus = ranks.pinnedCPUs() }
+        if let ranks, !plan.options.clock.sendsMessages { result.places = ranks.placement.workers }
         result.figures = algorithm.figures(of: workers)
         if plan.options.keepsUpdateLog {
             // Exclude gradients that were collected for an unfinished update.

@@ -17,6 +17,9 @@ struct ModelServers: Sendable {
         SettingFacts(
             "atomic", default: "yes", "`no`: a push is applied, and the model is read, piece by piece"),
         SettingFacts("pieces", default: nil, "with `atomic=no`: pieces of each server's chunk. Default: 8"),
+        SettingFacts(
+            "lock", default: "fifo",
+            "order in which waiting workers get the server: `fifo` (as they asked) or `mutex` (the fastest first)"),
     ]
 
     let servers: Int
@@ -25,9 +28,11 @@ struct ModelServers: Sendable {
     let pipelined: Int
     /// The number of pieces of each server's chunk; 1 if updates are atomic.
     let pieces: Int
+    /// Whether workers get the lock of a window in the order in which they ask for it.
+    let hasFairLock: Bool
 
     /// One server with atomic updates, and no pipelining.
-    init() { (servers, split, pipelined, pieces) = (1, [1], 1, 1) }
+    init() { (servers, split, pipelined, pieces, hasFairLock) = (1, [1], 1, 1, true) }
 
     init(_ settings: inout NamedSettings) throws(InputError) {
         let place = settings.place
@@ -55,6 +60,8 @@ struct ModelServers: Sendable {
                 at: place, found: "pieces=\(pieces ?? "")", expected: "pieces from 2 to 1024")
         }
         self.pieces = isAtomic ? 1 : count
+        enum Lock: String, CaseIterable { case fifo, mutex }
+        hasFairLock = try settings.choice("lock", Lock.self) == .fifo
     }
 
     /// Whether this is the asgd of section 4.1: one server, atomic updates, and no pipelining.

@@ -44,6 +44,13 @@ internal import Synchronization
         unsafe unmanagedSchedule._withUnsafeGuaranteedRef { $0.done.value.store(done, ordering: .relaxed) }
     }
 
+    /// Records the training time of this rank so far. `seconds`, if given, overrides the time on its clock.
+    func noteTime(_ seconds: Double? = nil) {
+        schedule.note(
+            reached: (seconds ?? communicator.now) - beginSeconds, modelled: communicator.modelledSeconds - beginSeconds
+        )
+    }
+
     // MARK: The end
 
     /// A step number that no run reaches: a worker's stop request to the server, which decides when the run ends.

@@ -42,7 +42,7 @@ final class RankSchedule: Sendable {
     private let arrived = Locked<[Int: Int]>([:])
     /// The number of segments at whose ends the run has already paused.
     private let evaluated = Atomic(0)
-    private let seconds = Locked(0.0)
+    private let seconds = Locked((reached: 0.0, modelled: 0.0))
 
     init(
         stepsPerEpoch: Int, segments: Int, stepSize: StepSize, computeSeconds: Double?, stopLatency: UInt64?,
@@ -112,9 +112,13 @@ final class RankSchedule: Sendable {
     }
 
     /// Seconds of training until the last pause or the end of the run.
-    var reachedSeconds: Double { seconds.withLock { $0 } }
+    var reachedSeconds: Double { seconds.withLock { $0.reached } }
+    /// The same if this machine had always kept up with the wall clock's model.
+    var modelledSeconds: Double { seconds.withLock { $0.modelled } }
 
-    func note(reached: Double) { seconds.withLock { $0 = max($0, reached) } }
+    func note(reached: Double, modelled: Double) {
+        seconds.withLock { $0 = (max($0.reached, reached), max($0.modelled, modelled)) }
+    }
 
     /// The step size schedule of the epoch that contains step t, and the first step after that epoch.
     func schedule(at t: UInt64) -> (EpochStepSize, end: UInt64) {

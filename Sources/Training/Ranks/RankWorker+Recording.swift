@@ -43,7 +43,9 @@ extension RankWorker {
     func readsBehindUpdates(from read: UInt64) { recorder.readsBehindUpdates(from: read) }
 
     /// Call this before requesting the lock of a window. Returns a time stamp for `endWait` if this wait is sampled, otherwise 0.
-    @inline(__always) func beginWait() -> UInt64 { recorder.beginWait() }
+    @inline(__always) func beginWait(for window: @autoclosure () -> Window) -> UInt64 {
+        recorder.beginWait(for: window)
+    }
     /// Call this when the worker has the lock.
     @inline(__always) func endWait(_ stamp: UInt64) { recorder.endWait(stamp) }
 

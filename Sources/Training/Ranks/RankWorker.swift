@@ -110,7 +110,7 @@ public final class RankWorker: @unchecked Sendable {
 
     /// Records the training time at the end of the program, and discards steps whose modelled delay was cut short.
     func end() {
-        run.schedule.note(reached: run.communicator.now - run.beginSeconds)
+        run.noteTime()
         if let completed, run.hasEndedWallWaits { (ended, stoppedSteps) = completed.restore(x) }
     }
 

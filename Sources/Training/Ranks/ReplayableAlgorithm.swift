@@ -5,7 +5,7 @@ internal import Messaging
 internal import Platform
 
 /// A server algorithm with atomic updates in a single order, which can be recorded and replayed.
-protocol ReplayableAlgorithm: ServerAlgorithm {
+protocol ReplayableAlgorithm: ServerAlgorithm, StaleAlgorithm {
     /// How the step size depends on the staleness. Default: not at all.
     var delayed: DelayedStep { get }
     /// How the model is split over servers. Default: not at all.
@@ -25,6 +25,12 @@ extension ReplayableAlgorithm {
     var layout: ModelServers { ModelServers() }
     var needsVectors: Bool { false }
     func collectedGradients(in serverState: Vector) -> Int { 0 }
+
+    /// A step size that falls with the staleness counts like a smaller staleness.
+    func expectedStaleness(workers: Int) -> Double {
+        let tau = min(workers.multiplied(by: layout.pipelined) - 1, largestStaleness ?? .max)
+        return Double(tau) * Double(delayed.size(1, tau: UInt64(tau)))
+    }
 
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64) {
         x.descend(delayed.size(stepSize, tau: tau), along: g)
@@ -56,7 +62,14 @@ extension ReplayableAlgorithm {
     }
 
     /// The worker's link to the server, for one run.
-    func connect(_ worker: RankWorker, over communicator: Communicator) -> ServerLink {
+    func connect(_ worker: RankWorker, over communicator: Communicator) throws(FabricError) -> ServerLink {
+        let link = link(of: worker, over: communicator)
+        // Many workers take long to get ready. The first ones would work alone, and the others would miss their turns.
+        if communicator.meetsByTree { try communicator.barrier() }
+        return link
+    }
+
+    private func link(of worker: RankWorker, over communicator: Communicator) -> ServerLink {
         if let order = plan.options.replay { return ReplayLink(self, worker, order, over: communicator) }
         if let steps = worker.sparse { return SparseLink(self, worker, steps, over: communicator) }
         if !layout.isPlain { return StreamLink(self, worker, over: communicator) }

@@ -53,7 +53,9 @@ class ServerLink {
     /// gradient if tau is `bound` or more.
     func push(below bound: UInt64 = .max) throws {
         var part = 0
+        let wait = worker.beginWait(for: server)
         let (t, isUpdate) = try server.post(byteCount: 4 * count) { x, t in
+            worker.endWait(wait)
             if t - read >= bound { return false }
             if group > 1 { part = algorithm.collectedGradients(in: server.serverState) }
             descend(x, along: worker.gradient, worker.stepSize(ofUpdate: t), tau: t - read)
@@ -234,7 +236,7 @@ final class SparseLink: ServerLink {
     override func push(below bound: UInt64) throws {
         if !isPlain { return try pushParts() }
         let (read, readsAhead) = (read, readsAhead)
-        let wait = worker.beginWait()
+        let wait = worker.beginWait(for: server)
         let (t, isUpdate) = try server.post(byteCount: 4 * steps.nextCount(0)) { _, t in
             worker.endWait(wait)
             let isTaken = t - read < bound
@@ -258,7 +260,7 @@ final class SparseLink: ServerLink {
         computed += 1
         if computed < pipelined { return try readNext() }
         for chunk in 0..<count {
-            let wait = chunk == 0 ? worker.beginWait() : 0
+            let wait = chunk == 0 ? worker.beginWait(for: server) : 0
             let read = oldReads[computed % pipelined * count + chunk]
             let t = try windows[chunk].push(byteCount: 4 * steps.nextCount(chunk)) { _, t in
                 worker.endWait(wait)

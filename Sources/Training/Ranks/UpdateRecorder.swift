@@ -41,6 +41,8 @@ final class UpdateRecorder: @unchecked Sendable {
     private var waitsLeft: Int
     /// How long the current update waited for the lock; 0 if this wait is not sampled.
     private var waitedTicks: UInt64 = 0
+    /// The version of the window when the last sampled wait began.
+    private var versionAtRequest: UInt64 = 0
     private var run: RankRun!
 
     /// `windows` is the number of windows of the model, and `traceCapacity` is 0 if the order of updates is not recorded.
@@ -50,7 +52,10 @@ final class UpdateRecorder: @unchecked Sendable {
         self.discardsSteps = discardsSteps
         isOn = options.staleness != .off
         seesInterruptions = plan.workers > 1 && isOn && !options.clock.kind.isModel
-        waitsLeft = seesInterruptions ? LockWaits.period : .max
+        // The workers' samples are staggered, so that short runs have some.
+        waitsLeft =
+            seesInterruptions && !options.clock.sendsMessages
+            ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
         keepsLog = options.keepsUpdateLog || options.recordsOrder
         keepsEvents = options.keptEvents > 0
         notesTimes = options.clock.kind.isModel || keepsLog
@@ -101,7 +106,10 @@ final class UpdateRecorder: @unchecked Sendable {
     /// The number of gradients that this rank has contributed to an unfinished update, if the model is at `version`.
     func collected(at version: UInt64) -> UInt64 { collected.t == version ? collected.count : 0 }
 
-    func recordDropped() { dropped += 1 }
+    func recordDropped() {
+        dropped += 1
+        waitedTicks = 0
+    }
 
     // MARK: Updates
 
@@ -114,7 +122,7 @@ final class UpdateRecorder: @unchecked Sendable {
             interrupted.start()
         }
         trace?.append(t: t, tau: tau)
-        if waitedTicks != 0 { recordWait(tau: tau) }
+        if waitedTicks != 0 { recordWait(t: t, tau: tau) }
     }
 
     /// The same for update `t` of window `chunk`, if the model is in several.
@@ -126,7 +134,7 @@ final class UpdateRecorder: @unchecked Sendable {
             if isLast { interrupted.start() }
         }
         observers[chunk].trace?.append(t: t, tau: tau)
-        if waitedTicks != 0 { recordWait(tau: tau) }
+        if waitedTicks != 0 { recordWait(t: t, tau: tau) }
     }
 
     /// Records the times of an update if `notesTimes`, and adds it to the log if there is one.
@@ -147,12 +155,13 @@ final class UpdateRecorder: @unchecked Sendable {
     // MARK: Waits for locks
 
     /// See `RankWorker.beginWait`.
-    @inline(__always) func beginWait() -> UInt64 {
+    @inline(__always) func beginWait(for window: () -> Window) -> UInt64 {
         waitsLeft &-= 1
-        return waitsLeft == 0 ? startWait() : 0
+        return waitsLeft == 0 ? startWait(for: window()) : 0
     }
 
-    @inline(never) private func startWait() -> UInt64 {
+    @inline(never) private func startWait(for window: Window) -> UInt64 {
+        versionAtRequest = window.recentVersion
         waitsLeft = LockWaits.period
         return StampClock.best.now()
     }
@@ -161,8 +170,9 @@ final class UpdateRecorder: @unchecked Sendable {
         if stamp != 0 { waitedTicks = max(1, StampClock.best.now() &- stamp) }
     }
 
-    private func recordWait(tau: UInt64) {
+    private func recordWait(t: UInt64, tau: UInt64) {
         lockWaits.record(ticks: waitedTicks, tau: tau)
+        lockWaits.record(missed: min(tau, t - versionAtRequest))
         waitedTicks = 0
     }
 

@@ -63,6 +63,10 @@ struct RunnerResult {
     var hasExactTime: Bool
     var staleness: StalenessSummary
     var exchange: RunRecord.Exchange?
+    /// The places of the workers that raced in real time on this machine; empty if they did not.
+    var places: [Placement.Worker] = []
+    /// The step size that the runner has used instead of the plan's.
+    var step: ResolvedStepSize?
     /// Seconds of evaluations that are only made at the end.
     var evaluationSeconds = 0.0
     /// The losses of the workers' own models, if they have any.

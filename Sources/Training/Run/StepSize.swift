@@ -52,6 +52,18 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         return copy
     }
 
+    /// The schedule for a run of `epochs` epochs, if this one suits `usual` epochs. A longer run decays more slowly, so
+    /// that it ends with about the same step size. Otherwise its later epochs would not move the model.
+    package func stretched(from usual: Int, to epochs: Int) -> StepSize {
+        guard epochs > usual, decay < 1 else { return self }
+        let loss = 1 - pow(decay, Double(usual) / Double(epochs))
+        // Three digits of 1 - decay, so that the schedule is short to print.
+        let scale = pow(10, 2 - floor(log10(loss)))
+        var copy = self
+        copy.decay = (scale - (loss * scale).rounded()) / scale
+        return copy
+    }
+
     /// Parses the forms above. Throws an error at `--step-size` for any other text.
     public init(parsing text: String) throws(InputError) {
         func refuse() -> InputError {

@@ -88,6 +88,12 @@ public struct TrainingOptions: Sendable {
     /// Whether measuring staleness is the purpose of the run. `hogwild` then defaults to one shared model, because
     /// replicas have no tau.
     public var needsStaleness = false
+    /// Whether `hogwild` and `buckwild` count tau only while all workers train, and not while some start or have finished.
+    package var countsStalenessTogether = false
+    /// The largest number of workers among the runs that this one is compared with. All of them record staleness by the method that suits it.
+    package var mostComparedWorkers = 1
+    /// Whether the run only measures the speed of its steps. It then leaves the rows where they are, and makes no other passes over them.
+    var isTrial = false
     /// With `staleness == .exact`, whether to also apply the default method to the same updates, for comparison.
     @_spi(Bench) public var comparesStalenessMethods = false
     public var recordingCost = RecordingCost.never

@@ -46,7 +46,7 @@ public final class TrainingRun {
     private let shuffleSeconds: Double?
     let runner: any Runner
     private let stop: StopRequest
-    private let stepSize: StepSize
+    private let step: ResolvedStepSize
     private let estimatedMemoryBytes: Int
     /// Called with true when training begins or continues, and with false when it pauses for an evaluation or ends.
     var timing: ((_ isTraining: Bool) -> Void)?
@@ -66,9 +66,10 @@ public final class TrainingRun {
         options: TrainingOptions, stop: StopRequest = StopRequest()
     ) throws(InputError) {
         let checked = try RunPlan.checked(problem, workers: workers, options)
-        let (asked, stepSize) = try checked.agreeing(on: checked.checkAlgorithm())
+        let own = try checked.checkAlgorithm()
+        let (asked, stepSize) = try checked.agreeing(on: own.size)
         self.stop = stop
-        self.stepSize = stepSize
+        step = ResolvedStepSize(size: stepSize, limit: own.limit)
         // Moving many rows is slow, so check first that the run fits into memory.
         if asked.movedBytes >= 1 << 26 { _ = try asked.layOut(stepSize, team: team, ranks: ranks, stop: stop) }
         let start = monotonicNanoseconds()
@@ -120,7 +121,7 @@ public final class TrainingRun {
         problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions
     ) throws(InputError) {
         let plan = try RunPlan.checked(problem, workers: workers, options)
-        let stepSize = try plan.checkAlgorithm()
+        let stepSize = try plan.checkAlgorithm().size
         let team = try WorkerTeam(placement: .unpinned(workers: evaluators))
         _ = try plan.layOut(stepSize, team: team, ranks: nil, stop: StopRequest())
     }
@@ -171,13 +172,13 @@ public final class TrainingRun {
     }
 
     private func result(_ state: TrainingState, _ status: RunStatus, _ result: RunnerResult) -> TrainingResult {
-        let (options, summary) = (plan.options, plan.problem.summary)
+        let (options, summary, step) = (plan.options, plan.problem.summary, result.step ?? step)
         var settings = RunRecord.Settings(
             algorithm: options.algorithm.description, objective: summary.objective, l2: summary.l2,
             intercept: summary.intercept, workers: result.workers, placement: result.placement.policy,
             cpus: result.placement.cpus, order: options.orderVariant?.rawValue ?? plan.order.rawValue,
             batchSize: result.batchSize,
-            stepSize: stepSize.description, epochs: options.epochs, seed: options.seed, targetLoss: options.targetLoss,
+            stepSize: step.size.description, epochs: options.epochs, seed: options.seed, targetLoss: options.targetLoss,
             maxSeconds: options.maxSeconds, patience: options.patience)
         settings.algorithmSettings = options.algorithm.values
         // If a signal or a real-time limit ended the run, the seed does not determine its length.
@@ -195,7 +196,8 @@ public final class TrainingRun {
         record.partition = result.partition
         record.workerLosses = result.workerLosses
         record.evaluationSeconds += result.evaluationSeconds
-        for figure in result.figures { record.add(figure) }
+        record.staleness.note(result.places, cpuCount: Affinity.processCPUCount)
+        for figure in result.figures + [step.limit?.figure].compactMap(\.self) { record.add(figure) }
         if let problem = plan.problem as? ImportanceProblem { record.add(problem.figure) }
         record.estimatedMemoryBytes = estimatedMemoryBytes
         return TrainingResult(
@@ -234,7 +236,7 @@ extension RunPlan {
     }
 
     /// Returns the step size. Throws if the algorithm does not support these options.
-    func checkAlgorithm() throws(InputError) -> StepSize {
+    func checkAlgorithm() throws(InputError) -> ResolvedStepSize {
         let algorithm = try makeAlgorithm()
         let shared = inSharedMemory(algorithm)
         try refuseComputeTrace(inSharedMemory: shared != nil)
@@ -311,28 +313,6 @@ extension RunPlan {
             found: "\(options.algorithm.name) on " + (inSharedMemory ? "a model in shared memory" : "sparse rows"),
             expected: (problem is LinearProblem ? "dense rows, or " : "")
                 + Algorithm.namesThatTimeAnyRows.joined(separator: ", "))
-    }
-
-    /// The step size with a number for `auto`. Weight decay counts as part of the curvature: 1 / (1 / auto + decay).
-    func resolvedStepSize(of algorithm: (any TrainingAlgorithm)? = nil) throws(InputError) -> StepSize {
-        if options.stepSize.start != nil { return options.stepSize }
-        let facts = options.algorithm.facts
-        let own = try (algorithm as? any AutomaticStepChooser)?.automaticStepSize()
-        let automatic =
-            if let own {
-                own
-            } else if options.stepRule.usesAdam {
-                AdamMoments.usualStepSize
-            } else if facts.automaticStep != .forRows {
-                problem.automaticStepSize
-            } else if facts.stepsAlongRows, let problem = problem as? any InPlaceProblem, problem.canStepInPlace {
-                problem.automaticInPlaceStepSize
-            } else {
-                problem.automaticRowStepSize
-            }
-        let decay = options.stepRule.weightDecay
-        return try options.stepSize.resolved(
-            automatic: decay > 0 ? 1 / (1 / automatic + decay) : automatic, for: problem.summary.train.name)
     }
 }
 

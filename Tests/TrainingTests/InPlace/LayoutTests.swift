@@ -107,10 +107,10 @@ import Testing
         func curvature(_ period: MergePeriod, _ feature: Int) -> Float {
             Float(bitPattern: UInt32(period.curvatures.pointer[feature]) << 16)
         }
-        for replicas in [2, 32, 62] {
+        for replicas in [2, 8, 9] {
             let period = try period(replicas)
             // h = (1/4) E x (x + f (norm1(row) - x)). norm1 includes the intercept.
-            let together = Float(replicas - 2) / 60
+            let together = replicas > 8 ? 1 : Float(replicas - 2) / 60
             for (feature, expected) in [
                 (0, (1 + together * 6) / 4), (3, (1 + together * 6) / 4), (4 + rows, (1 + together * 6) / 4),
                 (4, (4 + together * 2 * 5) / 4 / Float(rows)),
@@ -118,8 +118,11 @@ import Testing
                 // Curvatures are stored with 8 significant bits.
                 #expect(abs(curvature(period, feature) - expected) <= 0x1p-7 * expected)
             }
-            #expect(period.common == [0, 1, 2, 3, 4 + rows])
-            #expect((8...300).contains(period.commonRows(stepSize: 0.01)) && period.commonRows(stepSize: 10) == 8)
+            #expect(period.isStableAtAnyPeriod == (replicas > 8))
+            #expect(period.common == (replicas > 8 ? [] : [0, 1, 2, 3, 4 + rows]))
+            if replicas <= 8 {
+                #expect((8...300).contains(period.commonRows(stepSize: 0.01)) && period.commonRows(stepSize: 10) == 8)
+            }
             #expect(period.rows(stepSize: 1e-6) == 3_125)
             // If a merge costs more than it gains, replicas merge less often.
             #expect(period.rows(stepSize: 1e-6, costlyRows: 10_000) == 10_000)
@@ -127,7 +130,7 @@ import Testing
         }
         // The step size times the curvature of a row is 0.01 (4 + 4 + 1) / 4.
         #expect(try period(2).rows(stepSize: 0.01) == 3_125)
-        #expect(try [8, 32].map { try period($0).rows(stepSize: 0.01) } == [1_736, 108])
+        #expect(try [8, 32, 128].map { try period($0).rows(stepSize: 0.01) } == [1_736, 3_125, 3_125])
     }
 
     /// The first of two workers, each with a replica. The model has two parameters, initially 0, with curvatures 0.25

@@ -90,29 +90,31 @@ import Testing
         }
     }
 
-    @Test func `on 8 nodes of 16 cores, replicas merge into their node's copy, and node copies into the model`() throws
-    {
+    /// The workers below each copy that `rank`'s replica is merged into, up to the model.
+    private func groups(above rank: Int, in plan: ReplicaPlan) -> [[Int]] {
+        func path(_ rank: Int) -> [Int] {
+            Array(sequence(first: plan.copyOfRank[rank]) { $0 == 0 ? nil : plan.copies[$0].parent }.dropFirst())
+        }
+        let paths = plan.copyOfRank.indices.map(path)
+        return paths[rank].map { copy in paths.indices.filter { paths[$0].contains(copy) } }
+    }
+
+    @Test func `on 8 nodes of 16 cores, replicas merge by cache, then by node, then into the model`() throws {
         let (workers, caches) = try Self.machine(nodes: 8, cores: 16, threads: 1)
         #expect(caches.count == 16 && workers.count == 128)
         checkRowsAndThreads(workers)
         let perCore = ReplicaPlan(.perCore, workers: workers, caches: caches)
         check(perCore, workers: 128)
-        #expect(perCore.replicas == 128 && perCore.copies.count == 1 + 8 + 128)
-        for rank in 0..<128 {
-            let node = perCore.copies[perCore.copyOfRank[rank]].parent
-            #expect(node == 1 + workers[rank].memoryNode! && perCore.copies[node].parent == 0)
-            #expect(perCore.copies[node].children == 16)
-            #expect(workers[perCore.copies[node].owner].memoryNode == workers[rank].memoryNode)
-            #expect(perCore.copies[perCore.copyOfRank[rank]].owner == rank)
-        }
+        #expect(perCore.replicas == 128 && perCore.copies.count == 1 + 8 + 16 + 128)
+        #expect(groups(above: 43, in: perCore) == [40..<48, 32..<48, 0..<128].map(Array.init))
+        #expect((0..<128).allSatisfy { perCore.copies[perCore.copyOfRank[$0]].owner == $0 })
+        #expect(perCore.copies.allSatisfy { $0.parent == 0 || $0.owner / 16 == perCore.copies[$0.parent].owner / 16 })
 
         let perCache = ReplicaPlan(.perCache, workers: workers, caches: caches)
         check(perCache, workers: 128)
         #expect(perCache.replicas == 16 && perCache.copies.count == 1 + 8 + 16)
-        for copy in perCache.copies.dropFirst(9) {
-            #expect(Set(copy.members.map { workers[$0].cpu! / 8 }).count == 1 && copy.members.count == 8)
-            #expect(copy.parent == 1 + workers[copy.members[0]].memoryNode!)
-        }
+        #expect(perCache.copies[perCache.copyOfRank[43]].members == Array(40..<48))
+        #expect(groups(above: 43, in: perCache) == [32..<48, 0..<128].map(Array.init))
 
         let perNode = ReplicaPlan(.perNode, workers: workers, caches: caches)
         check(perNode, workers: 128)
@@ -126,11 +128,11 @@ import Testing
         checkRowsAndThreads(workers)
         let perCore = ReplicaPlan(.perCore, workers: workers, caches: caches)
         check(perCore, workers: 256)
-        #expect(perCore.replicas == 256 && perCore.copies[1].children == 128 && perCore.copies.count == 1 + 2 + 256)
+        #expect(perCore.replicas == 256 && perCore.copies[1].children == 8 && perCore.copies.count == 1 + 2 + 16 + 256)
         let perCache = ReplicaPlan(.perCache, workers: workers, caches: caches)
         check(perCache, workers: 256)
         #expect(perCache.replicas == 16)
-        for copy in perCache.copies.dropFirst(3) {
+        for copy in perCache.copies where !copy.members.isEmpty {
             #expect(Set(copy.members.map { workers[$0].cpu! % 128 / 8 }).count == 1 && copy.members.count == 16)
         }
         let perNode = ReplicaPlan(.perNode, workers: workers, caches: caches)
@@ -165,11 +167,13 @@ import Testing
         }
     }
 
-    @Test func `on one node replicas are merged into the model`() throws {
+    @Test func `one node has no copy of its own`() throws {
         let (workers, caches) = try Self.machine(nodes: 1, cores: 16, threads: 1)
         let perCore = ReplicaPlan(.perCore, workers: workers, caches: caches)
         check(perCore, workers: 16)
-        #expect(perCore.copies.count == 17 && perCore.copies.dropFirst().allSatisfy { $0.parent == 0 })
+        #expect(
+            perCore.copies.count == 1 + 2 + 16 && groups(above: 9, in: perCore) == [8..<16, 0..<16].map(Array.init))
+        #expect(ReplicaPlan(.perCore, workers: Array(workers.prefix(8)), caches: caches).copies.count == 1 + 8)
         let perCache = ReplicaPlan(.perCache, workers: workers, caches: caches)
         #expect(perCache.replicas == 2 && perCache.copies.map(\.members.count) == [0, 8, 8])
         // All workers are on one node, so there is nothing to merge.

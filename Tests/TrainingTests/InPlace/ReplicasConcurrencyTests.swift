@@ -59,6 +59,17 @@ extension LinearRun {
         #expect(result.record.updates == UInt64(2 * rows))
     }
 
+    @Test(arguments: [5, nil]) func `many replicas in a tree of three levels lose no update`(merge: Int?) throws {
+        let workers = (0..<24).map {
+            Placement.Worker(
+                rank: $0, cpu: $0, core: nil, package: nil, node: nil, memoryNode: $0 / 12, replica: $0 / 12)
+        }
+        let plan = ReplicaPlan(.perCore, workers: workers, caches: (0..<6).map { Array(4 * $0..<4 * $0 + 4) })
+        #expect(plan.copies.count == 1 + 2 + 6 + 24)
+        let result = try train(ones(rows: 6_000, features: 200), plan, merge: merge)
+        #expect(result.model.weights == [Float](repeating: 60, count: 200))
+    }
+
     @Test(arguments: [1, 2]) func `replicas that are merged by cache lines lose no update`(nodes: Int) throws {
         let features = ReplicaCopy.longestWhole + 3 * ReplicaCopy.chunkFloats + 5
         let plan = ReplicaPlan(.perCore, workers: Self.places(4, nodes: nodes), caches: [])

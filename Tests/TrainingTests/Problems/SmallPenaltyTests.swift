@@ -85,7 +85,7 @@ import Testing
             var options = TrainingOptions()
             options.algorithm = algorithm
             change(&options)
-            return try RunPlan.checked(problem, workers: 1, options).resolvedStepSize().start
+            return try RunPlan.checked(problem, workers: 1, options).resolvedStepSize().size.start
         }
         // The mean squared norm of a row, with its intercept, is 2.
         let ones = try SparseDataset(rows: [(1, [(0, 1)]), (-1, [(1, 1)])])

@@ -188,7 +188,7 @@ import Testing
             options.algorithm = algorithm
             options.stepSize = auto
             let problem = LinearProblem(objective: LinearObjective(), train: data)
-            return try RunPlan.checked(problem, workers: 1, options).resolvedStepSize()
+            return try RunPlan.checked(problem, workers: 1, options).resolvedStepSize().size
         }
         #expect(try resolved(.sgd, 1).during(epoch: 1).value(0) == 0.125)
         #expect(try resolved(.gd, 2).during(epoch: 0).value(0) == 2)

@@ -32,6 +32,11 @@ public struct ASGD: ReplayableAlgorithm {
         delayed = try DelayedStep(&settings, workers: run.workers)
         plan = run
         layout = try ModelServers(&settings)
+        if !layout.hasFairLock && run.options.clock.sendsMessages {
+            throw InputError(
+                at: settings.place, found: "lock=mutex",
+                expected: "the native clock: on the others, the network decides the order")
+        }
         enum Moment: String, CaseIterable { case sent, asked }
         copiesWhenAsked = try settings.choice("read", Moment.self) == .asked
         if copiesWhenAsked && !(layout.isPlain && run.options.clock.kind.isModel) {
@@ -53,7 +58,7 @@ public struct ASGD: ReplayableAlgorithm {
     }
 
     public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = connect(worker, over: communicator)
+        let server = try connect(worker, over: communicator)
         while try worker.nextStep() != nil {
             try server.pull(beforePorts: copiesWhenAsked)  // x_D(t); on sparse rows the last push has read it
             try server.computeGradient()  // outside every lock

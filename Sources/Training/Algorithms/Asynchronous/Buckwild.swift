@@ -5,7 +5,7 @@ public import Measurement
 public import Platform
 
 /// Asynchronous SGD without locks on low-precision parameters, with unbiased rounding of the updates.
-public struct Buckwild: SharedAlgorithm {
+public struct Buckwild: SharedAlgorithm, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "buckwild", summary: "hogwild with parameters of 8 or 16 bits",
         section: "De Sa et al. 2015",
@@ -33,6 +33,8 @@ public struct Buckwild: SharedAlgorithm {
         loop = try Hogwild(&none, for: run)
         try run.requireSharedMemory(for: Self.facts, isLinear: true)
     }
+
+    var triesWorkerCounts: Bool { true }
 
     /// Runs the loop of hogwild on low-precision parameters.
     func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer {

@@ -12,7 +12,7 @@ public import Platform
 /// classes, a step changes the weights of a feature for all of them.
 ///
 /// An epoch has one step for each feature, and `--order` orders the features. With one worker and gamma <= 1, no step
-/// increases f. Many workers on correlated features need a smaller gamma.
+/// increases f. Many workers on correlated features need a smaller gamma, and `auto` has it.
 public struct CoordinateDescent: SharedAlgorithm, AutomaticStepChooser {
     public static let facts = AlgorithmFacts(
         name: "coordinate-descent", summary: "workers update one feature at a time, without a lock",
@@ -20,9 +20,11 @@ public struct CoordinateDescent: SharedAlgorithm, AutomaticStepChooser {
     ).with(rule: "x_j -= (gamma / L_j) df/dx_j at x_read, for one feature j")
 
     private let rows: LinearRows
+    private let workers: Int
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.refuseImportance()
+        workers = run.workers
         rows = try LinearRows.of(run.problem, for: Self.facts.name, at: "\(Options.run.algorithm)")
         try run.requireSharedMemory(for: Self.facts)
         if rows.loss == .hinge {
@@ -33,7 +35,17 @@ public struct CoordinateDescent: SharedAlgorithm, AutomaticStepChooser {
     }
 
     static var usesRowOrder: Bool { false }
-    func automaticStepSize() -> Double? { 1 }
+    var triesWorkerCounts: Bool { true }
+
+    /// 1, but at most d / (kappa tau), where kappa is the largest eigenvalue of the normalised columns (Bradley et al. 2011).
+    func automaticStepSize() throws(InputError) -> Double? {
+        let tau = min(workers, rows.columns) - 1
+        // kappa is at most d.
+        if tau <= 1 { return 1 }
+        var sample = try RowSample(rows)
+        sample.normaliseColumns()
+        return min(1, Double(rows.columns) / (sample.largestEigenvalue * Double(tau)))
+    }
 
     func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try ColumnTrainer(run, rows) }
 }
@@ -137,7 +149,9 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
             for k in 0..<outputs { reader.scratch[k] += reader.outputs[k] * value }
             curvature += bound * value * value
         }
-        guard let t = workers.label(since: seen, rank: rank), curvature > 0 else { return true }
+        let t = workers.label()
+        workers.record(staleness: t - seen, rank: rank)
+        guard curvature > 0 else { return true }
         for k in 0..<outputs {
             reader.scratch[k] *= -Double(stepSize.value(t)) / curvature
             x.add(reader.scratch[k], at: column * outputs + k)

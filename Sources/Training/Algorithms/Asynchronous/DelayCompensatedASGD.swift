@@ -43,7 +43,7 @@ public struct DelayCompensatedASGD: ReplayableAlgorithm {
     var needsVectors: Bool { true }
 
     public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = connect(worker, over: communicator)
+        let server = try connect(worker, over: communicator)
         while try worker.nextStep() != nil {
             try server.pull()
             try server.computeGradient()

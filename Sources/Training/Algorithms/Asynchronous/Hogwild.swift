@@ -7,7 +7,7 @@ internal import Measurement
 public import Platform
 
 /// Asynchronous SGD on relaxed atomic coordinates, without locks.
-public struct Hogwild: InPlaceAlgorithm {
+public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "hogwild", summary: "workers update a shared model without a lock",
         section: "4.1; Niu et al. 2011", theorem: .asynchrony,
@@ -18,7 +18,7 @@ public struct Hogwild: InPlaceAlgorithm {
             ),
             SettingFacts(
                 "merge", default: nil,
-                "rows between two merges; by default `adaptive`: merging takes at most 2 percent of the time, or more if replicas would drift"
+                "rows between two merges; by default `adaptive`: merging takes 1 to 5 percent of the time, or more if replicas would drift"
             ),
         ], options: [.batchSize, .stalenessEvery, .stalenessOut], isRacing: true, automaticStep: .forRows, batchSize: 1,
         order: .shuffleOnce,
@@ -42,6 +42,8 @@ public struct Hogwild: InPlaceAlgorithm {
         try run.requireSharedMemory(for: Self.facts)
     }
 
+    var triesWorkerCounts: Bool { true }
+
     func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try HogwildTrainer(self, run) }
 
     /// Trains on `blocks`, and observes updates when the worker's probe says so.
@@ -50,7 +52,7 @@ public struct Hogwild: InPlaceAlgorithm {
             return StochasticGradientDescent.run(worker, blocks: blocks, stepSize: stepSize, with: step)
         }
         var cursor = worker.cursor(blocks)
-        if let replica = worker.replica { return run(worker, replica, step, &cursor, stepSize) }
+        if !step.isPlain, let replica = worker.replica { return run(worker, replica, step, &cursor, stepSize) }
         guard let probe = worker.probe else {
             _ = update(worker, step, &cursor, stepSize, atMost: .max, marks: nil, interruption: nil)
             return
@@ -61,11 +63,11 @@ public struct Hogwild: InPlaceAlgorithm {
         while hasRows {
             let untilLook = probe.updatesUntilLook(completed: worker.updates)
             switch probe.mode {
-            case .away:
+            case .watching where !step.isPlain:
+                hasRows = updateWatching(worker, step, &cursor, stepSize, atMost: untilLook, interruption)
+            case .away, .watching:
                 hasRows = update(
                     worker, step, &cursor, stepSize, atMost: untilLook, marks: nil, interruption: interruption)
-            case .watching:
-                hasRows = updateWatching(worker, step, &cursor, stepSize, atMost: untilLook, interruption)
             case .stamping:
                 hasRows = updateStamping(worker, step, &cursor, stepSize, probe, clock, interruption)
                 continue
@@ -112,7 +114,7 @@ public struct Hogwild: InPlaceAlgorithm {
         worker.interruptionBits &= interruptionBits
     }
     let workers = UInt64(worker.workers)
-    let isSingleRow = worker.batchSize == 1
+    let isSingleRow = step.isPlain || worker.batchSize == 1
     let derivatives = unsafe worker.batchDerivatives.pointer
     var isFinite = true
     defer { if !isFinite { worker.sawNonFinite = true } }
@@ -180,7 +182,7 @@ public struct Hogwild: InPlaceAlgorithm {
         let gamma = stepSize.value(updates &* workers)
         let (readEnd, write): (UInt64, UInt64)
         var interruptionBits: UInt64?
-        if isSingleRow && worker.updatesUntilWatched != 1 {
+        if step.isPlain || isSingleRow && worker.updatesUntilWatched != 1 {
             guard let row = cursor.next(step) else {
                 hasRows = false
                 break

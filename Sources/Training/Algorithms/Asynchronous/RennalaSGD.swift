@@ -32,9 +32,10 @@ public struct RennalaSGD: ReplayableAlgorithm {
     /// The sum of the collected gradients, and their number.
     public var serverStateCount: Int { plan.problem.parameterCount + 1 }
     var needsVectors: Bool { true }
+    func expectedStaleness(workers: Int) -> Double { 0 }
 
     public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = connect(worker, over: communicator)
+        let server = try connect(worker, over: communicator)
         while try worker.nextStep() != nil {
             try server.pull()
             try server.computeGradient()

@@ -34,7 +34,7 @@ public struct RingmasterASGD: ReplayableAlgorithm {
     public var largestStaleness: Int? { Int(clamping: bound - 1) }
 
     public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = connect(worker, over: communicator)
+        let server = try connect(worker, over: communicator)
         while try worker.nextStep() != nil {
             try server.pull()
             try server.computeGradient()

@@ -31,7 +31,7 @@ public struct SSP: ReplayableAlgorithm {
     }
 
     public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = connect(worker, over: communicator)
+        let server = try connect(worker, over: communicator)
         var clock: UInt64 = 0  // c
         while try worker.nextStep() != nil {
             try server.pull { state in

@@ -49,6 +49,8 @@ public struct ADPSGD: MessageAlgorithm {
         let rank = communicator.rank
         let own = communicator.window(.parameters, on: rank)
         let neighbours = (0..<graph.period).map { graph.targets(of: rank, round: $0) }
+        // Looking a window up takes a lock that all workers share.
+        var windows: [Int: Window] = [:]
         var number: UInt64 = 0
         while let step = try worker.nextStep() {
             var expected = try own.pull(into: worker.x)
@@ -56,7 +58,9 @@ public struct ADPSGD: MessageAlgorithm {
             let round = neighbours[Int(number % UInt64(graph.period))]
             if !round.isEmpty {
                 let partner = Self.partner(of: rank, step: number, among: round, seed: plan.options.seed)
-                try communicator.window(.parameters, on: partner).average(with: own)
+                let other = windows[partner] ?? communicator.window(.parameters, on: partner)
+                windows[partner] = other
+                try other.average(with: own)
                 expected += 1
             }
             let version = try own.push(worker.gradient) { x, g in x.descend(step.size, along: g) }

@@ -9,7 +9,7 @@ public import Platform
 /// its past models.
 ///
 /// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past model, too.
-public struct DelayedSGD: MessageAlgorithm {
+public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "delayed-sgd", summary: "one worker applies gradients with prescribed delays",
         section: "4.2, eq. 4.1", theorem: .asynchrony,
@@ -48,6 +48,7 @@ public struct DelayedSGD: MessageAlgorithm {
     }
 
     public var largestStaleness: Int? { law.largest }
+    func expectedStaleness(workers: Int) -> Double { law.mean }
 
     /// The number of models that are kept, with the newest one.
     private var history: Int {

@@ -13,7 +13,7 @@ public import Platform
 /// The model must be linear, because the table then needs only K numbers for each row. Workers share memory without a
 /// lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of its own rows, and
 /// they sum their gradients by messages.
-public struct SAGA: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser {
+public struct SAGA: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",
         section: "6.6; Defazio et al. 2014", options: VarianceReduction.options, batchSize: 1
@@ -32,6 +32,8 @@ public struct SAGA: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser {
     // MARK: In shared memory
 
     var sharesMemory: Bool? { common.sharesMemory }
+    var triesWorkerCounts: Bool { true }
+    func expectedStaleness(workers: Int) -> Double { common.sharesMemory ? Double(workers - 1) : 0 }
 
     func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer {
         try LazyTrainer(run, rows, refresh: .inStep)

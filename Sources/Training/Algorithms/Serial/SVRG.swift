@@ -11,7 +11,7 @@ public import Platform
 ///
 /// An epoch makes an extra pass over the rows for f'(s). On a linear model, workers share memory without a lock. With
 /// minibatches, `--partition`, `--collective`, a modelled clock or another model, they sum their gradients by messages.
-public struct SVRG: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser {
+public struct SVRG: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",
         section: "6.6; Johnson and Zhang 2013", options: VarianceReduction.options, batchSize: 1
@@ -31,6 +31,8 @@ public struct SVRG: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser {
     // MARK: In shared memory
 
     var sharesMemory: Bool? { common.sharesMemory }
+    var triesWorkerCounts: Bool { true }
+    func expectedStaleness(workers: Int) -> Double { common.sharesMemory ? Double(workers - 1) : 0 }
 
     func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer {
         try LazyTrainer(run, common.rows!, refresh: .beforeEpoch)

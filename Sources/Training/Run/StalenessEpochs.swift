@@ -1,0 +1,15 @@
+// Chooses the length of runs whose purpose is to measure staleness. Any thread may use it.
+
+internal import Measurement
+
+extension MinibatchProblem {
+    /// The number of epochs, at least `usual`, in which each of N workers makes enough updates for a steady distribution of tau.
+    ///
+    /// Enough is 200,000 values of rows, and at least 1,000 updates. With few rows it stops at 40 epochs: workers overlap
+    /// so little in such short epochs that more of them would not help.
+    package func epochsForStaleness(workers: Int, batchSize: Int, usual: Int) -> Int {
+        let valuesPerRow = max(1, Double(summary.train.nonzeros) / Double(rowCount))
+        let rows = Double(workers) * max(200_000 / valuesPerRow, 1_000 * Double(batchSize))
+        return max(usual, Int(min(40, (rows / Double(rowCount)).rounded(.up))))
+    }
+}

@@ -1,0 +1,42 @@
+import Measurement
+import Objectives
+import Platform
+import Testing
+
+@testable import Training
+
+@Suite struct WorkerCountTrialTests {
+    @Test func `the trial has few counts, ends with all cores, and gives each worker a block of rows`() {
+        let counts = [2, 8, 12, 64, 128].map { WorkerCountTrial.counts(cores: $0, rows: 1 << 20) }
+        #expect(counts == [[1, 2], [1, 8], [1, 8, 12], [1, 8, 32, 64], [1, 8, 32, 128]])
+        #expect(WorkerCountTrial.counts(cores: 128, rows: 1_000) == [1, 8, 15])
+        #expect(WorkerCountTrial.counts(cores: 128, rows: 10) == [1])
+    }
+
+    @Test(arguments: [([40.0, 200, 600, 900], 128, 4), ([40, 200, 210, 900], 8, 3), ([40, 20, 600, 900], 1, 2)])
+    func `it climbs while more workers are clearly faster`(speeds: [Double], workers: Int, tried: Int) throws {
+        let counts = [1, 8, 32, 128]
+        let found = try WorkerCountTrial.climb(counts) { speeds[counts.firstIndex(of: $0)!] }
+        #expect(found.workers == workers && found.trial.map(\.rowsPerSecond) == Array(speeds.prefix(tried)))
+    }
+
+    private func choice(_ algorithm: String, rows: Int, epochs: Int) throws -> RunRecord.WorkerChoice? {
+        var options = TrainingOptions(try Algorithm(parsing: algorithm))
+        options.epochs = epochs
+        let problem = LinearProblem(objective: LinearObjective(), train: try classificationRows(rows))
+        return try WorkerCountTrial.choose(for: problem, options: options, cores: 2) { .unpinned(workers: $0) }
+    }
+
+    @Test(arguments: ["hogwild", "buckwild", "svrg", "saga", "coordinate-descent"])
+    func `algorithms that race in shared memory get a trial, unless the job is shorter`(algorithm: String) throws {
+        let short = try #require(try choice(algorithm, rows: 300, epochs: 1))
+        #expect(short.workers == 1 && short.trial.isEmpty)
+        let long = try #require(try choice(algorithm, rows: 300, epochs: 10_000))
+        #expect(long.trial.map(\.workers) == [1, 2] && long.cores == 2)
+    }
+
+    @Test(arguments: ["asgd", "sgd", "cyclades", "gradient-aggregation", "backup-workers:take=2"])
+    func `other algorithms keep one worker for each core`(algorithm: String) throws {
+        #expect(try choice(algorithm, rows: 300, epochs: 10_000) == nil)
+    }
+}

@@ -1,0 +1,16 @@
+import Kernels
+import Platform
+import Testing
+
+@testable import Training
+
+@Suite struct ModelMeanTests {
+    /// With the longer models, the team shares the work.
+    @Test(arguments: [5, 131_075]) func `the mean and the distance from it are exact for any team`(length: Int) throws {
+        let models = [1, 2, 4, 9].map { first in (0..<length).map { Float(first + $0 % 8) } }
+        let team = try team(3)
+        let mean = ModelMean(of: models, team: team)
+        #expect(mean.values == (0..<length).map { Double(4 + $0 % 8) })
+        #expect(mean.consensusDistance(of: models, team: team) == Double(length) * (9 + 4 + 0 + 25) / 4)
+    }
+}
