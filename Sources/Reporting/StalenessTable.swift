@@ -6,16 +6,22 @@ public import Measurement
 /// A table with one line per worker count. A line describes one run, or several that differ only in their seeds.
 public struct StalenessTable: Sendable {
     private var table: RunningTable
+    private let marksTurns: Bool
     private let lossText: @Sendable (Double?) -> String
 
     /// `first` is one of the runs, or nil if only staleness is known. `workers` has the worker counts of all runs.
-    public init(first: RunRecord?, workers: [Int]) {
+    public init(first: RunRecord?, workers: [Int]) { self.init(first: first, workers: workers, marksTurns: false) }
+
+    /// `marksTurns` leaves room for the mark of runs with more workers than cores.
+    package init(first: RunRecord?, workers: [Int], marksTurns: Bool) {
+        self.marksTurns = marksTurns
         let point = first?.points[0]
         lossText = QualityFields.lossText(point)
         let loss = point.map { QualityFields($0, hasTest: first?.test != nil).loss.column.header } ?? "loss"
         table = RunningTable(
             [
-                .number("N", width: "\(workers.max() ?? 1)".count), .number("updates/s"), .number(loss, width: 7),
+                .number("N", width: "\(workers.max() ?? 1)".count + (marksTurns ? 1 : 0)), .number("updates/s"),
+                .number(loss, width: 7),
                 .number("mean tau", width: 13), .number("interrupted"), .number("p50"), .number("p99", width: 5),
                 .number("max", width: 7), .number("lost", width: 4),
             ], width: nil)
@@ -36,8 +42,9 @@ public struct StalenessTable: Sendable {
     public mutating func line(
         workers: Int, _ runs: [StalenessSummary], updatesPerSecond: Double? = nil, loss: Double? = nil
     ) -> String {
+        let mark = runs.contains { $0.takesTurns == true } ? StalenessRemarks.turnsMark : marksTurns ? " " : ""
         let head = [
-            "\(workers)", updatesPerSecond.map { Quantity.count($0) } ?? "-", lossText(loss),
+            "\(workers)\(mark)", updatesPerSecond.map { Quantity.count($0) } ?? "-", lossText(loss),
         ]
         if runs.allSatisfy({ $0.method == .serial || $0.method == .inStep }) {
             return table.line(head + ["0", "-", "0", "0", "0", "-"])

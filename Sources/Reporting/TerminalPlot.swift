@@ -5,6 +5,9 @@ public struct TerminalPlot: Sendable {
     private let workers: [Int]
     private let curves: [(name: String, values: [Int: Double])]
 
+    /// The worker counts that exceeded the cores. They get a mark.
+    package var marked: Set<Int> = []
+
     private static let signs: [Character] = ["●", "▲", "■", "◆", "○", "△", "□", "◇"]
 
     /// Each curve has a name, and its values by worker count.
@@ -35,7 +38,8 @@ public struct TerminalPlot: Sendable {
             let label = row == 0 ? top : row == height - 1 ? "0" : ""
             lines.append(label.padded(to: margin - 2, .right) + " │" + String(cells))
         }
-        lines.append("N".padded(to: margin) + workers.map { " \($0)".padded(to: slot) }.joined())
+        let labels = workers.map { " \($0)" + (marked.contains($0) ? StalenessRemarks.turnsMark : "") }
+        lines.append("N".padded(to: margin) + labels.map { $0.padded(to: slot) }.joined())
         return lines.map { $0.trimmedAtEnd + "\n" }.joined()
     }
 

@@ -29,6 +29,7 @@ extension TrainingTables {
                 figures.faults.map(text), record.workerLosses.map { text($0, of: record.settings.workers) },
             ].compactMap(\.self)
         return lines.joined(separator: "\n") + "\n" + (partition(of: record) ?? "") + clock(figures)
+            + (lag(of: record).map { "\n" + $0 } ?? "")
     }
 
     /// The time of an iteration, and what was sent in it.
@@ -58,7 +59,7 @@ extension TrainingTables {
     /// The lines below a table of runs: notes on each run, and what seconds mean.
     public static func notes(below records: [RunRecord]) -> String {
         let lines = records.flatMap { record in
-            record.exchange?.note.map { ["\(record.settings.algorithm): \($0)\n"] } ?? []
+            [record.exchange?.note, lag(of: record)].compactMap { $0.map { "\(record.settings.algorithm): \($0)\n" } }
         }
         return lines.joined() + (records.first?.exchange.map { clock($0) + "\n" } ?? "")
     }
@@ -116,13 +117,22 @@ extension TrainingTables {
             line += "\(Quantity.grouped(priced)) parameters"
         }
         if let straggler = figures.straggler { line += "; stragglers \(straggler)" }
-        if figures.clock == "wall", let predicted = figures.predictedSecondsPerIteration,
-            figures.secondsPerIteration > 1.5 * predicted
-        {
-            line += "\nthis machine is too slow for the modelled time with this many workers and messages; "
-            line += "\(Options.clock.clock) virtual is exact"
-        }
         return line
+    }
+
+    /// A line that says that this machine could not keep the time of the wall clock's model; nil if it could.
+    private static func lag(of record: RunRecord) -> String? {
+        guard let figures = record.exchange, figures.clock == "wall" else { return nil }
+        // The modelled time includes what the ranks compute besides their gradients, and the prediction does not.
+        let limits: [(seconds: Double?, tolerance: Double)] = [
+            (figures.figures["modelledSeconds"], 1.1),
+            (figures.predictedSecondsPerIteration.map { $0 * Double(record.updates) }, 1.5),
+        ]
+        let seconds = figures.secondsPerIteration * Double(record.updates)
+        guard let limit = limits.first(where: { seconds > $0.tolerance * ($0.seconds ?? .infinity) })?.seconds
+        else { return nil }
+        return "this machine is too slow for the modelled time with this many workers and messages: "
+            + "\(Quantity.seconds(seconds)) instead of \(Quantity.seconds(limit)); \(Options.clock.clock) virtual is exact"
     }
 }
 

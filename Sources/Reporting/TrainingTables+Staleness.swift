@@ -23,11 +23,13 @@ extension TrainingTables {
             }
         }
         let lines = [
-            causes(staleness), String(percentiles(of: staleness).dropLast()),
+            causes(staleness), waitingForLock(staleness), String(percentiles(of: staleness).dropLast()),
             staleness.perWorker.count > 16 ? "(the first 16 workers; the JSON record has all)" : nil,
             (staleness.method == .sampled
                 ? "about one update in \(staleness.every) was timed, and the others were counted"
                 : "every update was recorded") + (staleness.clock.map { " (clock: \($0))" } ?? ""),
+            staleness.whileAllWork == true ? "only updates that were made while all workers trained count" : nil,
+            staleness.takesTurns == true ? "there were more workers than cores, so they took turns" : nil,
             shares(staleness), lostUpdates(staleness), staleness.measurementCost.map(text),
             countsMerges ? "merge delay: updates of other replicas that a replica had yet to merge" : nil,
             concurrency(staleness), neighbours(staleness), tornReads(staleness), lockWaits(staleness),
@@ -37,6 +39,8 @@ extension TrainingTables {
         return lines.joined() + "\n"
             + TerminalHistogram(counts, valueHeader: countsMerges ? "merge delay" : "tau (updates)").rendered()
             + "\n" + TerminalECDF(counts, valueHeader: "updates missed").rendered() + delays(staleness)
+            + groups(staleness.perCache, of: staleness, name: "L3")
+            + groups(staleness.perNode, of: staleness, name: "node")
     }
 
     private static func percentiles(of staleness: StalenessSummary) -> String {
@@ -65,6 +69,10 @@ extension TrainingTables {
         return "mean tau \(parts.total.text): \(parts.concurrency.text) from concurrency, "
             + "\(parts.interruption.text) from interruption"
             + (parts.interruptedUpdates > 0 ? " (\(Quantity.grouped(parts.interruptedUpdates)) updates)" : "")
+    }
+
+    private static func waitingForLock(_ staleness: StalenessSummary) -> String? {
+        staleness.waitingForLock.map { "of the mean tau, \($0.text) arose while workers waited for the lock" }
     }
 
     private static func shares(_ staleness: StalenessSummary) -> String? {
@@ -145,10 +153,30 @@ extension TrainingTables {
             + "(\(Quantity.number(least, digits: 3)) to \(Quantity.number(most, digits: 3)))"
     }
 
+    /// The staleness by cache or by node, and which of these delayed which. Empty unless there are several.
+    private static func groups(_ groups: [StalenessSummary.Group]?, of staleness: StalenessSummary, name: String)
+        -> String
+    {
+        guard let groups, groups.count > 1 else { return "" }
+        let table = RowTable<StalenessSummary.Group>([
+            .number(name) { "\($0.number)" }, .number("workers") { "\($0.ranks.count)" },
+            .number("updates") { Quantity.grouped($0.count) },
+            .number(staleness.counts == .mergeDelay ? "merge delay" : "mean tau") {
+                $0.mean.map { Quantity.number($0) } ?? "-"
+            },
+        ]).rendered(groups)
+        let matrix = groups.compactMap(\.delayedBy)
+        guard matrix.count == groups.count else { return "\n" + table }
+        let updates = groups.map { UInt64((Double($0.count) * staleness.delayedByShare).rounded()) }
+        return "\n" + table
+            + "\nrow i, column j: updates from the j-th \(name) missed per update in the i-th, on average\n"
+            + TerminalMatrix(matrix, updates: updates).rendered()
+    }
+
     /// Which workers delayed which. Empty if this was not recorded.
     private static func delays(_ staleness: StalenessSummary) -> String {
         guard let matrix = staleness.delayedBy else { return "" }
-        let covered = Double(staleness.delayedByCount ?? staleness.all.count) / Double(max(1, staleness.all.count))
+        let covered = staleness.delayedByShare
         let updates = staleness.perWorker.map { UInt64((Double($0.count) * covered).rounded()) }
         return "\nrow i, column j: updates by worker j "
             + (staleness.counts == .mergeDelay
@@ -157,4 +185,9 @@ extension TrainingTables {
             + (covered < 1 ? " over \(Quantity.grouped(staleness.delayedByCount ?? 0)) updates" : "") + "\n"
             + TerminalMatrix(matrix, updates: updates).rendered()
     }
+}
+
+extension StalenessSummary {
+    /// The share of the recorded updates that `delayedBy` covers.
+    var delayedByShare: Double { Double(delayedByCount ?? all.count) / Double(max(1, all.count)) }
 }

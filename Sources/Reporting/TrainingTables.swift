@@ -29,8 +29,9 @@ public enum TrainingTables {
             return text + Self.staleness(of: record).wrapped()
         }
         if staleness.counts == .mergeDelay { return text + mergeDelay(of: record).wrapped() }
-        var table = StalenessTable(first: record, workers: [record.settings.workers])
-        return text + "\n" + table.header + table.line([record])
+        var table = StalenessTable(
+            first: record, workers: [record.settings.workers], marksTurns: staleness.takesTurns == true)
+        return text + "\n" + table.header + table.line([record]) + StalenessRemarks.text(on: [record]).wrapped()
     }
 
     /// The lines below a table of several runs. They say how a run ended if it did not complete, and describe the

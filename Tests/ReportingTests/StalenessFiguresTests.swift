@@ -55,6 +55,15 @@ func figures(_ runs: [RunRecord]) throws -> ReportFigures {
                 """)
     }
 
+    @Test func `runs with more workers than cores have a curve of their own, also in older records`() throws {
+        var runs = [2, 4, 8].map { run("asgd", workers: $0, [UInt64($0): 8]) }
+        runs[1].staleness.takesTurns = true
+        runs[2].settings.cpus = [0, 1, 0, 1, 0, 1, 0, 1]
+        let curves = try curves(figures(runs).figure(named: "staleness-workers", at: "--figure"))
+        #expect(curves.map(\.label) == ["asgd", "asgd, more workers than cores", "N - 1"])
+        #expect(curves.map { $0.points.map(\.x) } == [[2], [4, 8], [2, 4, 8]])
+    }
+
     @Test func `the tail figure shows the share of updates above each tau, over all seeds, for each N`() throws {
         let figure = try figures([
             run("asgd", workers: 2, [0: 1, 1: 2, 5: 1]), run("asgd", workers: 2, seed: 2, [0: 4]),

@@ -72,6 +72,16 @@ func record(
             late.exchange = figures
             #expect(TrainingTables.summary(of: late).contains("is too slow for the modelled time") == isLate)
         }
+        // Without a prediction, the ranks' own modelled time tells.
+        figures.predictedSecondsPerIteration = nil
+        figures.secondsPerIteration = 1e-3
+        for (modelled, isLate) in [(1.9, false), (1.6, true)] {
+            figures.figures["modelledSeconds"] = modelled
+            late.exchange = figures
+            for text in [TrainingTables.summary(of: late), TrainingTables.notes(below: [late])] {
+                #expect(text.contains("workers and messages: 2 s instead of 1.6 s;") == isLate, "\(text)")
+            }
+        }
     }
 
     @Test func `a comparison has one line for each run, as wide as needed`() {

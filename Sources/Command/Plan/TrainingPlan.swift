@@ -20,6 +20,8 @@ struct TrainingPlan {
     /// The default algorithms that can use the given options. `staleness` runs all of them. `train` runs the one that
     /// suits the format of the data.
     private let standard: [Algorithm]
+    /// Notes on the default algorithms that `staleness` leaves out.
+    let leftOut: [String]
     /// Whether the plan is for `staleness`, which runs each algorithm with several worker counts.
     let isSweep: Bool
 
@@ -32,6 +34,11 @@ struct TrainingPlan {
             ? [Algorithm(ASGD.self), Algorithm(Hogwild.self)]
             : [Algorithm(Hogwild.self), Algorithm(GradientAggregation.self)]
         standard = all.filter { AlgorithmUse.missing([$0], given) == nil }
+        leftOut = (isSweep && given.algorithm == nil ? all : []).compactMap { algorithm in
+            AlgorithmUse.missing([algorithm], given).map {
+                "\(algorithm.name) is left out, because it cannot use \($0.facts)"
+            }
+        }
         data = try DataPlan(given, path: path)
         named = try given.algorithm.map { text throws(InputError) in
             try Algorithm.list(parsing: text)
@@ -122,13 +129,19 @@ struct TrainingPlan {
 
     // MARK: Runs
 
-    /// The runs with N `workers`: one for each algorithm and seed.
-    func jobs(on format: DataFormat, workers: Int) throws(InputError) -> [TrainingJob] {
+    /// The runs with N `workers`: one for each algorithm and seed. `epochs` can replace the usual number of
+    /// epochs, depending on the batch size.
+    func jobs(
+        on format: DataFormat, workers: Int, epochs: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
+    ) throws(InputError) -> [TrainingJob] {
         let replay = try given.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
         var jobs: [TrainingJob] = []
         for algorithm in algorithms(for: format) {
             var options = try options(of: algorithm, on: format)
             if given.batchSize == nil { options.batchSize = algorithm.facts.batchSize(among: algorithms(for: format)) }
+            let usual = Self.usualEpochs(on: format)
+            options.epochs = given.epochs ?? epochs(usual, options.batchSize)
+            if given.stepSize == nil { options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs) }
             options.replay = replay
             if given.order == nil, let order = replay?.rowOrder { options.order = order }
             if given.stepSize == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
@@ -147,6 +160,18 @@ struct TrainingPlan {
         return jobs
     }
 
+    private static func usualEpochs(on format: DataFormat) -> Int { format == .ratings ? 20 : 5 }
+
+    /// Whether algorithms in shared memory may use fewer workers than cores. They may not if an option depends on the
+    /// number of workers, or asks for their staleness.
+    func choosesWorkers() throws(InputError) -> Bool {
+        if case .explicit = try given.placementPolicy() { return false }
+        let measures =
+            given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil
+            || given.measureCost != nil
+        return given.workers == nil && given.clockKind == .native && !measures && !stepsByTheory
+    }
+
     /// Whether the step sizes come from the theorems.
     var stepsByTheory: Bool { given.stepSize == "theory" }
 
@@ -163,7 +188,7 @@ struct TrainingPlan {
                 at: "\(Options.run.stepSize) theory", "cannot be used for ratings: the book has no theorem for them")
         }
         options.given = given
-        options.epochs = given.epochs ?? (isRatings ? 20 : 5)
+        options.epochs = given.epochs ?? Self.usualEpochs(on: format)
         options.batchSize = given.batchSize ?? options.batchSize
         options.order = given.order.flatMap(RowOrder.init) ?? algorithm.facts.order(on: format)
         options.orderVariant = given.order.flatMap(OrderVariant.init)
@@ -190,6 +215,7 @@ struct TrainingPlan {
             default: .sampled(every: given.stalenessEvery)
             }
         options.needsStaleness = isSweep
+        options.countsStalenessTogether = isSweep && given.epochs == nil
         options.recordingCost = given.measureCost == nil ? .whereCheap : .always
         options.keepsUpdateLog = given.updateLog != nil
         options.recordsOrder = given.recordOrder != nil

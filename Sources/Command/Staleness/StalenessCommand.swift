@@ -40,7 +40,7 @@ struct StalenessCommand: VerbCommand {
         }
 
         let environment = console.environment(seed: plan.seeds[0])
-        let session = try TrainingSession(plan, team: WorkerTeam(placement: all.placement), workers: counts[0])
+        var session = try TrainingSession(plan, team: WorkerTeam(placement: all.placement), workers: counts[0])
         if Processes.isFollower { return try session.follow(team: WorkerTeam(placement: all.placement)) }
         if let layout = given.processes {
             if given.workers == nil {
@@ -52,13 +52,17 @@ struct StalenessCommand: VerbCommand {
             _ = try session.jobs(workers: counts.max() ?? 1, evaluators: all.placement.workers.count)
             output.note(session.processNotes(workers: counts.max() ?? 1))
         }
+        if given.clockKind == .native { session.sweep = (counts.max() ?? 1, all.placement.workers.count) }
+        output.note(plan.leftOut)
         let stop = console.stopRequest()
         var notices: Set<String> = []
         for notice in places.flatMap(\.notices) where notices.insert(notice).inserted { output.note(notice) }
         if given.clockKind == .native, let most = counts.max(), most > 1, session.rows.rowCount < 1_000 * most {
             output.note("with under 1,000 rows each, workers may barely overlap, which lowers tau")
         }
-        let display = StalenessDisplay(output, session, workers: counts)
+        let display = StalenessDisplay(
+            output, session, workers: counts,
+            marksTurns: given.clockKind == .native && places.contains { $0.placement.oversubscription > 1 })
 
         var records: [RunRecord] = []
         for (index, algorithm) in session.algorithms.enumerated() {
@@ -90,8 +94,10 @@ struct StalenessCommand: VerbCommand {
         try Interruption.endOfRuns(records, stop: stop)
     }
 
-    /// The default worker counts: 1, 2, half of the cores and all cores.
-    static func usualCounts(of cores: Int) -> [Int] { Set([1, 2, cores / 2, cores].filter { $0 > 0 }).sorted() }
+    /// The default worker counts: 1, 2, the other powers of two below the number of cores, and all cores.
+    static func usualCounts(of cores: Int) -> [Int] {
+        Array(sequence(first: 1) { 2 * $0 }.prefix { $0 < max(2, cores) }) + [max(2, cores)]
+    }
 
     /// Shows the staleness of another program's run, from its log of updates.
     private func show(log: String) throws {
@@ -139,10 +145,13 @@ private final class StalenessDisplay {
     private let isDetailed: Bool
     private let rows: any TrainingRows
     private let workers: [Int]
+    /// Whether some worker counts exceed the cores.
+    private let marksTurns: Bool
     private var table: StalenessTable?
     private var algorithm = ""
 
-    init(_ output: OutputPlan, _ session: TrainingSession, workers: [Int]) {
+    init(_ output: OutputPlan, _ session: TrainingSession, workers: [Int], marksTurns: Bool) {
+        self.marksTurns = marksTurns
         running = output.running()
         isDetailed = output.isDetailed
         rows = session.rows
@@ -154,7 +163,7 @@ private final class StalenessDisplay {
         guard let running, let first = runs.first else { return }
         let name = first.settings.algorithm
         if table == nil {
-            let made = StalenessTable(first: first, workers: workers)
+            let made = StalenessTable(first: first, workers: workers, marksTurns: marksTurns)
             table = made
             let size = "\(baseName(rows.name).printable): \(Quantity.grouped(rows.rowCount)) rows"
             running.show("\(size). tau: updates that a gradient missed".wrapped() + "\n")
@@ -167,9 +176,14 @@ private final class StalenessDisplay {
             }
             return
         }
-        if name != algorithm { running.show("\(name), batch size \(first.settings.batchSize)\n") }
+        if name != algorithm { running.show("\(name), batch size \(first.settings.batchSize)\(epochs(of: first))\n") }
         algorithm = name
         running.show(table?.line(runs) ?? "")
+    }
+
+    /// Names the number of epochs if the command has chosen it.
+    private func epochs(of run: RunRecord) -> String {
+        run.settings.options?[Options.run.epochs.facts.name] == nil ? ", \(run.settings.epochs) epochs" : ""
     }
 
     /// Shows remarks and the plot after all runs.
@@ -177,6 +191,7 @@ private final class StalenessDisplay {
         guard let running, let first = records.first else { return }
         if isDetailed { running.show("\n" + ComparisonTable(.shared, first: first).rendered(records)) }
         running.show(TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }).wrapped())
+        running.show((StalenessRemarks.text(on: records) + StalenessRemarks.stepSizes(of: records)).wrapped())
         var curves: [(name: String, values: [Int: Double])] = []
         for name in records.map(\.settings.algorithm) where !curves.contains(where: { $0.name == name }) {
             let runs = records.filter { $0.settings.algorithm == name && $0.staleness.counts == .staleness }
@@ -188,7 +203,9 @@ private final class StalenessDisplay {
         if workers.count > 1 {
             curves.append(("N - 1", Dictionary(uniqueKeysWithValues: Set(workers).map { ($0, Double($0 - 1)) })))
         }
-        let plot = TerminalPlot(curves).rendered("mean tau")
+        var drawing = TerminalPlot(curves)
+        drawing.marked = Set(records.filter(\.workersTookTurns).map(\.settings.workers))
+        let plot = drawing.rendered("mean tau")
         if !plot.isEmpty { running.show("\n" + plot) }
         if !isDetailed {
             running.show(

@@ -38,7 +38,7 @@ struct TrainCommand: VerbCommand {
         let session = try TrainingSession(plan, team: team, workers: count)
         if Processes.isFollower { return try session.follow(team: team) }
         if workers == nil, let layout = given.processes { count = try session.mostWorkers(in: layout) }
-        let jobs = try session.jobs(workers: count, evaluators: team.count)
+        let jobs = try session.jobs(workers: count, evaluators: team.count, choosesWorkers: plan.choosesWorkers())
         let stop = console.stopRequest()
         session.note(notices, jobs)
         let display = TrainingDisplay(
@@ -50,12 +50,14 @@ struct TrainCommand: VerbCommand {
         var failures: [any Error] = []
         // The first run starts even after a stop request, so that there is always a record and a model.
         for (index, job) in jobs.enumerated() where index == 0 || !stop.isRequested {
+            let own =
+                job.workers == count ? team : try WorkerTeam(placement: given.place(workers: job.workers).placement)
             let trained = try job.run(
-                in: session, team: team, stop: stop, after: records,
+                in: session, team: own, stop: stop, after: records,
                 checkpoint: session.checkpoint(environment, after: records, isList: jobs.count > 1),
                 show: display.evaluations(of: job, session.rows))
             records.append(trained.record)
-            for (worker, cpu) in zip(placement.workers, trained.record.settings.cpus)
+            for (worker, cpu) in zip(own.placement.workers, trained.record.settings.cpus)
             where cpu == nil && !workersRunElsewhere {
                 if let lost = worker.cpu, count == placement.workers.count {
                     output.note("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")

@@ -42,7 +42,7 @@ final class TrainingDisplay {
             given?.modelIn == nil
             ? "chosen from the labels; \(Options.model.objective) changes it" : "from the saved model"
         let loss = given?.objective == nil ? rows.lossName.map { "loss   \($0), \(source)\n" } : nil
-        let reader = processes.isEmpty ? "worker" : "thread"
+        let reader = processes.isEmpty && jobs.allSatisfy { $0.workerChoice == nil } ? "worker" : "thread"
         running?.show(rows.description(placement: placement, reader: reader) + (loss ?? "") + processes + "\n")
     }
 

@@ -16,13 +16,15 @@ import Training
 struct TrainingJob {
     var options: TrainingOptions
     /// N, the number of workers.
-    let workers: Int
+    var workers: Int
     /// The place of this run among all runs with N workers.
     let index: Int
     /// The path of the saved model that the run continues.
     var model: String?
     /// The theorem that determined the step size.
     var theory: RunRecord.Theory?
+    /// How the number of workers was chosen; nil if it was given, or is one for each core.
+    var workerChoice: RunRecord.WorkerChoice?
 
     /// Whether this is data-parallel SGD. Tables then show what the workers exchange instead of their staleness.
     var isDataParallel: Bool { options.algorithm.facts.isDataParallel }
@@ -58,6 +60,7 @@ struct TrainingJob {
         func completed(_ record: RunRecord) -> RunRecord {
             var record = record
             (record.modelIn, record.network, record.theory) = (model, rows.networkRecord, theory)
+            if let workerChoice { record.add(workerChoice.figure) }
             let texts = given.all.map { ($0.option.name, $0.text) }
             record.settings.options = texts.isEmpty ? nil : Dictionary(uniqueKeysWithValues: texts)
             if session.files != nil, let path = session.plan.data.path { record.train.name = path }

@@ -19,6 +19,8 @@ struct TrainingSession {
     private let start: StartingModel?
     let format: DataFormat
     private let survey: ProblemSurvey?
+    /// For `staleness` on the native clock: the largest number of workers in the sweep, and the number of cores.
+    var sweep: (workers: Int, cores: Int)?
 
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take
     /// long.
@@ -50,14 +52,20 @@ struct TrainingSession {
     }
 
     /// Returns the runs with `workers` workers, after checking each against the data. `evaluators` is the number of
-    /// threads that evaluate.
-    func jobs(workers: Int, evaluators: Int) throws -> [TrainingJob] {
+    /// threads that evaluate. With `choosesWorkers`, a trial may give an algorithm in shared memory fewer workers.
+    func jobs(workers: Int, evaluators: Int, choosesWorkers: Bool = false) throws -> [TrainingJob] {
         let (problem, priced) = (rows.problem, plan.given.asParameters)
         if let priced { try plan.given.checkNetwork(scale: Double(priced) / Double(problem.parameterCount)) }
-        let all = try plan.jobs(on: format, workers: workers)
+        let all = try plan.jobs(on: format, workers: workers) { usual, batchSize in
+            sweep.map {
+                problem.epochsForStaleness(workers: min($0.workers, $0.cores), batchSize: batchSize, usual: usual)
+            } ?? usual
+        }
+        var choice: RunRecord.WorkerChoice?
         return try all.map { job in
             var job = job
             job.options.files = files
+            job.options.mostComparedWorkers = sweep?.workers ?? 1
             job.options.isOnlyRun = all.count == 1 && !plan.isSweep
             if let start {
                 job.model = start.path
@@ -70,7 +78,16 @@ struct TrainingSession {
                 job.options.stepSize = try StepSize(nil).resolved(automatic: theory.stepSize, for: rows.name)
                 job.theory = theory
             }
-            try TrainingRun.check(problem: problem, workers: workers, evaluators: evaluators, options: job.options)
+            // All seeds of an algorithm have the same number of workers.
+            if choosesWorkers && job.index.isMultiple(of: plan.seeds.count) {
+                choice = try WorkerCountTrial.choose(for: problem, options: job.options, cores: workers) {
+                    count throws(InputError) in
+                    try plan.given.place(workers: count).placement
+                }
+            }
+            (job.workers, job.workerChoice) = (choice?.workers ?? workers, choice)
+            try TrainingRun.check(
+                problem: problem, workers: job.workers, evaluators: choice?.workers ?? evaluators, options: job.options)
             return job
         }
     }

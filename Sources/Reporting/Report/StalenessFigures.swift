@@ -7,6 +7,8 @@ extension ReportFigures {
     /// The groups, reduced to the runs that recorded tau.
     private var tauGroups: [RunGroup] { groups.compactMap { $0.filter(\.staleness.countsTau) } }
 
+    private static var turnsLabel: String { ", more workers than cores" }
+
     /// Mean tau against N, with a curve for each algorithm. Empty if no run had more than one worker.
     var stalenessByWorkers: Figure {
         let groups = tauGroups
@@ -14,27 +16,33 @@ extension ReportFigures {
         // Leaves out synchronous algorithms, whose tau is always 0, unless there are no others.
         let stale = Set(groups.filter { $0.runs.contains { $0.staleness.all.mean > 0 } }.map(\.algorithm))
         var curves: [Figure.Curve] = []
-        for first in groups where !curves.contains(where: { $0.label == first.algorithm }) {
+        var drawn: Set<String> = []
+        for first in groups where drawn.insert(first.algorithm).inserted {
             if !stale.isEmpty && !stale.contains(first.algorithm) { continue }
             let own = groups.filter { $0.algorithm == first.algorithm }.sorted { $0.workers < $1.workers }
-            let points = own.compactMap { group in
-                group.mean(\.staleness.all.mean).map { mean in
-                    let error = mean.standardError ?? group.runs[0].staleness.parts?.total.standardErrorUpdates
-                    return Figure.Point(Double(group.workers), mean.mean, error: error)
+            for tookTurns in [false, true] {
+                let points = own.filter { $0.runs[0].workersTookTurns == tookTurns }.compactMap { group in
+                    group.mean(\.staleness.all.mean).map { mean in
+                        let error = mean.standardError ?? group.runs[0].staleness.parts?.total.standardErrorUpdates
+                        return Figure.Point(Double(group.workers), mean.mean, error: error)
+                    }
                 }
+                var curve = first.curve(points, label: first.algorithm + (tookTurns ? Self.turnsLabel : ""))
+                (curve.dash, curve.hasErrorBars) = (tookTurns ? 1 : 0, true)
+                if !points.isEmpty { curves.append(curve) }
             }
-            var curve = first.curve(points, label: first.algorithm)
-            (curve.dash, curve.hasErrorBars) = (0, true)
-            curves.append(curve)
         }
         let reference = counts.map { Figure.Point(Double($0), Double($0 - 1)) }
         curves.append(Figure.Curve("N - 1", reference, color: 7, isDashed: true))
-        var axis = Figure.Axis("workers N", least: 0)
+        // Powers of two would crowd at the left end of a linear axis.
+        let isWide = counts.count <= 12 && counts.last ?? 0 >= 32 * (counts.first ?? 1)
+        var axis = isWide ? Figure.Axis("workers N", .logarithmic) : Figure.Axis("workers N", least: 0)
         axis.tics = counts.count <= 12 ? counts.map(Double.init) : []
         var figure = Figure(
             "staleness-workers", title: "Mean staleness against the number of workers",
             caption: "Error bars are ± one standard error: across seeds, or within the run if there is only one.",
-            x: axis, y: .init("mean tau (updates)", least: 0), .curves(counts.last ?? 0 > 1 ? curves : []))
+            x: axis, y: .init("mean tau (updates)", isWide ? .logarithmicFromZero : .linear, least: 0),
+            .curves(counts.last ?? 0 > 1 ? curves : []))
         figure.table = table(more: ",standardError") { staleness in
             let error = staleness.parts.map { JSONOutput.number($0.total.standardErrorUpdates) } ?? ""
             return ["\(JSONOutput.number(staleness.all.mean)),\(staleness.all.count),\(error)"]
@@ -48,7 +56,9 @@ extension ReportFigures {
         let algorithms = groups.map(\.algorithm)
         let curves = groups.map { group in
             var curve = group.curve(Self.tail(group.runs), style: .steps, label: group.algorithm)
-            (curve.dash, curve.panel) = (0, "N = \(group.workers)")
+            (curve.dash, curve.panel) = (
+                0, "N = \(group.workers)" + (group.runs[0].workersTookTurns ? Self.turnsLabel : "")
+            )
             return (group.workers, algorithms.firstIndex(of: group.algorithm) ?? 0, curve)
         }
         var figure = Figure(
@@ -142,8 +152,7 @@ extension ReportFigures {
         return known.enumerated().map { index, run in
             let (label, staleness) = run
             let rows = (staleness.delayedBy ?? []).map { $0.map { Double($0) } }
-            let count = Double(staleness.all.count)
-            let covered = Double(staleness.delayedByCount ?? staleness.all.count) / max(1, count)
+            let (count, covered) = (Double(staleness.all.count), staleness.delayedByShare)
             let means = rows.enumerated().map { rank, row in
                 let own = staleness.perWorker.indices.contains(rank) ? Double(staleness.perWorker[rank].count) : nil
                 let updates = (own ?? count / Double(rows.count)) * covered

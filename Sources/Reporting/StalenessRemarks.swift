@@ -1,0 +1,54 @@
+// Explains the figures of a staleness table that a reader could misread. Any thread may use it.
+
+internal import CommandOptions
+package import Measurement
+
+/// The lines below a table of staleness.
+package enum StalenessRemarks {
+    /// The sign behind a worker count that exceeds the cores.
+    package static let turnsMark = "*"
+
+    package static func text(on records: [RunRecord]) -> String {
+        [turns(records), ports(records)].compactMap { $0.map { $0 + "\n" } }.joined()
+    }
+
+    private static func turns(_ records: [RunRecord]) -> String? {
+        guard records.contains(where: \.workersTookTurns) else { return nil }
+        return "\(turnsMark) more workers than cores: they took turns, so this is not the tau of N cores"
+    }
+
+    /// A worker that waits for the server's port has not read the model yet, so its wait adds nothing to tau.
+    private static func ports(_ records: [RunRecord]) -> String? {
+        let limited = records.filter { record in
+            let staleness = record.staleness
+            return record.exchange?.collective == "server" && record.exchange?.droppedGradients == nil
+                && staleness.meanSecondsUnderWay != nil && record.updates > 8 * record.settings.workers
+                && staleness.all.mean < 0.75 * Double(record.settings.workers - 1)
+        }
+        guard let least = limited.map(\.settings.workers).min() else { return nil }
+        let clock = Options.clock
+        return "from N = \(least) on, the modelled server's ports limit tau, because workers queue before they read; "
+            + "\(clock.latency) 0 \(clock.bandwidth) 100000Gbps \(clock.compute) 1ms removes this limit, and "
+            + "asgd:read=asked makes them read before they queue"
+    }
+
+    /// A line on the runs of a sweep whose automatic step size was lowered; empty if there are none.
+    package static func stepSizes(of records: [RunRecord]) -> String {
+        let limited = records.filter { $0.allFigures.contains { $0.name == "stepLimit" } }
+        guard let least = limited.map(\.settings.workers).min(),
+            let last = limited.max(by: { $0.settings.workers < $1.settings.workers })
+        else { return "" }
+        return "stale gradients need smaller steps from N = \(least) on; N = \(last.settings.workers) had "
+            + "\(last.settings.stepSize)\n"
+    }
+}
+
+extension RunRecord {
+    /// Whether the run had more workers than cores. Older records show it only in the CPUs of their workers.
+    package var workersTookTurns: Bool {
+        let cpus = settings.cpus.prefix(settings.workers).compactMap(\.self)
+        let races =
+            (staleness.method == .exact || staleness.method == .sampled) && exchange?.clock ?? "native" == "native"
+        return staleness.takesTurns ?? (races && Set(cpus).count < cpus.count)
+    }
+}
