@@ -35,11 +35,10 @@ package enum StalenessRemarks {
     /// A line on the runs of a sweep whose automatic step size was lowered; empty if there are none.
     package static func stepSizes(of records: [RunRecord]) -> String {
         let limited = records.filter { $0.allFigures.contains { $0.name == "stepLimit" } }
-        guard let least = limited.map(\.settings.workers).min(),
-            let last = limited.max(by: { $0.settings.workers < $1.settings.workers })
-        else { return "" }
-        return "stale gradients need smaller steps from N = \(least) on; N = \(last.settings.workers) had "
-            + "\(last.settings.stepSize)\n"
+        guard let last = limited.max(by: { $0.settings.workers < $1.settings.workers }) else { return "" }
+        let counts = Set(limited.map(\.settings.workers)).sorted()
+        let which = counts.count == 1 ? "N = \(counts[0])" : "N = \(counts[0]) to \(last.settings.workers)"
+        return "stale gradients need smaller steps at \(which): down to \(last.settings.stepSize)\n"
     }
 }
 

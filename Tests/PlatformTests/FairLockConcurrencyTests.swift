@@ -37,8 +37,9 @@ import Testing
     @Test func `turns that were drawn for all threads are taken in order, or passed over`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 5))
         let lock = FairLock(threads: 5, turns: .never, patience: 0)
-        let first = try #require(lock.drawForAll())
-        #expect(lock.drawForAll() == nil, "the lock is no longer free")
+        let (drawn, again) = (lock.drawForAll(), lock.drawForAll())
+        let first = try #require(drawn)
+        #expect(again == nil, "the lock is no longer free")
         #expect(lock.waiting == 4)
         let shared = Unprotected()
         // One thread stands for all, so that none is absent at its turn.
@@ -54,7 +55,8 @@ import Testing
             lock.unlock()
         }
         #expect(shared.turns == [0, 1, 2, 3, 9, 9, 9, 9, 9])
-        #expect(lock.drawForAll() != nil)
+        let last = lock.drawForAll()
+        #expect(last != nil)
     }
 
     @Test func `who has released the lock does not take it again before one that waits for it`() throws {
@@ -115,7 +117,8 @@ import Testing
     @Test(.timeLimit(.minutes(20))) func `a thread that sleeps keeps its place in the queue`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         let lock = FairLock(threads: 3, turns: .never, patience: 0)
-        let (isHeld, drawn) = (Atomic(false), Atomic<UInt64>(0))
+        let isHeld = Atomic(false)
+        let drawn = Atomic<UInt64>(0)
         team.run { rank in
             if rank == 1 {
                 while !isHeld.load(ordering: .acquiring) { sched_yield() }
