@@ -28,7 +28,7 @@ import Testing
     }
 
     @Test func `ranks that all share their cores never spin`() throws {
-        let (cores, _) = try cores(beyond: 200)
+        let (cores, _) = try cores(beyond: 1_000)
         #expect(cores.spinning.allSatisfy { $0 == .never } && !cores.mostHaveOwn)
     }
 }

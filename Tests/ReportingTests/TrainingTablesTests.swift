@@ -79,7 +79,7 @@ func record(
             figures.figures["modelledSeconds"] = modelled
             late.exchange = figures
             for text in [TrainingTables.summary(of: late), TrainingTables.notes(below: [late])] {
-                #expect(text.contains("workers and messages: 2 s instead of 1.6 s;") == isLate, "\(text)")
+                #expect(text.contains("workers and messages: 2 s instead of 1.60 s;") == isLate, "\(text)")
             }
         }
     }

@@ -32,7 +32,7 @@ import Testing
         }.record
         #expect(
             record.settings.algorithmSettings == [
-                "servers": "3", "pipelined": "2", "atomic": "yes", "read": "sent", "step": "constant",
+                "servers": "3", "pipelined": "2", "atomic": "yes", "read": "sent", "step": "constant", "lock": "fifo",
             ])
         #expect(Algorithm(LocalSGD.self).values == ["period": "8", "participants": "1"])
     }
