@@ -72,6 +72,9 @@ public struct Figure: Sendable {
             self.color = color
             self.isDashed = isDashed
         }
+
+        /// The colour of the series with this index. Every eighth colour is reserved for reference curves.
+        static func color(ofSeries index: Int) -> Int { index / 7 * 8 + index % 7 }
     }
 
     /// A vertical line with a label.

@@ -171,14 +171,16 @@ extension Figure {
             script += "EOD\n"
             let color = "linecolor rgb '\(colors.curves[curve.color % colors.curves.count])'"
             let dash = "dashtype \(curve.dashes + 1)"
-            if curve.hasBand(points) {
-                let band =
-                    curve.hasErrorBars
-                    ? "1:2:3:4 with yerrorbars pointtype 0 linewidth 1.5"
-                    : curve.style == .points
-                        ? "1:2:3:4 with yerrorbars pointtype 0"
-                        : "1:3:4 with filledcurves fs transparent solid 0.2 noborder"
-                plots.append("$d\(index) using \(band) \(color) notitle")
+            if curve.hasBand(points), curve.hasErrorBars || curve.style == .points {
+                let width = curve.hasErrorBars ? " linewidth 1.5" : ""
+                plots.append("$d\(index) using 1:2:3:4 with yerrorbars pointtype 0\(width) \(color) notitle")
+            } else if curve.hasBand(points) {
+                let corners = band(around: points).map {
+                    "\($0.x / units.x) \($0.low / units.y) \($0.high / units.y)\n"
+                }
+                script += "$b\(index) << EOD\n" + corners.joined() + "EOD\n"
+                plots.append(
+                    "$b\(index) using 1:2:3 with filledcurves fs transparent solid 0.2 noborder \(color) notitle")
             }
             let style =
                 switch curve.style {

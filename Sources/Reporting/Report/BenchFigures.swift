@@ -3,12 +3,12 @@
 extension ReportFigures {
     /// The non-empty figures for `bench collectives`, `bench codecs` and `bench mailboxes`.
     var benches: [Figure] {
-        let rows = records.flatMap { $0.content.rows ?? [] }
+        let sweeps = BenchSweep.all(records)
         func rate(
             _ name: String, _ title: String, _ caption: String, ofCodecs: Bool,
             _ bytesPerSecond: (StoredRecord.BenchRow) -> Double?
         ) -> Figure {
-            let own = rows.filter { ($0.codec != nil) == ofCodecs }
+            let own = sweeps.filter { ($0.rows[0].codec != nil) == ofCodecs }
             return Self.figure(
                 name, title: title, caption: caption + " Dashed: memcpy.", y: "GB/s", own,
                 { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } })
@@ -17,11 +17,11 @@ extension ReportFigures {
             Self.figure(
                 "bench-time", title: "Time against size",
                 caption: "The median time of each collective or mailbox. Dashed: the switch model's prediction.",
-                y: "seconds", rows, { $0.seconds?.p50Seconds }, limit: \.predictedSeconds, isPrediction: true),
+                y: "seconds", sweeps, { $0.seconds?.p50Seconds }, limit: \.predictedSeconds, isPrediction: true),
             rate(
                 "bench-bandwidth", "Bandwidth against size",
-                "Bandwidth of mailboxes, and bus bandwidth of collectives as in nccl-tests.", ofCodecs: false
-            ) { $0.busBytesPerSecond ?? ($0.mailbox != nil ? $0.bytesPerSecond : nil) },
+                "Bandwidth of mailboxes, and bus bandwidth of collectives at the median time.", ofCodecs: false
+            ) { $0.mailbox != nil ? $0.bytesPerSecond : $0.medianBusBytesPerSecond },
             rate(
                 "bench-encode", "Encoding against size", "Gigabytes of floats encoded per second.", ofCodecs: true,
                 \.encodeBytesPerSecond),
@@ -31,23 +31,27 @@ extension ReportFigures {
         ].filter { !$0.isEmpty }
     }
 
-    /// A curve of `value` for each collective, codec or mailbox, and dashed curves for the limits. The limit is memcpy,
-    /// which is the same for all, or a prediction for each.
+    /// A curve of `value` for each sweep, and dashed curves for the limits. The limit is memcpy, which is the same for all
+    /// sweeps of a record, or a prediction for each.
     private static func figure(
-        _ name: String, title: String, caption: String, y: String, _ rows: [StoredRecord.BenchRow],
+        _ name: String, title: String, caption: String, y: String, _ sweeps: [BenchSweep],
         _ value: (StoredRecord.BenchRow) -> Double?, limit: (StoredRecord.BenchRow) -> Double?,
         isPrediction: Bool = false
     ) -> Figure {
-        var names: [String] = []
-        for row in rows where value(row) != nil && !names.contains(row.name) { names.append(row.name) }
-        let curves = names.enumerated().flatMap { index, name in
-            func points(_ value: (StoredRecord.BenchRow) -> Double?) -> [Figure.Point] {
-                rows.filter { $0.name == name }.compactMap { row in value(row).map { Figure.Point(row.bytes, $0) } }
-            }
-            let limits = Figure.Curve(
-                isPrediction ? name + ", predicted" : "memcpy", isPrediction || index == 0 ? points(limit) : [],
-                color: isPrediction ? index : 7, isDashed: true)
-            return [Figure.Curve(name, points(value), color: index)] + (limits.points.isEmpty ? [] : [limits])
+        let sweeps = sweeps.filter { !$0.points(value).isEmpty }
+        var files: [String] = []
+        for sweep in sweeps where !files.contains(sweep.file) { files.append(sweep.file) }
+        var curves: [Figure.Curve] = []
+        for (index, sweep) in sweeps.enumerated() {
+            let (file, color) = (files.count > 1 ? " (\(sweep.file))" : "", Figure.Curve.color(ofSeries: index))
+            curves.append(Figure.Curve(sweep.name + file, sweep.points(value), color: color))
+            let limits = sweep.points(limit)
+            guard !limits.isEmpty, isPrediction || index == 0 || sweeps[index - 1].file != sweep.file else { continue }
+            // The memcpy of one of several records has the colour of that record's first curve.
+            curves.append(
+                Figure.Curve(
+                    isPrediction ? sweep.name + file + ", predicted" : "memcpy" + file, limits,
+                    color: isPrediction || files.count > 1 ? color : 7, isDashed: true))
         }
         return Figure(
             name, title: title, caption: caption, x: .init("bytes", .logarithmic), y: .init(y, .logarithmic),
@@ -55,6 +59,42 @@ extension ReportFigures {
     }
 }
 
+/// The rows of one collective, codec or mailbox in one record, by increasing size.
+private struct BenchSweep {
+    let name: String
+    let file: String
+    var rows: [StoredRecord.BenchRow]
+
+    /// A record can have the same name twice. A row whose size does not increase begins another sweep.
+    static func all(_ records: [StoredRecord]) -> [BenchSweep] {
+        zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
+            var sweeps: [BenchSweep] = []
+            for row in record.content.rows ?? [] {
+                let alike = sweeps.indices.filter { sweeps[$0].rows[0].name == row.name }
+                if let open = alike.first(where: { index in sweeps[index].rows.allSatisfy { $0.bytes < row.bytes } }) {
+                    sweeps[open].rows.append(row)
+                } else {
+                    let name = row.name + (alike.isEmpty ? "" : " #\(alike.count + 1)")
+                    sweeps.append(BenchSweep(name: name, file: file, rows: [row]))
+                }
+            }
+            return sweeps
+        }
+    }
+
+    func points(_ value: (StoredRecord.BenchRow) -> Double?) -> [Figure.Point] {
+        rows.compactMap { row in value(row).map { Figure.Point(row.bytes, $0) } }
+    }
+}
+
 extension StoredRecord.BenchRow {
     fileprivate var name: String { codec ?? (algorithm ?? mailbox ?? "") + (workers.map { ", N = \($0)" } ?? "") }
+
+    /// The bus bandwidth at the median time. It is computed anew, because older records have it at the mean time.
+    fileprivate var medianBusBytesPerSecond: Double? {
+        guard let bus = busBytesPerSecond, let plain = algorithmBytesPerSecond, plain > 0,
+            let time = seconds?.p50Seconds, time > 0
+        else { return nil }
+        return bus / plain * bytes / time
+    }
 }

@@ -63,7 +63,7 @@ extension ReportFigures {
     }
 
     /// A table with one line per group of runs.
-    private func runsTable(_ targetLoss: Double?) -> String {
+    func runsTable(_ targetLoss: Double?) -> String {
         let target = targetLoss ?? groups.compactMap { $0.finalLoss?.mean }.max()
         let axes = [ProgressAxis.seconds, .virtualSeconds, .bytes].filter { axis in
             target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false
@@ -86,7 +86,7 @@ extension ReportFigures {
                             ? nil : group.mean { $0.staleness.all.count > 0 ? $0.staleness.all.mean : nil }),
                 group.mean(\.updatesPerSecond)?.text { Quantity.count($0, digits: min(3, $1)) } ?? "-",
             ]
-            for axis in axes { row.append(target.flatMap { group.untilLoss($0, axis)?.text(axis.text) } ?? "-") }
+            for axis in axes { row.append(target.flatMap { group.text(untilLoss: $0, axis) } ?? "-") }
             return isComplete ? row : row + [group.endings]
         }
         let note = target.map { " The target is a loss of \(Quantity.number($0))." } ?? ""

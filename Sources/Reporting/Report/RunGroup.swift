@@ -39,10 +39,10 @@ enum ProgressAxis: String, CaseIterable {
 
 typealias Estimate = RunSummary.Figure
 
-/// Runs with the same algorithm, codec, number of workers and network, but different seeds.
+/// Runs that differ only in their seeds.
 struct RunGroup {
-    /// The algorithm and its codec, without N. The network and the file name are added if groups would otherwise have
-    /// equal names.
+    /// The algorithm and its codec, without N. The network, other settings and the file name are added if they differ
+    /// between groups.
     let algorithm: String
     let workers: Int
     /// Each algorithm has a colour, and each N a dash pattern.
@@ -57,18 +57,18 @@ struct RunGroup {
     /// Two files may have a run with the same settings and the same seed. Such runs do not count as repetitions, and
     /// each file gets a group of its own.
     static func all(_ records: [StoredRecord]) -> [RunGroup] {
-        let runs = records.flatMap { record in record.runs.map { (run: $0, file: record.path) } }
-        let networks = Set(runs.compactMap(\.run.network))
-        func name(_ run: RunRecord) -> String {
-            run.algorithmLabel + (networks.count > 1 ? run.network.map { ", " + $0 } ?? "" : "")
+        let runs = records.flatMap(\.runs)
+        let files = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, name in
+            record.runs.map { _ in name }
         }
-        let bySeed = Dictionary(grouping: runs) { "\(name($0.run)) \($0.run.settings.workers) \($0.run.settings.seed)" }
-        let repeated = Set(bySeed.values.filter { Set($0.map(\.file)).count > 1 }.map { name($0[0].run) })
+        let series = seriesNames(of: runs, records.flatMap(RunSettings.all))
+        let bySeed = Dictionary(grouping: runs.indices) {
+            "\(series[$0]) \(runs[$0].settings.workers) \(runs[$0].settings.seed)"
+        }
+        let repeated = Set(bySeed.values.filter { Set($0.map { files[$0] }).count > 1 }.map { series[$0[0]] })
         var (groups, names, counts) = ([RunGroup](), [String](), [Int]())
-        for (run, file) in runs {
-            let base = name(run)
-            let algorithm =
-                repeated.contains(base) ? "\(base) (\(file.split(separator: "/").last.map(String.init) ?? file))" : base
+        for (number, run) in runs.enumerated() {
+            let algorithm = series[number] + (repeated.contains(series[number]) ? " (\(files[number]))" : "")
             let workers = run.settings.workers
             if let index = groups.firstIndex(where: { $0.algorithm == algorithm && $0.workers == workers }) {
                 groups[index].runs.append(run)
@@ -77,11 +77,24 @@ struct RunGroup {
             let place = Self.place(of: algorithm, in: &names)
             groups.append(
                 RunGroup(
-                    algorithm: algorithm, workers: workers,
-                    // Every eighth colour is reserved for reference curves.
-                    color: place / 7 * 8 + place % 7, dash: Self.place(of: workers, in: &counts), runs: [run]))
+                    algorithm: algorithm, workers: workers, color: Figure.Curve.color(ofSeries: place),
+                    dash: Self.place(of: workers, in: &counts), runs: [run]))
         }
         return groups
+    }
+
+    /// The name of each run's series: its algorithm, and the settings that differ between runs.
+    private static func seriesNames(of runs: [RunRecord], _ settings: [RunSettings]) -> [String] {
+        let exact = runs.map { $0.network { "\($0) s" } }
+        let rounded = runs.map { $0.network(Quantity.seconds) }
+        let networks = Set(rounded).count == Set(exact).count ? rounded : exact
+        let showsNetwork = Set(networks.compactMap(\.self)).count > 1
+        let peers = Dictionary(grouping: runs.indices) { "\(runs[$0].algorithmLabel) \(runs[$0].settings.workers)" }
+        let shown = RunSettings.distinguishing(settings, peers: Array(peers.values))
+        return runs.indices.map { index in
+            let network = showsNetwork ? networks[index].map { ", " + $0 } : nil
+            return runs[index].algorithmLabel + (network ?? "") + settings[index].text(of: shown)
+        }
     }
 
     /// The index of `value` in `values`. A new value is appended.
@@ -108,10 +121,16 @@ struct RunGroup {
     /// The mean of `figure` over the runs. There is a point for each evaluation that all runs have. The error range is
     /// ± one standard error.
     func curvePoints(_ axis: ProgressAxis, _ figure: (TrainingPoint) -> Double?) -> [Figure.Point] {
-        let count = runs.map(\.points.count).min() ?? 0
+        var points = runs.map(\.points)
+        // The default schedule of evaluations depends on measured times, so it can differ between seeds.
+        if Set(runs.map(\.epochsPerEvaluation)).count > 1 {
+            let epochs = points.map { Set($0.map(\.epoch)) }
+            points = points.map { $0.filter { point in epochs.allSatisfy { $0.contains(point.epoch) } } }
+        }
+        let count = points.map(\.count).min() ?? 0
         return (0..<count).compactMap { index in
-            let places = runs.compactMap { axis.value($0.points[index], of: $0) }
-            let heights = runs.compactMap { figure($0.points[index]) }.filter(\.isFinite)
+            let places = zip(runs, points).compactMap { axis.value($1[index], of: $0) }
+            let heights = points.compactMap { figure($0[index]) }.filter(\.isFinite)
             guard places.count == runs.count, heights.count == runs.count else { return nil }
             let height = Estimate(heights)
             return Figure.Point(Double.mean(of: places), height.mean, error: height.standardError)
@@ -129,6 +148,14 @@ struct RunGroup {
         mean { run in run.points.first { $0.loss <= loss }.flatMap { axis.value($0, of: run) } }
     }
 
+    /// `untilLoss` for a table. It says how many runs reached the loss, unless all did.
+    func text(untilLoss loss: Double, _ axis: ProgressAxis) -> String? {
+        let reached = runs.count { $0.points.contains { $0.loss <= loss } }
+        return untilLoss(loss, axis).map {
+            $0.text(axis.text) + (reached < runs.count ? " (\(reached) of \(runs.count))" : "")
+        }
+    }
+
     var finalLoss: Estimate? { mean { $0.points[$0.keptPoint].loss } }
     /// The different ways in which the runs ended, separated by commas.
     var endings: String { Set(runs.map(\.status.rawValue)).sorted().joined(separator: ", ") }
@@ -138,9 +165,9 @@ extension RunRecord {
     /// The algorithm with its settings, and the codec.
     var algorithmLabel: String { settings.algorithm + (exchange?.codec.map { " " + $0 } ?? "") }
 
-    fileprivate var network: String? {
+    fileprivate func network(_ seconds: (Double) -> String) -> String? {
         if let file = exchange?.networkFile { return file }
         guard let latency = exchange?.latencySeconds, let transfer = exchange?.secondsPerMegabyte else { return nil }
-        return "\(Quantity.seconds(latency)) + \(Quantity.seconds(transfer))/MB"
+        return "\(seconds(latency)) + \(seconds(transfer))/MB"
     }
 }

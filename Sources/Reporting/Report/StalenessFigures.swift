@@ -73,9 +73,11 @@ extension ReportFigures {
     /// A CSV with the columns `algorithm,workers,seed,tau,count` and `more`. For each run, `lines` returns its lines,
     /// without the first three fields.
     private func table(more: String = "", lines: (StalenessSummary) -> [String]) -> String {
-        tauGroups.flatMap(\.runs).reduce(into: "algorithm,workers,seed,tau,count\(more)\n") { text, run in
-            let head = "\(run.algorithmLabel.withoutFormula.quotedField),\(run.settings.workers),\(run.settings.seed)"
-            for line in lines(run.staleness) { text += "\(head),\(line)\n" }
+        tauGroups.reduce(into: "algorithm,workers,seed,tau,count\(more)\n") { text, group in
+            for run in group.runs {
+                let head = "\(group.algorithm.withoutFormula.quotedField),\(group.workers),\(run.settings.seed)"
+                for line in lines(run.staleness) { text += "\(head),\(line)\n" }
+            }
         }
     }
 

@@ -18,6 +18,7 @@ public struct StoredRecord: Decodable, Sendable {
         let workers: Int?
         let bytes: Double
         let seconds: Times?
+        let algorithmBytesPerSecond: Double?
         let busBytesPerSecond: Double?
         let bytesPerSecond: Double?
         let copyBytesPerSecond: Double?
@@ -119,6 +120,16 @@ public struct StoredRecord: Decodable, Sendable {
             throw InputError(at: name, found: fault.found, expected: fault.expected ?? expected)
         }
         self.path = name
+    }
+
+    /// A different name for each record: the name of its file, or its path if another file has the same name.
+    static func shortNames(of records: [StoredRecord]) -> [String] {
+        let paths = records.map(\.path)
+        let names = paths.map { $0.split(separator: "/").last.map(String.init) ?? $0 }
+        return paths.indices.map { index in
+            if names.count(where: { $0 == names[index] }) == 1 { return names[index] }
+            return paths[index] + (paths.count { $0 == paths[index] } == 1 ? "" : " #\(index + 1)")
+        }
     }
 
     /// Larger files are not read. No record is that large.

@@ -8,18 +8,26 @@ extension ReportFigures {
         let hasTest = groups.first?.runs.first?.test != nil
         let curves = groups.map { $0.curve($0.curvePoints(axis, \.loss)) }
         var y = Figure.Axis(hasTest ? "test loss" : "loss")
-        // The loss of the untrained model would squeeze the differences between the curves into a thin band.
-        let trained = curves.flatMap { $0.points.dropFirst() }.map(\.y).filter(\.isFinite)
-        if curves.count > 1, let low = trained.min(), let high = trained.max(), high - low > 1e-4 * high,
-            curves.contains(where: { ($0.points.first?.y ?? 0) > 2 * high - low })
-        {
-            y.most = high + 0.2 * (high - low)
-        }
+        y.most = Self.top(of: curves)
         return Figure(
             "loss-" + axis.rawValue, title: "Loss against " + axis.names.label,
             caption: "The mean loss on the \(hasTest ? "test" : "training") rows" + seedsNote
                 + (y.most == nil ? "" : " The initial loss is above the plot."),
             x: .init(axis.names.label, least: 0), y: y, .curves(curves))
+    }
+
+    /// The upper end of an axis that leaves out the initial loss; nil to show whole curves.
+    ///
+    /// The initial loss can squeeze the differences between curves into a thin strip. It is left out only if that cuts
+    /// no more than the first tenth of any curve. All later points and their bands stay inside the frame.
+    private static func top(of curves: [Figure.Curve]) -> Double? {
+        let drawn = curves.map(\.points).filter { $0.count > 1 }
+        let trained = drawn.flatMap { $0.dropFirst() }
+        guard drawn.count > 1, drawn.allSatisfy({ 10 * $0[1].x <= $0[$0.count - 1].x }),
+            let low = trained.map({ $0.low ?? $0.y }).min(), let high = trained.map({ $0.high ?? $0.y }).max(),
+            high - low > 1e-4 * high, drawn.contains(where: { $0[0].y > 2 * high - low })
+        else { return nil }
+        return high + 0.2 * (high - low)
     }
 
     /// The distance between the workers' models.
