@@ -15,8 +15,8 @@ struct BenchCollectivesCommand: VerbCommand {
     static let configuration = described(
         "Time AllReduce and other collectives between real threads or on the modelled network.",
         more: """
-            algbw is size / time. busbw is the bus bandwidth of nccl-tests, the least that each worker must move per \
-            second: algbw * 2 (N - 1) / N for AllReduce. --algorithm takes \(SweptCollective.names). Default: every \
+            algbw is size / median time. busbw is the bus bandwidth of nccl-tests, the least that each worker must move \
+            per second: algbw * 2 (N - 1) / N for AllReduce. --algorithm takes \(SweptCollective.names). Default: every \
             AllReduce algorithm; with --clock mpi, ring-allreduce and mpi-allreduce.
             """)
 
@@ -67,6 +67,7 @@ struct BenchCollectivesCommand: VerbCommand {
         if Processes.isFollower { return }
         line.clear()
         running?.show(output.isDetailed ? table.rest : CollectiveRow.outline(rows))
+        running?.show(CollectiveRow.warnings(rows, isSteady: given.clockKind != .virtual && !straggler.isDrawn))
         if let pingPong { running?.show("ping-pong: a round trip of 8 bytes takes \(Quantity.seconds(pingPong))\n") }
         for fit in fits { running?.show((output.isDetailed ? fit.line : fit.line.wrapped()) + "\n") }
         running?.show(CollectiveRow.againstLibrary(rows).wrapped())

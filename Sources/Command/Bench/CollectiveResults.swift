@@ -8,8 +8,9 @@ import SwitchModel
 
 extension CollectiveRow: BenchRow {
     private var busFactor: Double { algorithm.busFactor(workers: workers) }
-    private var bytesPerSecond: Double { Double(bytes) / seconds.meanSeconds }
-    private var medianBytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
+    /// algbw and busbw of all tables and records. They use the median, which interrupted iterations do not change.
+    private var bytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
+    private var busBytesPerSecond: Double { bytesPerSecond * busFactor }
     private var p50OverPredicted: Double? { predictedSeconds.flatMap { $0 > 0 ? seconds.p50Seconds / $0 : nil } }
     private var lateP50Seconds: Double? { lateSeconds.isEmpty ? nil : Samples(lateSeconds).p50Seconds }
 
@@ -26,7 +27,7 @@ extension CollectiveRow: BenchRow {
         [
             "algorithm": algorithm, "workers": workers, "bytes": bytes, "count": bytes / 4, "iterations": iterations,
             "seconds": seconds, "algorithmBytesPerSecond": bytesPerSecond,
-            "busBytesPerSecond": bytesPerSecond * busFactor, "wrong": wrong, "copyBytesPerSecond": copyBytesPerSecond,
+            "busBytesPerSecond": busBytesPerSecond, "wrong": wrong, "copyBytesPerSecond": copyBytesPerSecond,
             "predictedSeconds": predictedSeconds, "p50OverPredicted": p50OverPredicted,
             "lateP50Seconds": lateP50Seconds, "lateMaximumSeconds": lateSeconds.max(),
         ]
@@ -48,9 +49,9 @@ extension CollectiveRow: BenchRow {
         return [
             .text("algorithm", width: algorithms.map(\.name.count).max() ?? 0) { $0.algorithm.name },
             .number("size", unit: "B") { "\($0.bytes)" }, .number("count", width: 8) { "\($0.bytes / 4)" },
-            time("time", unit: "us") { $0.seconds.meanSeconds },
+            time("mean", unit: "us") { $0.seconds.meanSeconds },
             .number("algbw", unit: "GB/s") { gigabytes($0.bytesPerSecond) },
-            .number("busbw", unit: "GB/s") { gigabytes($0.bytesPerSecond * $0.busFactor) }, wrongField,
+            .number("busbw", unit: "GB/s") { gigabytes($0.busBytesPerSecond) }, wrongField,
             time("min") { $0.seconds.minimumSeconds }, time("p50") { $0.seconds.p50Seconds },
             time("p99") { $0.seconds.p99Seconds },
         ]
@@ -83,8 +84,7 @@ extension CollectiveRow: BenchRow {
     /// If the mean is more than this many times the median, some iterations were interrupted.
     private static let disturbance = 1.5
 
-    /// The short output: median times by size, the average bus bandwidth, and a warning if other programs disturbed the
-    /// measurement. The rows of each collective are adjacent.
+    /// The short output: median times by size, and the average bus bandwidth. The rows of each collective are adjacent.
     static func outline(_ rows: [Self]) -> String {
         var collectives: [[Self]] = []
         for row in rows {
@@ -109,8 +109,8 @@ extension CollectiveRow: BenchRow {
             [
                 .number("size") { Quantity.bytes($0.bytes) },
                 .number("time") { Quantity.seconds($0.seconds.p50Seconds) },
-                .number("algbw", unit: "GB/s") { gigabytes($0.medianBytesPerSecond) },
-                .number("busbw", unit: "GB/s") { gigabytes($0.medianBytesPerSecond * $0.busFactor) }, last,
+                .number("algbw", unit: "GB/s") { gigabytes($0.bytesPerSecond) },
+                .number("busbw", unit: "GB/s") { gigabytes($0.busBytesPerSecond) }, last,
             ])
     }
 
@@ -130,7 +130,7 @@ extension CollectiveRow: BenchRow {
 
     /// The mean bus bandwidth over all sizes, as in nccl-tests.
     private static func average(_ rows: [Self]) -> Double {
-        let rates = rows.map { $0.medianBytesPerSecond * $0.busFactor }.filter(\.isFinite)
+        let rates = rows.map(\.busBytesPerSecond).filter(\.isFinite)
         return rates.reduce(0, +) / Double(max(1, rates.count))
     }
 
@@ -144,16 +144,22 @@ extension CollectiveRow: BenchRow {
                     : "times are medians; busbw is the average bus bandwidth over all sizes. "
                         + "Highest: \(best[0].algorithm.name), \(rate) GB/s")
         }
-        let rows = collectives.flatMap(\.self)
+        return notes
+    }
+
+    /// Lines on wrong results and on other programs that disturbed the measurement; empty if there is nothing to say.
+    /// `isSteady` says that iterations of one size should take equally long in real time.
+    static func warnings(_ rows: [Self], isSteady: Bool) -> String {
+        var notes: [String] = []
         let disturbed = rows.count { $0.seconds.meanSeconds > disturbance * $0.seconds.p50Seconds }
-        if disturbed > 0 {
+        if isSteady && disturbed > 0 {
             notes.append(
                 "the machine is busy: in \(disturbed) of \(rows.count) rows the mean is more than "
                     + "\(Quantity.plain(disturbance)) times the median. Repeat the measurement when it is idle")
         }
         let wrong = rows.reduce(0) { $0 + ($1.wrong ?? 0) }
         if wrong > 0 { notes.append("\(Quantity.grouped(wrong)) elements of the results are wrong") }
-        return notes
+        return notes.map { $0.wrapped() + "\n" }.joined()
     }
 }
 

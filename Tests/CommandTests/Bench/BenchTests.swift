@@ -114,8 +114,23 @@ struct BenchTests {
         let record = try collectives("--workers 3 --placement none -b 4 -e 4K -f 32 -n 5 -w 1")
         #expect(record.rows.count == 8 * 3 && record.rows.allSatisfy { $0.wrong == 0 && $0.predictedSeconds == nil })
         for row in record.rows {
-            #expect(abs(row.algorithmBytesPerSecond * row.seconds.meanSeconds / Double(row.bytes) - 1) < 1e-9)
+            #expect(abs(row.algorithmBytesPerSecond * row.seconds.p50Seconds / Double(row.bytes) - 1) < 1e-9)
         }
+    }
+
+    /// The stragglers make the mean time differ from the median.
+    @Test(arguments: ["", " --details"])
+    func `tables and record have one bus bandwidth, and stragglers are no busy machine`(details: String) throws {
+        let options =
+            "--clock virtual --workers 4 -b 1M -e 1M --algorithm ring-allreduce --compute 10ms --straggler lognormal:2"
+        let row = try collectives(options).rows[0]
+        #expect(row.seconds.meanSeconds > 1.5 * row.seconds.p50Seconds)
+        let expected = 1.5 * 1_048_576 / row.seconds.p50Seconds
+        #expect(abs(row.busBytesPerSecond / expected - 1) < 1e-12)
+        let output = try Workspace().relaxed("bench collectives " + options + details).output
+        let words = output.split(separator: "\n")[2].split(separator: " ")
+        let printed = try #require(Double(words[5]))
+        #expect(abs(1e9 * printed / expected - 1) < 0.01 && !output.contains("busy"), "\(output)")
     }
 
     @Test func `a factor between sizes may be as large as a number can be`() throws {
