@@ -60,6 +60,7 @@ import Testing
     }
 
     private func expect(_ found: [[Float]], _ expected: Models) {
+        #expect(found.map(\.count) == expected.map(\.count))
         for (a, b) in zip(found.joined(), expected.joined()) { #expect(abs(Double(a) - b) < 5e-5) }
     }
 

@@ -92,6 +92,7 @@ extension GossipTests {
     }
 
     func expect(_ found: [[Float]], _ expected: Models, _ what: String) {
+        #expect(found.map(\.count) == expected.map(\.count), "\(what)")
         for (a, b) in zip(found.joined(), expected.joined()) {
             #expect(abs(Double(a) - b) < 5e-5 * max(1, abs(b)), "\(what)")
         }
