@@ -20,6 +20,9 @@ struct EndingTests {
         let process = try workspace.process(
             "train data\(algorithm.contains("--workers") ? "" : " --workers 2") --algorithm \(algorithm)\(others) --epochs 100000000 --max-seconds 60 --json record.json"
                 + (others.isEmpty ? " --model-out model.txt" : ""))
+        // Under `nohup` the command would inherit SIGHUP as ignored, and rightly keep ignoring it.
+        process.arguments = ["--default-signal=HUP", Workspace.command.path] + (process.arguments ?? [])
+        process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
         // This line is printed once the handlers are in place.
         try process.run(until: "read in", then: signal, times: times)
         #expect(process.terminationReason == .exit && Int(process.terminationStatus) == code)
