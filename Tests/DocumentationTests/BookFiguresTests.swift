@@ -33,7 +33,7 @@ import Testing
         for name in drawn {
             let kept = try Data(contentsOf: Self.catalog.appendingPathComponent("Resources/" + name))
             #expect(try Data(contentsOf: scratch.appendingPathComponent(name)) == kept, "\(name)")
-            #expect(article.contains("](\(name.dropLast(4)))"), "\(name)")
+            #expect(article.contains("](Resources/\(name))"), "\(name)")
         }
     }
 

@@ -17,6 +17,16 @@ import Training
         }
     }
 
+    @Test func `the articles are plain Markdown, and their links and figures lead to files`() throws {
+        for (name, article) in try Catalog.documents() where name != "README" {
+            #expect(!article.contains("<doc:"), "\(name)")
+            for link in article.matches(of: /\]\(([^)#: ]+)[#)]/) {
+                let file = Catalog.folder.appendingPathComponent(String(link.1))
+                #expect(FileManager.default.fileExists(atPath: file.path), "\(name): \(link.1)")
+            }
+        }
+    }
+
     @Test func `the table of modules is that of the folder Sources`() throws {
         let article = try #require(try Catalog.documents()["Architecture"])
         let section = try #require(article.range(of: "## Modules"))
