@@ -88,8 +88,7 @@ import Testing
         (summary.shareReadToWrite, summary.shareTogether, summary.clock) = (0.5, 0.75, "monotonic clock")
         (summary.lostUpdateRate, summary.lostUpdateSamples) = (0.25, 13)
         summary.measurementCost = MeasurementCost(secondsWith: [4, 2, 8], secondsWithout: [3, 3, 4])
-        // Records do not store `estimatedParts`.
-        #expect(propertiesWithoutValue(summary) == ["estimatedParts"])
+        // `RecordKeysTests` makes sure that no property is left out.
         let json = try JSONEncoder().encode(summary)
         #expect(try JSONDecoder().decode(StalenessSummary.self, from: json) == summary)
     }
