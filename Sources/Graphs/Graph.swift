@@ -159,15 +159,30 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
     /// Makes the graph for N workers.
     public func make(workers: Int, seed: UInt64 = 1, at place: String = "topology") throws(InputError) -> any Graph {
         guard workers >= 1 else { throw InputError(at: place, found: "\(workers) workers", expected: "at least 1") }
+        var named = try namedSettings(at: place)
+        let graph = try type.init(&named, workers: workers, seed: seed)
+        try named.finish()
+        return graph
+    }
+
+    /// Makes the graph if the user has not chosen N. A file sets N, up to `most`. Other graphs get `usual` workers.
+    package func make(usualWorkers usual: Int, most: Int, seed: UInt64, at place: String) throws(InputError)
+        -> any Graph
+    {
+        guard type == FileGraph.self else { return try make(workers: usual, seed: seed, at: place) }
+        var named = try namedSettings(at: place)
+        let graph = try FileGraph(&named, workers: 1...most, usual: usual)
+        try named.finish()
+        return graph
+    }
+
+    private func namedSettings(at place: String) throws(InputError) -> NamedSettings {
         var separated = settings.replacing("+", with: ",")
         if facts.name == FileGraph.facts.name {
             // A path may contain `+`, so it is not changed.
             separated = settings.hasPrefix("path=") || settings.isEmpty ? settings : "path=" + settings
         }
-        var named = try NamedSettings(name: facts.name, settings: separated, at: place)
-        let graph = try type.init(&named, workers: workers, seed: seed)
-        try named.finish()
-        return graph
+        return try NamedSettings(name: facts.name, settings: separated, at: place)
     }
 }
 

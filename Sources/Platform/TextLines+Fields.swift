@@ -33,27 +33,20 @@ extension TextLines {
 
     /// The rows with the wanted columns only, in the order of `columns`, which lists the possible names of each.
     ///
-    /// If no header names the first two columns, the rows stay as they are. Further columns are optional. If one is not
-    /// named, the remaining numbers of the row take its place.
+    /// If no header names the first two columns, the rows stay as they are. Further columns are optional
+    /// (`TableColumns`).
     package func rows(columns: [[String]]) -> some Sequence<Row> {
-        let headers = lines[..<(rows.first { _ in true }?.line ?? 0)].suffix(10).map {
-            fields(of: $0).map { $0.lowercased() }
-        }
-        let places = headers.map { names in columns.map { names.firstIndex(where: $0.contains) } }
-            .last { !$0.prefix(2).contains(nil) }?.compactMap(\.self)
-        return rows.lazy.map { row in
-            guard let places, places.allSatisfy(row.fields.indices.contains) else { return row }
-            let others = row.fields.indices.dropFirst(places.min()!).filter {
-                places.count < columns.count && !places.contains($0) && row.fields[$0].contains(where: \.isNumber)
-            }
-            return Row(line: row.line, fields: (places + others).map { row.fields[$0] })
-        }
+        let header = TableColumns(of: self, named: columns)
+        return rows.lazy.map { header?.chosen(from: $0) ?? $0 }
     }
 
     /// The fields of a line, split as in `rows`.
-    public func fields(of line: Substring) -> [String] {
+    public func fields(of line: Substring) -> [String] { fields(of: line, keepsGaps: false) }
+
+    /// With `keepsGaps`, empty fields between commas always count, so that the others stay below their names.
+    func fields(of line: Substring, keepsGaps: Bool) -> [String] {
         let isPlain = line.utf8.allSatisfy { $0 &- 48 < 10 || $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ".") }
-        if isPlain { return line.split(separator: ",").map(String.init) }
+        if isPlain && !keepsGaps { return line.split(separator: ",").map(String.init) }
         var content = line
         // `#DIV/0!` stands for a number that a spreadsheet could not compute, and is no comment.
         if let mark = line.firstIndex(of: "#"), !Self.isMissingNumber(line[mark...].prefix { !",;\t".contains($0) }) {

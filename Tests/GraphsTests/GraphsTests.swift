@@ -301,7 +301,7 @@ import Testing
         let mixing = try Mixing(read("0,1,0.5\n1,2,0.25\n2,3,0.5\n"))
         #expect(mixing.matrix().rows[1] == [0.5, 0.25, 0.25, 0])
         for (text, words) in [
-            ("0,1\n0,4\n", "edges:2"), ("0,0\n", "edges:1"), ("0,1\n1,0\n", "each edge once"), ("0/1\n", "edges:1"),
+            ("0,1\n0,4\n", "edges:2"), ("0,0\n", "edges:1"), ("0,1\n0,1\n", "each edge once"), ("0/1\n", "edges:1"),
             ("0,1,2\n", "at most 1"), ("0,1,0.5\n1,2\n", "all lines or in none"), ("0,1,0.7\n0,2,0.7\n", "rank 0"),
             ("0,1,nan\n", "edges:1"), ("0,1,0.1,2\n", "edges:1"),
         ] {

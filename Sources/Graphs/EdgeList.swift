@@ -1,0 +1,191 @@
+// Parses lists of edges, as people and graph tools write them. Any thread may use it.
+
+internal import Platform
+
+/// The edges of a file, with the numbers that the file gives its nodes.
+struct EdgeList {
+    struct Edge {
+        /// The index of the line, counted from 0.
+        let line: Int
+        let from: Int
+        let to: Int
+        let isOneWay: Bool
+        let weight: Double?
+    }
+
+    /// Each edge once, even if the file lists it in both directions.
+    private(set) var edges: [Edge] = []
+    /// The numbers of the nodes. The first one is rank 0.
+    private(set) var nodes = 0..<0
+    /// Notes for the user on how the file was read, a sentence each.
+    private(set) var notes: [String] = []
+    private let text: TextLines
+
+    private static let columns = [
+        ["from", "source", "src", "u", "i", "node1", "fromnodeid", "sender"],
+        ["to", "target", "dst", "dest", "destination", "v", "j", "node2", "tonodeid", "receiver"],
+        ["weight", "weights", "w", "wij", "mixingweight", "edgeweight"],
+    ]
+    private static let numbers = 0..<Int(Int32.max)
+    private static let form = "one edge per line, such as 0,1"
+
+    /// `workers` is used only to decide whether a first line of two numbers is an edge.
+    init(_ text: TextLines, workers: Int) throws(InputError) {
+        self.text = text
+        if let format = GraphFileFormat.name(of: text) {
+            throw InputError(
+                at: text.name, found: "a graph in the format \(format)",
+                expected: "\(Self.form), as NetworkX's write_edgelist writes it")
+        }
+        let table = TextLines(text.lines.map(Self.withoutAttributes).joined(separator: "\n"), name: text.name)
+        let columns = TableColumns(of: table, named: Self.columns, acceptsOtherNames: true)
+        var rows = Array(table.rows)
+        if GraphFileFormat.isMatrix(rows, hasHeader: columns != nil) {
+            throw InputError(
+                at: text.name, found: "a matrix of \(rows.count) lines",
+                expected: "\(Self.form), or 0,1,0.25 with a weight")
+        }
+        // The number of nodes may have a line of its own, and the number of edges another one.
+        var counts = rows.prefix(2).prefix { $0.fields.count == 1 && Self.number($0.fields[0]) != nil }
+            .compactMap { Self.number($0.fields[0]) }
+        rows.removeFirst(counts.count)
+        if counts.isEmpty, columns == nil, let both = try countsInFirstRow(of: rows, workers: workers) {
+            counts = both
+            notes.append("line \(rows.removeFirst().line + 1) is read as the numbers of nodes and edges")
+        }
+        for row in rows { edges.append(try edge(row, fields: (columns?.chosen(from: row) ?? row).fields)) }
+        try mergeDirections()
+        if counts.count == 2, counts[1] != rows.count, counts[1] != edges.count {
+            throw InputError(
+                at: text.name, found: "\(edges.count) edges", expected: "\(counts[1]), as the file says at its top")
+        }
+        try findNodes(count: counts.first)
+        if columns == nil, let first = rows.first, first.fields.count == 3, edges[0].weight != nil,
+            table.lines[..<first.line].contains(where: { $0.first?.isLetter ?? false })
+        {
+            notes.append("the text above the edges is read as a title, and the third column as mixing weights")
+        }
+        if let unused = columns?.unused, !unused.isEmpty, edges.first?.weight == nil {
+            notes.append(
+                "left out: \(unused.prefix(5).map { TextLines.shown($0) }.joined(separator: ", ")); "
+                    + "only a column named weight sets mixing weights")
+        }
+    }
+
+    func refusal(_ line: Int, _ expected: String) -> InputError {
+        InputError(at: text.place(line), found: TextLines.shown(text.lines[line]), expected: expected)
+    }
+
+    private static func number(_ field: String) -> Int? {
+        Int(whole: field).flatMap { numbers.contains($0) ? $0 : nil }
+    }
+
+    // MARK: Lines
+
+    /// The attributes that NetworkX writes after an edge, from the opening brace on.
+    private static func attributes(of line: Substring) -> Substring? {
+        line.firstIndex { $0 == "{" || $0 == "#" }.flatMap { line[$0] == "{" ? line[$0...] : nil }
+    }
+
+    /// The line without attributes. A comment that begins with `%` becomes an empty line.
+    private static func withoutAttributes(_ line: Substring) -> Substring {
+        line.first == "%" ? "" : line[..<(attributes(of: line)?.startIndex ?? line.endIndex)]
+    }
+
+    /// The value of the attribute `weight`. With NumPy 2, it is written as `np.float64(0.5)`.
+    private static func weight(in attributes: Substring) -> String? {
+        guard let key = attributes.firstRange(of: "'weight':") ?? attributes.firstRange(of: "\"weight\":") else {
+            return nil
+        }
+        let value = attributes[key.upperBound...].prefix { !",})".contains($0) }
+        return String(value.split(separator: "(").last ?? "").filter { !" '\"".contains($0) }
+    }
+
+    private func edge(_ row: TextLines.Row, fields: [String]) throws(InputError) -> Edge {
+        let isOneWay = fields.contains { $0.contains(">") }
+        var words =
+            isOneWay ? row.fields.joined(separator: " ").split { $0 == ">" || $0 == " " }.map(String.init) : fields
+        if let attributes = Self.attributes(of: text.lines[row.line]) {
+            guard attributes.contains("}") else { throw refusal(row.line, "attributes that end with }") }
+            if let weight = Self.weight(in: attributes) { words.append(weight) }
+        }
+        guard words.count == 2 || words.count == 3 && !isOneWay, let from = Self.number(words[0]),
+            let to = Self.number(words[1])
+        else {
+            throw refusal(row.line, "two ranks and an optional weight, such as 0,1 or 0>1")
+        }
+        guard from != to else { throw refusal(row.line, "two different ranks") }
+        let weight = words.count == 3 ? Double(words[2]) : nil
+        if words.count == 3, !(weight.map { $0 > 0 && $0 <= 1 } ?? false) {
+            throw refusal(row.line, "a mixing weight above 0, at most 1, or edges without weights")
+        }
+        if let first = edges.first, (first.weight == nil) != (weight == nil) {
+            throw refusal(row.line, "weights in all lines or in none")
+        }
+        return Edge(line: row.line, from: from, to: to, isOneWay: isOneWay, weight: weight)
+    }
+
+    /// The numbers of nodes and edges, if the first row has them; nil if it is an edge. Throws if it may be either.
+    private func countsInFirstRow(of rows: [TextLines.Row], workers: Int) throws(InputError) -> [Int]? {
+        guard rows.count > 1, rows[0].fields.count == 2, let nodes = Self.number(rows[0].fields[0]),
+            let edges = Self.number(rows[0].fields[1])
+        else { return nil }
+        let pairs = rows.dropFirst().map { $0.fields.prefix(2).compactMap(Self.number) }
+        let isDoubled = pairs.count == 2 * edges && Set(pairs.map { $0.sorted() }).count == edges
+        guard let least = pairs.joined().min(), let greatest = pairs.joined().max(), least <= 1,
+            greatest - least + 1 == nodes
+        else { return nil }
+        // No edge joins a node to itself. If the number of edges is wrong, the caller says so.
+        if nodes == edges { return [nodes, edges] }
+        guard pairs.count == edges || isDoubled else { return nil }
+        let cannotBeEdge = rows[1].fields.count != 2 || pairs.contains { $0.sorted() == [edges, nodes] }
+        if edges > nodes || cannotBeEdge || least == 0 && workers == nodes { return [nodes, edges] }
+        if least == 0 && workers == nodes + 1 { return nil }
+        throw refusal(
+            rows[0].line,
+            "a first line that cannot be both an edge and the numbers of nodes and edges: "
+                + "delete it, or write the edge as \(edges),\(nodes)")
+    }
+
+    // MARK: The whole list
+
+    /// Keeps one of the two directions of each edge. A file that repeats only some edges may mean a directed graph, so
+    /// it is refused.
+    private mutating func mergeDirections() throws(InputError) {
+        var seen: [[Int]: Edge] = [:]
+        var reversed: Set<Int> = []
+        for edge in edges {
+            guard seen.updateValue(edge, forKey: [edge.from, edge.to]) == nil else {
+                throw refusal(edge.line, "each edge once")
+            }
+            guard let other = seen[[edge.to, edge.from]], !(edge.isOneWay && other.isOneWay) else { continue }
+            guard edge.isOneWay == other.isOneWay else { throw refusal(edge.line, "each edge once") }
+            guard edge.weight == other.weight else {
+                throw refusal(edge.line, "the same weight as in the other direction, in line \(other.line + 1)")
+            }
+            reversed.insert(edge.line)
+        }
+        if let first = reversed.min(), 2 * reversed.count != edges.count(where: { !$0.isOneWay }) {
+            throw refusal(first, "each edge once, or all edges in both directions; 0>1 is an edge that goes one way")
+        }
+        edges.removeAll { reversed.contains($0.line) }
+    }
+
+    /// Sets `nodes`. `count` is the number of nodes, if the file states it.
+    private mutating func findNodes(count: Int?) throws(InputError) {
+        let used = Set(edges.flatMap { [$0.from, $0.to] })
+        guard let least = used.min(), let greatest = used.max() else { return }
+        nodes = least..<greatest + 1
+        if let count {
+            let first = least > 0 && greatest >= count ? 1 : 0
+            nodes = first..<first + count
+            if let edge = edges.first(where: { max($0.from, $0.to) >= first + count }) {
+                throw refusal(edge.line, "one of \(count) nodes from \(first) on, as the file says at its top")
+            }
+        }
+        if nodes.lowerBound > 0 { notes.append("nodes count from \(nodes.lowerBound), which is rank 0") }
+        if let lonely = nodes.first(where: { !used.contains($0) }) {
+            notes.append("nodes without an edge: \(nodes.count - used.count), such as \(lonely)")
+        }
+    }
+}

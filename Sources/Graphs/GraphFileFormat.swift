@@ -1,0 +1,39 @@
+// Recognises files of graphs that are not lists of edges. Any thread may use it.
+
+internal import Platform
+
+/// Formats of other graph tools, which are refused by their name.
+enum GraphFileFormat {
+    /// How many lines at the start of a file are examined.
+    private static let headLines = 20
+
+    /// The name of the text's format; nil if the text may be a list of edges.
+    static func name(of text: TextLines) -> String? {
+        let lines = text.lines.prefix(headLines).map { $0.prefix(400).drop(while: \.isWhitespace).lowercased() }
+            .filter { !$0.isEmpty && !$0.hasPrefix("#") }
+        guard let first = lines.first else { return nil }
+        let joined = lines.joined().filter { !$0.isWhitespace }
+        if first.hasPrefix("<") {
+            return joined.contains("<graphml") ? "GraphML" : joined.contains("<gexf") ? "GEXF" : "XML"
+        }
+        if first.hasPrefix("%%matrixmarket") { return "Matrix Market" }
+        if ["{\"", "[{", "[["].contains(where: { joined.hasPrefix($0) }) { return "JSON" }
+        if joined.contains("graph[") && !joined.contains("{") { return "GML" }
+        if ["graph", "digraph", "strict"].contains(where: { first.hasPrefix($0) && first.contains("{") }) {
+            return "DOT"
+        }
+        if lines.contains(where: { $0.hasPrefix("*vertices") }) { return "Pajek" }
+        return lines.contains { $0.hasPrefix("p edge ") || $0.hasPrefix("p sp ") } ? "DIMACS" : nil
+    }
+
+    /// Whether the rows are a square matrix, possibly with a row and a column of names.
+    static func isMatrix(_ rows: [TextLines.Row], hasHeader: Bool) -> Bool {
+        guard rows.count > 2, let width = rows.last?.fields.count, width == rows.count || width == rows.count + 1
+        else { return false }
+        // Three edges need a rank above 1, and an edge has at most three fields unless a header names them.
+        return width > 3 && !hasHeader
+            || rows.allSatisfy { row in
+                row.fields.count == width && row.fields.prefix(2).allSatisfy { Double($0).map { $0 <= 1 } ?? false }
+            }
+    }
+}
