@@ -10,12 +10,20 @@ public enum FloatVectorFile {
 
     /// The finite numbers of `path`, or of standard input for `-`: raw, or an NPY file of a one-dimensional `<f4` array.
     ///
-    /// Throws `InputError` if an element is not finite, or if the file has another format.
+    /// Throws `InputError` if an element is not finite, or if the file has another format. A file named `.f32` is raw
+    /// even if its first bytes are those of another format.
     public static func read(_ path: String) throws(InputError) -> [Float] {
         // `contents` appends a zero byte.
         let bytes = try TextFile(path, expected: "a file of \(expected)").contents().dropLast()
         let name = path == "-" ? "standard input" : path
         let isNumPy = bytes.starts(with: magic)
+        if !isNumPy, !path.lowercased().hasSuffix(".f32"), let format = BinaryFormat.name(of: bytes) {
+            throw InputError(
+                at: name, found: "\(format) data",
+                expected:
+                    "raw float32 numbers, or a NumPy array: save one with numpy.save(FILE, x.ravel().astype('<f4')). "
+                    + "A file named .f32 is always read as numbers")
+        }
         let content = isNumPy ? try numPyContent(bytes, name: name) : bytes
         guard content.count.isMultiple(of: 4), !content.isEmpty else {
             throw InputError(at: name, found: "\(content.count) bytes", expected: expected)

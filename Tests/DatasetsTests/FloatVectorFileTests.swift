@@ -34,6 +34,32 @@ import Testing
         #expect(try FloatVectorFile.read(file).map(\.bitPattern) == values.map(\.bitPattern))
     }
 
+    @Test func `known formats are refused by their name, unless the file is named .f32`() throws {
+        let scratch = try Scratch()
+        let files: [(String, [UInt8])] = [
+            ("safetensors", [8, 0, 0, 0, 0, 0, 0, 0] + Array("{\"a\":{}}".utf8) + bytes(values)),
+            ("zip", [0x50, 0x4B, 3, 4, 0, 0, 0, 0]), ("pickle", [0x80, 4, 0x95, 1, 0, 0, 0, 0]),
+            ("pickle", [0x80, 2, 0x8A, 0x0A, 0, 0, 0, 0]), ("pickle", [0x80, 2, 0x5D, 0x2E]),
+            ("gzip", [0x1F, 0x8B, 8, 0, 0, 0, 0, 0, 0, 3, 0, 0]), ("HDF5", [0x89, 0x48, 0x44, 0x46, 13, 10, 26, 10]),
+            ("GGUF", Array("GGUF".utf8) + [3, 0, 0, 0]), ("text", Array("0.25\n-1.5\n3\n".utf8)),
+            ("text", [0xFF, 0xFE, 0x31, 0, 0x32, 0, 10, 0]),
+        ]
+        for (name, content) in files {
+            let error = #expect(throws: InputError.self) { try FloatVectorFile.read(scratch.file("model", content)) }
+            #expect(error?.found.hasPrefix(name) == true && error?.expected.contains("numpy.save") == true, "\(name)")
+            #expect(try FloatVectorFile.read(scratch.file("model.f32", content)).count == content.count / 4)
+        }
+    }
+
+    @Test func `random raw numbers are read under any name`() throws {
+        let scratch = try Scratch()
+        var random = SplitMix(seed: 1)
+        for count in 1...200 {
+            let values = (0..<count).map { _ in Float.random(in: -1...1, using: &random) }
+            #expect(try FloatVectorFile.read(scratch.file("gradient", bytes(values))) == values)
+        }
+    }
+
     @Test func `another array, another length and numbers that are not finite are refused`() throws {
         let scratch = try Scratch()
         let content = bytes(values)

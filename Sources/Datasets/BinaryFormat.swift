@@ -1,0 +1,48 @@
+// Recognises well-known file formats that would otherwise pass for raw numbers. Any thread may use it.
+
+internal import Platform
+
+/// Formats in which other tools save tensors.
+enum BinaryFormat {
+    private static let signatures: [(name: String, bytes: [UInt8])] = [
+        ("GGUF", Array("GGUF".utf8)), ("MATLAB", Array("MATLAB ".utf8)), ("PNG", [0x89, 0x50, 0x4E, 0x47]),
+        ("NetCDF", [0x43, 0x44, 0x46, 1]), ("NetCDF", [0x43, 0x44, 0x46, 2]),
+    ]
+
+    /// The name of the format of a whole file; nil if none is recognised.
+    static func name(of bytes: ArraySlice<UInt8>) -> String? {
+        let head = Array(bytes.prefix(512))
+        if isSafeTensors(head) { return "safetensors" }
+        if ZipFile.isZip(head) { return "zip (such as .npz or .pt)" }
+        if isPickle(head, last: bytes.last) { return "pickle" }
+        if let compression = FileCompression(head: head) { return "\(compression)" }
+        if let other = FileCompression.unknown(head: head) { return other }
+        if let known = signatures.first(where: { head.starts(with: $0.bytes) }) { return known.name }
+        if head.dropFirst(257).starts(with: "ustar".utf8) { return "tar" }
+        return isText(head) ? "text" : nil
+    }
+
+    /// The file begins with the length of its header in 8 bytes, and the header is a JSON object.
+    private static func isSafeTensors(_ head: [UInt8]) -> Bool {
+        head.count > 9 && head[4..<8].allSatisfy { $0 == 0 } && head[8] == UInt8(ascii: "{")
+            && "\"} \n".utf8.contains(head[9])
+    }
+
+    /// Two bytes name the protocol, and raw numbers may begin with them by chance. So a pickle must also end with its
+    /// stop code, or continue with a frame or with the magic number of PyTorch's older files.
+    private static func isPickle(_ head: [UInt8], last: UInt8?) -> Bool {
+        guard head.count > 3, head[0] == 0x80, (2...5).contains(head[1]) else { return false }
+        return last == UInt8(ascii: ".") || head[1] >= 4 && head[2] == 0x95 || head[2] == 0x8A && head[3] == 0x0A
+    }
+
+    /// The bytes of a single float may be letters by chance. The last character of `head` may be incomplete.
+    private static func isText(_ head: [UInt8]) -> Bool {
+        guard head.count >= 8 || head.last == UInt8(ascii: "\n") else { return false }
+        let isPrintable = { (byte: UInt8) in byte >= 32 || (9...13).contains(byte) }
+        if head.starts(with: [0xFF, 0xFE]) {
+            return head.indices.dropFirst(2).allSatisfy { $0.isMultiple(of: 2) ? isPrintable(head[$0]) : head[$0] == 0 }
+        }
+        return head.allSatisfy(isPrintable)
+            && (0...3).contains { String(validating: head.dropLast($0), as: UTF8.self) != nil }
+    }
+}
