@@ -90,6 +90,9 @@ internal import Platform
     private let file: ZipFile
     private let archive: OpaquePointer
 
+    /// A locale with UTF-8; nil if the system has none. It is never changed or freed, so all threads may use it.
+    nonisolated(unsafe) private static let unicode = unsafe newlocale(1 << LC_CTYPE, "C.UTF-8", nil)
+
     init(_ file: ZipFile) throws(InputError) {
         self.file = file
         guard let archive = unsafe archive_read_new() else {
@@ -104,6 +107,9 @@ internal import Platform
 
     /// The name of the next file; nil at the end.
     func nextFile() throws(InputError) -> String? {
+        // libarchive converts names to the thread's locale, and drops those that do not fit. The default is ASCII.
+        let previous = unsafe uselocale(Self.unicode)
+        defer { unsafe uselocale(previous) }
         var entry: OpaquePointer?
         switch unsafe archive_read_next_header(archive, &entry) {
         // A warning only concerns names with characters that the locale does not have.
@@ -113,7 +119,8 @@ internal import Platform
         }
         guard let entry = unsafe entry else { return "?" }
         if let name = unsafe archive_entry_pathname_utf8(entry) { return unsafe String(cString: name) }
-        return unsafe archive_entry_pathname(entry).map { unsafe String(cString: $0) } ?? "?"
+        return unsafe archive_entry_pathname(entry).map { unsafe String(cString: $0) }
+            ?? (archive_entry_filetype(entry) == S_IFDIR ? "?/" : "?")
     }
 
     /// The name of the next array, without `.npy`; nil at the end.
