@@ -38,9 +38,12 @@ struct SparseArchive {
     }
 
     /// The rows with the labels in the NPY or IDX file at `labels`; if that is nil, all labels are 0.
-    static func read(_ zip: ZipFile, labels path: String?) throws(InputError) -> SparseDataset {
+    ///
+    /// `fromZero` moves no column. It says how LIBSVM text that is used with the matrix numbers them.
+    static func read(_ zip: ZipFile, labels path: String?, fromZero: Bool) throws(InputError) -> SparseDataset {
         let archive = try SparseArchive(zip)
-        return try archive.dataset(labels: path.map { path throws(InputError) in try DenseReader.labels(at: path) })
+        let labels = try path.map { path throws(InputError) in try DenseReader.labels(at: path) }
+        return try archive.dataset(labels: labels, fromZero: fromZero)
     }
 
     /// The whole numbers of an array, each within `range`.
@@ -61,7 +64,7 @@ struct SparseArchive {
         return numbers
     }
 
-    private func dataset(labels: NumberArray?) throws(InputError) -> SparseDataset {
+    private func dataset(labels: NumberArray?, fromZero: Bool) throws(InputError) -> SparseDataset {
         let shape = try numbers("shape", in: 0...Int(UInt32.max) - 1)
         guard shape.count == 2, let values = arrays["data"]?.values else {
             throw InputError(at: name, found: "a shape of \(shape.count) numbers", expected: "rows and columns")
@@ -96,9 +99,8 @@ struct SparseArchive {
             return (0, features)
         }
         let found = try SparseDataset(name: name, featureCount: shape[1], rows: rows)
-        guard let labels else { return found }
         return SparseDataset(
-            name: name, featureCount: found.featureCount, nonzeros: found.nonzeros,
-            labels: try labels.labels(ofRows: shape[0], in: name))
+            name: name, featureCount: found.featureCount, countsFromZero: fromZero, nonzeros: found.nonzeros,
+            labels: try labels?.labels(ofRows: shape[0], in: name) ?? found.labels)
     }
 }

@@ -42,6 +42,16 @@ import Testing
         #expect(try read(matrix()).label(ofRow: 0) == 0)
     }
 
+    @Test func `a matrix that counts from 0 keeps its columns and accepts test rows with a feature 0`() throws {
+        var reader = LIBSVMReader(team: try WorkerTeam(placement: .unpinned(workers: 1)))
+        let test = try reader.read(scratch.file("test", "1 0:7\n")).dataset
+        reader.countsFromZero = true
+        let train = try reader.read(scratch.file("matrix.npz", matrix())).dataset
+        try test.requireNumbering(of: train)
+        #expect(train.featureCount == 4 && train.features(ofRow: 2).map(\.index) == [0])
+        #expect(test.features(ofRow: 0).map(\.index) == [0])
+    }
+
     @Test func `what is no such matrix is refused in one line`() throws {
         func refusal(_ bytes: [UInt8], labels: String? = nil) -> String {
             do { return "\(try read(bytes, labels: labels).rowCount) rows" } catch { return "\(error)" }
