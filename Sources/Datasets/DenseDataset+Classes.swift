@@ -45,10 +45,15 @@ extension DenseDataset {
     }
 
     /// Whether the labels look like classes, and not like counts or years. Classes are texts, two distinct numbers, or
-    /// a few integers that begin at 0 or 1 and have hardly any gaps. False if there are no labels.
+    /// a few integers that begin at 0 or 1 and have hardly any gaps. A single number is a class only if it is -1, 0
+    /// or 1. False if there are no labels.
     public var hasClassLabels: Bool {
         if classNames != nil { return true }
-        return labelSummary()?.areClasses(few: 2, first: 0...1, rowCount: rowCount) ?? false
+        let summary = labelSummary()
+        if case .distinct(let counts) = summary, counts.count == 1 {
+            return [-1, 0, 1].contains(counts[0].label.value)
+        }
+        return summary?.areClasses(few: 2, first: 0...1, rowCount: rowCount) ?? false
     }
 
     /// The same rows, after a check that their labels are numbers.
