@@ -16,6 +16,8 @@ struct CSVChunk {
     var tallies: [FieldTally] = []
     /// The remainders of labels that Double cannot hold.
     var remainders: [LabelRemainder] = []
+    /// The bytes of each record whose label or rating is missing.
+    var unlabelled: [Range<Int>] = []
 
     /// Moves the rows so that they begin at `first`.
     mutating func move(to first: Int) {

@@ -13,7 +13,7 @@ struct CSVLayout {
     let dataStart: Int
     let dataEnd: Int
     /// The column with the label, if there is one.
-    let label: Int?
+    private(set) var label: Int?
     /// The columns that become features, in their order.
     private(set) var features: [Int]
     /// The categories of each feature, if `DenseReader.Options.like` determines them.
@@ -93,14 +93,15 @@ struct CSVLayout {
                 expected: "one of the \(names.count) columns of \(name): \(known)"
                     + (fields.contains(wanted) ? headerHint ?? "" : ""))
         }
-        label =
+        let label =
             try options.label.map { wanted throws(InputError) in try index(of: wanted, by: "\(Options.data.label)") }
             ?? options.usualLabel.flatMap(named)
+        self.label = label
         let categoryColumns = try options.categories.map { wanted throws(InputError) in
             try index(of: wanted, by: "\(Options.data.category)")
         }
         // With `like`, the kind of each feature is already known.
-        self.named = Set(options.like == nil ? categoryColumns : categoryColumns.filter { [label] in $0 == label })
+        self.named = Set(options.like == nil ? categoryColumns : categoryColumns.filter { $0 == label })
         if let like = options.like {
             let groups = Self.groups(like)
             let remedy = head.names == nil ? "; add a first line with the names of the columns" : ""
@@ -151,6 +152,9 @@ struct CSVLayout {
         "index", "idx", "row", "rows", "rownum", "row_number", "row number", "rownames", "rownumber", "unnamed: 0", "#",
         "no", "no.", "nr", "nr.", "record",
     ]
+
+    /// Ignores the column with the labels.
+    mutating func removeLabel() { label = nil }
 
     /// Removes the feature at index `k` of `features`.
     mutating func remove(feature k: Int) {

@@ -26,8 +26,10 @@ internal import Glibc
     /// Fills rows from `firstRow` on and returns their number.
     ///
     /// A field that is not a plain number becomes NaN and marks its column in `textColumns`. The fields of marked columns are not parsed.
+    /// The bytes of each record whose label is missing are added to `unlabelled`.
     func parse(
-        into target: CSVTarget, firstRow: Int, textColumns: inout [Bool], remainders: inout [LabelRemainder]
+        into target: CSVTarget, firstRow: Int, textColumns: inout [Bool], remainders: inout [LabelRemainder],
+        unlabelled: inout [Range<Int>]
     ) throws(CSVFault) -> Int {
         let (separator, point, missingNumbers) = unsafe (syntax.separator, syntax.barePoint, syntax.missingNumbers)
         let powers = unsafe Decimal.powers
@@ -38,13 +40,14 @@ internal import Glibc
         while unsafe cursor.startRecord() {
             let start = unsafe cursor.p
             let values = unsafe target.values + row * target.width
+            var isUnlabelled = false
             for column in 0...last {
                 let slot = slots[column]
                 var q = unsafe cursor.p
                 var value = Double.nan
                 if unsafe slot == CSVTarget.ignored || textColumns[column] {
                     let field = unsafe try cursor.field()
-                    if unsafe slot == CSVTarget.label && syntax.isMissing(field) { throw unsafe unlabelled(start) }
+                    if unsafe slot == CSVTarget.label && syntax.isMissing(field) { isUnlabelled = true }
                 } else if let short = unsafe Self.shortNumber(&q, powers, point),
                     unsafe CSVCursor.endsField(&q, end, separator)
                 {
@@ -63,14 +66,14 @@ internal import Glibc
                             if remainder != 0 { remainders.append(LabelRemainder(row: row, remainder: remainder)) }
                         }
                     } else if unsafe syntax.isMissing(field) {
-                        if unsafe slot == CSVTarget.label { throw unsafe unlabelled(start) }
+                        if unsafe slot == CSVTarget.label { isUnlabelled = true }
                     } else {
                         textColumns[column] = true
                     }
                 }
                 if !missingNumbers.isEmpty && missingNumbers.contains(value) {
                     value = .nan
-                    if unsafe slot == CSVTarget.label { throw unsafe unlabelled(start) }
+                    if unsafe slot == CSVTarget.label { isUnlabelled = true }
                 }
                 if slot >= 0 {
                     unsafe values[Int(slot)] = value
@@ -79,6 +82,7 @@ internal import Glibc
                 }
                 if unsafe cursor.endRecord() != (column == last) { throw unsafe ragged(start, last + 1) }
             }
+            if isUnlabelled { unsafe unlabelled.append(start - base..<cursor.p - base) }
             row += 1
         }
         return row - firstRow
@@ -192,10 +196,6 @@ internal import Glibc
 
     private func fault(_ p: UnsafePointer<UInt8>, _ field: CSVField, _ expected: String) -> CSVFault {
         unsafe CSVFault(position: p - base, found: quoted(Array(field.text)), expected: expected)
-    }
-
-    private func unlabelled(_ p: UnsafePointer<UInt8>) -> CSVFault {
-        unsafe CSVFault(position: p - base, found: "a row without a label", expected: "a label in each row")
     }
 
     private func ragged(_ start: UnsafePointer<UInt8>, _ expected: Int) -> CSVFault {

@@ -34,11 +34,11 @@ struct CSVReader {
         return unsafe try read(text, form)
     }
 
-    private func read(_ text: UnsafeBufferPointer<UInt8>, _ form: TableForm) throws(InputError) -> Result {
-        var layout = unsafe try CSVLayout(text, form, name: name, options: options)
+    private func read(_ whole: UnsafeBufferPointer<UInt8>, _ form: TableForm) throws(InputError) -> Result {
+        var layout = unsafe try CSVLayout(whole, form, name: name, options: options)
         var notes = form.notes + layout.notes
-        let text = unsafe UnsafeBufferPointer(rebasing: text[..<layout.dataEnd])
-        var chunks = unsafe CSVChunk.cut(text, from: layout.dataStart, chunkBytes: chunkBytes, team: team)
+        let table = unsafe UnsafeBufferPointer(rebasing: whole[..<layout.dataEnd])
+        var chunks = unsafe CSVChunk.cut(table, from: layout.dataStart, chunkBytes: chunkBytes, team: team)
         var room = 0
         for k in chunks.indices {
             chunks[k].rows = room..<room + chunks[k].lines
@@ -50,17 +50,27 @@ struct CSVReader {
         let width = layout.features.count
         var values = try PageBuffer<Double>(count: room * width, hugePages: true)
         var labels = try PageBuffer<Double>(count: room)
-        let slots = layout.slots
-        let target = unsafe CSVTarget(slots: slots, width: width, values: values.pointer, labels: labels.pointer)
+        var target = unsafe CSVTarget(slots: layout.slots, width: width, values: values.pointer, labels: labels.pointer)
 
-        unsafe try parse(text, &chunks, layout, target)
+        unsafe try parse(table, &chunks, layout, target)
+        let unlabelled = chunks.flatMap(\.unlabelled)
+        let rest = unsafe try handle(
+            unlabelled, in: table, rowCount: chunks.map(\.rows.count).reduce(0, +), &layout, &notes)
+        defer { withExtendedLifetime(rest) {} }
+        let text = unsafe rest?.text ?? table
+        let slots = layout.slots
+        if !unlabelled.isEmpty {
+            // The first pass has judged the types of the columns by fields that no longer count.
+            unsafe target = CSVTarget(slots: slots, width: width, values: values.pointer, labels: labels.pointer)
+            unsafe try parse(text, &chunks, layout, target)
+        }
         var textColumns = layout.names.indices.map { column in chunks.contains { $0.textColumns[column] } }
         if slots.indices.contains(where: { unsafe textColumns[$0] && slots[$0] != CSVTarget.ignored }) {
             unsafe try categorise(text, &chunks, layout, target, textColumns)
             let marks = unsafe try decimalMarks(of: chunks, in: text, layout, textColumns, &notes)
             if !form.isDecimalKnown && marks.contains(.comma) {
                 // With decimal commas, 1.234 in another column means 1234, so the text is parsed again.
-                return unsafe try read(text, form.with(decimal: .comma, options))
+                return unsafe try read(table, form.with(decimal: .comma, options))
             }
             if marks.contains(where: { $0 != nil }) { unsafe try convert(text, &chunks, layout, target, marks) }
             for column in marks.indices where marks[column] != nil { textColumns[column] = false }
@@ -69,7 +79,9 @@ struct CSVReader {
         if rowCount == 0 {
             throw InputError(at: name, found: "no rows", expected: "rows below the column names")
         }
-        if let k = unsafe rowNumbers(in: values.pointer, rowCount, layout, textColumns) {
+        if let k = unsafe rowNumbers(
+            in: values.pointer, rowCount, leftOut: rest == nil ? 0 : unlabelled.count, layout, textColumns)
+        {
             notes.append(
                 "column \"\(layout.names[layout.features[k]])\" only counts the rows and is left out; rename it to use it as a feature"
             )
@@ -113,6 +125,27 @@ struct CSVReader {
         return (dataset, notes)
     }
 
+    /// Returns the text without the records that have no label; nil if all records stay. If every row is needed, it
+    /// removes the label from `layout` instead.
+    private func handle(
+        _ unlabelled: [Range<Int>], in text: UnsafeBufferPointer<UInt8>, rowCount: Int, _ layout: inout CSVLayout,
+        _ notes: inout [String]
+    ) throws(InputError) -> EditedText? {
+        guard !unlabelled.isEmpty, let label = layout.label else { return nil }
+        let rows = unsafe EditedText.describe(unlabelled, lacking: "label", in: text)
+        if options.needsEveryRow {
+            notes.append("\(rows), so all rows are read without labels")
+            layout.removeLabel()
+            return nil
+        }
+        guard unlabelled.count < rowCount else {
+            throw InputError(
+                at: name, found: "only missing values in column \"\(layout.names[label])\"", expected: "labels")
+        }
+        notes.append("left out: \(rows)")
+        return unsafe try EditedText(text, blanking: unlabelled)
+    }
+
     /// The categories that `options.like` determines, by the number of the column.
     private func givenCategories(_ layout: CSVLayout) -> [Int: [String]] {
         var given: [Int: [String]] = [:]
@@ -132,12 +165,14 @@ struct CSVReader {
         nonisolated(unsafe) let target = unsafe target
         unsafe try share(&chunks, text) { base, _, chunk throws(CSVFault) in
             chunk.textColumns = given
+            chunk.remainders = []
             let parser = unsafe CSVParser(
                 base: base, begin: base + chunk.text.lowerBound, end: base + chunk.text.upperBound,
                 syntax: syntax)
             let first = chunk.rows.lowerBound
             let count = unsafe try parser.parse(
-                into: target, firstRow: first, textColumns: &chunk.textColumns, remainders: &chunk.remainders)
+                into: target, firstRow: first, textColumns: &chunk.textColumns, remainders: &chunk.remainders,
+                unlabelled: &chunk.unlabelled)
             chunk.rows = first..<first + count
         }
     }
@@ -255,9 +290,9 @@ struct CSVReader {
     private static let leastRowsToCount = 10
 
     /// A feature that only numbers the rows from 0 or 1. In a file sorted by class, such a feature would reveal the
-    /// class.
+    /// class. Up to `leftOut` numbers may be missing.
     private func rowNumbers(
-        in values: UnsafePointer<Double>, _ rowCount: Int, _ layout: CSVLayout, _ textColumns: [Bool]
+        in values: UnsafePointer<Double>, _ rowCount: Int, leftOut: Int, _ layout: CSVLayout, _ textColumns: [Bool]
     ) -> Int? {
         let width = layout.features.count
         if rowCount < Self.leastRowsToCount || width < 2 { return nil }
@@ -265,8 +300,16 @@ struct CSVReader {
             let column = layout.features[k]
             guard layout.possibleRowNumbers.contains(column), !textColumns[column] else { return false }
             let first = unsafe values[k]
-            let isCounting = (0..<rowCount).allSatisfy { unsafe values[$0 * width + k] == first + Double($0) }
-            guard column == 0 && layout.hasIndexColumn else { return isCounting && (first == 0 || first == 1) }
+            let last = unsafe values[(rowCount - 1) * width + k]
+            let isCounting =
+                last - first < Double(rowCount + leftOut)
+                && (1..<rowCount).allSatisfy { row in
+                    let step = unsafe values[row * width + k] - values[(row - 1) * width + k]
+                    return step >= 1 && step == step.rounded()
+                }
+            guard column == 0 && layout.hasIndexColumn else {
+                return isCounting && first >= 0 && first == first.rounded() && last <= Double(rowCount + leftOut)
+            }
             // The index of a shuffled or filtered data frame has other numbers, but each of them only once.
             var seen: Set<Int> = []
             return isCounting

@@ -14,7 +14,8 @@ public enum DataFormat: String, Sendable, CaseIterable {
     case npy
     /// NumPy arrays in a zip file.
     case npz
-    /// A user, an item and a rating in each line, read by `RatingsReader`. Only files with `::` between fields, as from MovieLens, are recognised.
+    /// A user, an item and a rating in each line, read by `RatingsReader`. Only Matrix Market files and files with `::` between fields, as from
+    /// MovieLens, are recognised.
     case ratings
 
     /// Whether the data become a dense matrix, read by `DenseReader`.
@@ -30,6 +31,8 @@ public enum DataFormat: String, Sendable, CaseIterable {
             self = .npz
         } else if head.count >= 4 && head[0] == 0 && head[1] == 0 && head[3] > 0 {
             self = .idx
+        } else if head.starts(with: MatrixMarketHeader.banner) {
+            self = .ratings
         } else {
             var stem = Substring(name.lowercased())
             for compression in FileCompression.allCases where stem.hasSuffix(compression.rawValue) {

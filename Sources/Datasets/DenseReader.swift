@@ -48,6 +48,9 @@ public struct DenseReader: Sendable {
         public var like: [DenseColumn]?
         /// The names of all columns in the file of `like` (`DenseDataset.fileColumns`), for a file without column names.
         public var likeColumns: [String]?
+        /// Whether every row of a CSV file is needed, as for predictions. If a label is missing, the file is then read
+        /// without any labels. By default, rows without a label are left out.
+        public var needsEveryRow = false
 
         public init() {}
     }

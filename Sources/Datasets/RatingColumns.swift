@@ -78,7 +78,11 @@ struct RatingColumns {
 
     /// The columns of the user, the item and, if there is one, the rating.
     func columns(_ fields: [String], needsRatings: Bool, name: String) throws(InputError) -> [Int] {
-        if user == nil && item == nil && fields.count <= 3 && (rating ?? 2) == 2 { return Array(fields.indices) }
+        if user == nil && item == nil && fields.count <= 3 && (rating ?? 2) == 2 {
+            let third = rating == nil && fields.count == 3 ? fields[2].lowercased() : ""
+            if !["time", "date", "year"].contains(where: { third.contains($0) }) { return Array(fields.indices) }
+            if !needsRatings { return [0, 1] }
+        }
         let remedy = "\(Options.data.columns) with the columns of the user, the item and the rating"
         guard ambiguous.isEmpty else {
             throw InputError(

@@ -13,6 +13,11 @@ extension RatingsDataset {
     /// The number of ratings whose user has rated the same item in an earlier row.
     public func repeatedPairs() throws(InputError) -> Int { try commonPairs(with: nil) }
 
+    /// The share of all pairs of a user and an item that have a rating, from 0 to 1. A repeated pair counts once.
+    package func density() throws(InputError) -> Double {
+        Double(rowCount - (try repeatedPairs())) / Double(users.count) / Double(items.count)
+    }
+
     /// The number of ratings in `test` whose user has also rated the same item in this data set.
     ///
     /// - Precondition: `test` was read with the names of this data set.

@@ -12,8 +12,11 @@ internal import Glibc
     let layout: RatingsLayout
 
     /// Fills `rows` and returns their number. `users` and `items` number the names.
+    ///
+    /// Adds the bytes of each line whose rating is missing to `unrated`. Its row has the value NaN.
     func parse(
-        into rows: UnsafeMutablePointer<Rating>, users: inout NameTable, items: inout NameTable
+        into rows: UnsafeMutablePointer<Rating>, users: inout NameTable, items: inout NameTable,
+        unrated: inout [Range<Int>]
     ) throws(CSVFault) -> Int {
         let roles = unsafe layout.roles
         let separators = unsafe Word.all(layout.separator)
@@ -53,12 +56,12 @@ internal import Glibc
                     continue
                 }
                 // The line has quotes, blanks, unusual numbers or too few fields.
-                unsafe rows[row] = try careful(&cursor, &users, &items)
+                unsafe rows[row] = try careful(&cursor, &users, &items, &unrated)
                 row += 1
                 continue lines
             }
             if unsafe !Self.skipLine(&q, end) {
-                unsafe rows[row] = try careful(&cursor, &users, &items)
+                unsafe rows[row] = try careful(&cursor, &users, &items, &unrated)
             } else {
                 unsafe cursor.p = unsafe q
                 unsafe rows[row] = rating
@@ -155,18 +158,20 @@ internal import Glibc
 
     /// Parses the rating at the cursor, whatever notation its fields use.
     private func careful(
-        _ cursor: inout CSVCursor, _ users: inout NameTable, _ items: inout NameTable
+        _ cursor: inout CSVCursor, _ users: inout NameTable, _ items: inout NameTable, _ unrated: inout [Range<Int>]
     ) throws(CSVFault) -> Rating {
         let roles = unsafe layout.roles
         let start = unsafe cursor.p
         var rating = Rating(user: 0, item: 0, value: .nan)
         var column = 0
+        var isUnrated = false
         while true {
             let place = unsafe cursor.p
             let field = unsafe try cursor.field()
             switch column < roles.count ? roles[column] : .ignored {
             case .user: rating.user = unsafe try number(field, at: place, "user", &users)
             case .item: rating.item = unsafe try number(field, at: place, "item", &items)
+            case .rating where unsafe field.isMissing: isUnrated = true
             case .rating:
                 guard let value = unsafe WrittenNumber(field.text, decimal: layout.decimal)?.value,
                     Float(value).isFinite
@@ -183,6 +188,7 @@ internal import Glibc
         if column < roles.count {
             throw unsafe fault(start, "\(column) field\(column == 1 ? "" : "s")", RatingsLayout.expected)
         }
+        if isUnrated { unsafe unrated.append(start - base..<cursor.p - base) }
         return rating
     }
 

@@ -13,7 +13,8 @@ public struct RatingsReader: Sendable {
         /// their usual names. In a file without names, they are the first three.
         public var columns: [String]?
         public var header = DenseReader.Header.automatic
-        /// Whether lines without a rating are refused.
+        /// Whether the file must have a column of ratings. If so, lines with a missing rating are left out. If not, every line
+        /// becomes a row, so a missing rating in such a column is refused.
         public var needsRatings = true
         /// The users and items of the training data. By default, every user and item in the file counts as known.
         public var like: (users: NameTable, items: NameTable)?
@@ -27,6 +28,8 @@ public struct RatingsReader: Sendable {
         /// The uncompressed size of the file in bytes.
         public let textBytes: Int
         public let seconds: Double
+        /// Notes for the user on how the file was read, a sentence each.
+        public let notes: [String]
     }
 
     /// The approximate number of bytes in a chunk. Default: few large chunks, since each has its own tables of names.
@@ -46,20 +49,40 @@ public struct RatingsReader: Sendable {
         var items = NameTable()
     }
 
+    /// The ratings, and the number of lines that were left out, with a note on them.
+    private typealias Result = (dataset: RatingsDataset, leftOut: Int, notes: [String])
+
     /// Reads the ratings of open data.
     ///
-    /// Throws for the first line that has too few fields, a name that is missing or not text, or a rating that is not a finite number.
+    /// Throws for the first line that has too few fields, a name that is missing or not text, or a rating that is not a finite number. Also
+    /// throws if a Matrix Market file does not match its header.
     public func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
-        let (dataset, textBytes) = try input.unchanged { () throws(InputError) in
+        let (result, textBytes) = try input.unchanged { () throws(InputError) in
             let text = try WholeText(input)
-            return (unsafe try read(text.text, name: input.name), unsafe text.text.count)
+            return (unsafe try read(file: text.text, name: input.name), unsafe text.text.count)
         }
         return Loaded(
-            dataset: dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9)
+            dataset: result.dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9,
+            notes: result.notes)
     }
 
-    private func read(_ text: UnsafeBufferPointer<UInt8>, name: String) throws(InputError) -> RatingsDataset {
+    private func read(file text: UnsafeBufferPointer<UInt8>, name: String) throws(InputError) -> Result {
+        guard let header = unsafe try MatrixMarketHeader(text, name: name, needsValues: options.needsRatings) else {
+            return unsafe try read(text, name: name)
+        }
+        let half = unsafe try header.otherHalf(of: text)
+        let whole = half.count == 0 ? nil : unsafe try EditedText(text, appending: half.text)
+        defer { withExtendedLifetime(whole) {} }
+        // Rows of the file and added ones may differ in their blanks.
+        let tabbed = unsafe try BlankRuns(whole?.text ?? text)
+        var result = unsafe try read(tabbed.text, separator: 9, name: name)
+        try header.check(entries: result.dataset.rowCount + result.leftOut - half.count)
+        if half.count > 0 { result.notes.append("the file lists one half of its matrix; the other half is added") }
+        return result
+    }
+
+    private func read(_ text: UnsafeBufferPointer<UInt8>, name: String) throws(InputError) -> Result {
         guard !text.isEmpty else { throw InputError(at: name, found: "no text", expected: RatingsLayout.expected) }
         let separator = unsafe RatingsLayout.separator(in: text)
         if separator == UInt8(ascii: " ") {
@@ -76,7 +99,7 @@ public struct RatingsReader: Sendable {
 
     private func read(
         _ text: UnsafeBufferPointer<UInt8>, separator: UInt8, name: String
-    ) throws(InputError) -> RatingsDataset {
+    ) throws(InputError) -> Result {
         let layout = unsafe try RatingsLayout(text, separator: separator, name: name, options: options)
         let chunkBytes =
             chunkBytes ?? max(1 << 16, (text.count - layout.dataStart) / (team.count == 1 ? 1 : 4 * team.count) + 1)
@@ -93,13 +116,30 @@ public struct RatingsReader: Sendable {
         }
         var ratings = try PageBuffer<Rating>(count: room, hugePages: true)
         unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
+        let unrated = chunks.flatMap(\.text.unlabelled)
+        var notes: [String] = []
+        if let first = unrated.first {
+            guard options.needsRatings else {
+                let fault = CSVFault(
+                    position: first.lowerBound, found: "a row without a rating",
+                    expected: "ratings in all rows, or no column of ratings")
+                throw unsafe InputError(fault, in: text, of: name)
+            }
+            notes.append(unsafe "left out: " + EditedText.describe(unrated, lacking: "rating", in: text))
+            // A second pass also drops the users and items that occur only in these lines.
+            let rest = unsafe try EditedText(text, blanking: unrated)
+            defer { withExtendedLifetime(rest) {} }
+            chunks = chunks.map { Chunk(text: $0.text) }
+            unsafe try parse(rest.text, &chunks, layout, into: ratings.pointer, name)
+        }
         let names = number(&chunks, in: ratings)
         let rowCount = Self.closeGaps(chunks, ratings)
         if rowCount == 0 { throw InputError(at: name, found: "no ratings", expected: RatingsLayout.expected) }
         try ratings.resize(to: rowCount)
-        return RatingsDataset(
+        let dataset = RatingsDataset(
             name: name, users: names.users, items: names.items, unknown: names.unknown, ratings: ratings,
             columnNames: layout.columnNames)
+        return (dataset, unrated.count, notes)
     }
 
     private func parse(
@@ -116,7 +156,8 @@ public struct RatingsReader: Sendable {
                 layout: layout)
             let first = chunk.text.rows.lowerBound
             do throws(CSVFault) {
-                let count = unsafe try parser.parse(into: ratings + first, users: &chunk.users, items: &chunk.items)
+                let count = unsafe try parser.parse(
+                    into: ratings + first, users: &chunk.users, items: &chunk.items, unrated: &chunk.text.unlabelled)
                 chunk.text.rows = first..<first + count
             } catch {
                 earliest.withLock { if $0 == nil || error.position < $0!.position { $0 = error } }

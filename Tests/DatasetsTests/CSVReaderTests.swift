@@ -131,7 +131,7 @@ import Testing
         #expect(try fault("a,b\n1,\"2\n3,4\n")?.found == "a quoted field without a closing quote")
         #expect(try fault("a,b\n1,\"2\"3\n")?.found == "text after the closing quote of a field")
         #expect(try fault("a,b\n1,2\n1,5\" pipe\n3,4\n")?.place.hasSuffix(":3") == true)
-        #expect(try fault("a,b\n1,2\n3,\n") { $0.label = "b" }?.place.hasSuffix(":3") == true)
+        #expect(try fault("a,b\n1,NA\n3,NA\n") { $0.label = "b" }?.found == "only missing values in column \"b\"")
         #expect(try fault("a,a\n1,2\n")?.found == "two columns \"a\"")
         #expect(try fault("a,b\n")?.found == "no rows" && fault("\n\n")?.found == "no rows")
         #expect(try fault("")?.found == "an empty file")

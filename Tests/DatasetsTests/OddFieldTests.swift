@@ -86,13 +86,11 @@ import Testing
         let path = try scratch.file("data.csv", "a,b\n1,-999\n-999.0,2\n3,-99\n")
         let data = try dense(path) { $0.missing = ["-999"] }
         #expect(data.columnStatistics().map(\.missing) == [1, 1] && data.values(ofRow: 2) == [3, -99])
-        let error = #expect(throws: InputError.self) {
-            try dense(path) {
-                $0.missing = ["-999"]
-                $0.label = "b"
-            }
+        let labelled = try dense(path) {
+            $0.missing = ["-999"]
+            $0.label = "b"
         }
-        #expect(error?.found == "a row without a label" && error?.place == path + ":2")
+        #expect(labelled.allLabels == [2, -99])
     }
 
     @Test func `decimal commas are read, announced or not`() throws {

@@ -142,7 +142,7 @@ private func line(_ data: RatingsDataset, _ row: Int) -> String {
     @Test(arguments: [
         ("a,x,1\nb,y\n", 2, "2 fields"), ("a,x,1\n\nb,y,good\n", 3, "\"good\""), ("a,x,1\n,y,2\n", 2, "an empty field"),
         ("a,x,1\nb,y,1e99\n", 2, "\"1e99\""), ("a,x,1\n\"b\nc\",y,2\n", 2, "a name with a line break"),
-        ("a,x\n", 1, "2 fields"), ("u,i,r\n", 0, "no ratings"), ("a,x,1\nb,y,NaN\n", 2, "\"NaN\""),
+        ("a,x\n", 1, "2 fields"), ("u,i,r\n", 0, "no ratings"), ("a,x,1\nb,y,inf\n", 2, "\"inf\""),
     ]) func `what is no rating is refused with its line`(text: String, line: Int, found: String) throws {
         let error = #expect(throws: InputError.self) { try read(text) }
         #expect(

@@ -1,0 +1,36 @@
+// Makes copies of a text with records left out or added. The reading thread uses it.
+
+internal import Platform
+
+/// A changed copy of a text. Positions and line numbers are those of the original, so errors name the right line.
+@safe final class EditedText {
+    private let buffer: PageBuffer<UInt8>
+    private let count: Int
+
+    /// The number of zero bytes after the end of the text, for parsers that read ahead.
+    private static let readAhead = 64
+
+    /// The copy, which is valid as long as `self` exists.
+    var text: UnsafeBufferPointer<UInt8> { unsafe UnsafeBufferPointer(start: buffer.pointer, count: count) }
+
+    /// Copies the text. The bytes in `records` become blanks, except for newlines. Parsers skip such lines.
+    init(
+        _ text: UnsafeBufferPointer<UInt8>, blanking records: [Range<Int>] = [], appending more: [UInt8] = []
+    ) throws(InputError) {
+        let buffer = try PageBuffer<UInt8>(count: text.count + more.count + Self.readAhead)
+        let target = unsafe buffer.pointer
+        if let base = text.baseAddress { unsafe target.update(from: base, count: text.count) }
+        for k in more.indices { unsafe target[text.count + k] = more[k] }
+        for k in records.joined() where unsafe target[k] != UInt8(ascii: "\n") { unsafe target[k] = UInt8(ascii: " ") }
+        self.buffer = buffer
+        count = text.count + more.count
+    }
+
+    /// Describes records that lack something, such as `2 rows have no label (first in line 7)`.
+    static func describe(_ records: [Range<Int>], lacking what: String, in text: UnsafeBufferPointer<UInt8>) -> String {
+        var line = 1
+        for k in 0..<(records.first?.lowerBound ?? 0) where unsafe text[k] == UInt8(ascii: "\n") { line += 1 }
+        return records.count == 1
+            ? "1 row has no \(what) (line \(line))" : "\(records.count) rows have no \(what) (first in line \(line))"
+    }
+}
