@@ -19,17 +19,24 @@ extension StalenessSummary {
     ///
     /// Throws an error with the line, what was found and what was expected.
     public init(readingLog path: String) throws(InputError) {
+        var notes: [String] = []
+        try self.init(readingLog: path, notes: &notes)
+    }
+
+    /// Reads a log as `init(readingLog:)` does, and adds notes for the user, a sentence each.
+    public init(readingLog path: String, notes: inout [String]) throws(InputError) {
         let expected = "a line \(Self.form) for each update"
         let (name, bytes) = try TextLines.contents(of: path, expected: expected, atMost: Self.mostBytes)
-        try self.init(log: bytes[try ByteOrderMark.length(in: bytes, name: name)...], name: name)
+        try self.init(log: bytes[try ByteOrderMark.length(in: bytes, name: name)...], name: name, notes: &notes)
     }
 
     /// Reads a log from text in memory. Errors call it `name`.
     public init(log text: String, name: String = "log") throws(InputError) {
-        try self.init(log: Array(text.utf8)[...], name: name)
+        var notes: [String] = []
+        try self.init(log: Array(text.utf8)[...], name: name, notes: &notes)
     }
 
-    init(log bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
+    init(log bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError) {
         var updates = try UpdateLogReader.updates(in: bytes, name: name)
         let ids = Set(updates.lazy.map(\.worker)).sorted()
         let workers = ids.count
@@ -47,6 +54,23 @@ extension StalenessSummary {
         updates.sort { $0.write < $1.write }
         delayedBy = Self.delays(updates, workers: workers)
         overTime = Self.periods(updates)
+        if Self.countsOwnWrite(updates) {
+            notes.append(
+                "\(name.printable): no update has tau 0, although some ran alone. If writeVersion is the version after "
+                    + "the update, every tau is 1 too high; log the version before it")
+        }
+    }
+
+    /// Whether `writeVersion` seems to be the version after the update: no tau is 0, although an update ran alone.
+    ///
+    /// An update with tau 1 ran alone if it is the model's first, or if the only update that it seems to have missed is
+    /// its worker's previous one. `updates` are in the order of writes.
+    private static func countsOwnWrite(_ updates: [LoggedUpdate]) -> Bool {
+        guard let first = updates.first, updates.allSatisfy({ $0.tau > 0 }) else { return false }
+        return first.read == 0 && first.tau == 1
+            || zip(updates, updates.dropFirst()).contains {
+                $1.tau == 1 && $1.read == $0.write && $1.worker == $0.worker
+            }
     }
 
     /// Row i, column j: updates by worker j between the reads and the writes of worker i. Nil if updates are missing

@@ -70,6 +70,18 @@ import Testing
         #expect(staleness.delayedBy == [[0, 0], [1, 0]])
     }
 
+    @Test(arguments: [
+        ("0,0,1\n1,0,2\n0,1,3", true), ("0,70,71\n0,71,72\n1,70,73", true), ("0,0,0\n1,0,1\n0,1,2", false),
+        ("0,70,71\n1,71,72\n0,72,73", false), ("0,0,0\n0,0,1\n0,1,2", false),
+    ]) func `a note says when writeVersion seems to be the version after the update`(text: String, isNoted: Bool) throws
+    {
+        let scratch = try Scratch()
+        var notes: [String] = []
+        let staleness = try StalenessSummary(readingLog: scratch.file("log", text), notes: &notes)
+        #expect(staleness.all.count == 3)
+        #expect(notes.map { $0.contains("every tau is 1 too high") } == (isNoted ? [true] : []))
+    }
+
     @Test func `damaged logs are read or refused with their name`() {
         var random = SplitMix(seed: 1)
         for _ in 0..<300 {
