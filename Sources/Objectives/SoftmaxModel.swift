@@ -75,7 +75,8 @@ public struct SoftmaxModel: Sendable, Equatable {
         }
     }
 
-    /// Returns the text of the file, in which each line after `w` has the K weights of a feature.
+    /// Returns the text of the file, in which each line after `w` has the K weights of a feature. For K = 2, these
+    /// are (w_0 - w_1) / 2 and its negative.
     ///
     /// Throws if a label is not a whole number, as LIBLINEAR requires. LIBLINEAR's own programs read only labels that
     /// fit into 32 bits.
@@ -85,7 +86,17 @@ public struct SoftmaxModel: Sendable, Equatable {
         }
         return ModelText.text(
             solver: solverName, classes: labels.count, labels: labels, features: features, hasIntercept: intercept,
-            weights: parameters, columns: labels.count)
+            weights: savedWeights, columns: labels.count)
+    }
+
+    /// With two classes, LIBLINEAR predicts by the sign of the first score alone. So the two weights of each feature
+    /// are shifted to a sum of 0, which changes no probability.
+    private var savedWeights: [Float] {
+        guard labels.count == 2 else { return parameters }
+        return stride(from: 0, to: parameters.count, by: 2).flatMap { k -> [Float] in
+            let half = Float((Double(parameters[k]) - Double(parameters[k + 1])) / 2)
+            return [half, 0 - half]
+        }
     }
 }
 

@@ -45,6 +45,18 @@ import Testing
         #expect(throws: InputError.self) { try model.libLinearText() }
     }
 
+    /// LIBLINEAR reads only the first column of two. Here both scores of the first feature are positive.
+    @Test func `the first column of a model of two classes decides alone`() throws {
+        let model = SoftmaxModel(labels: [4, 7], features: 2, intercept: true, parameters: [1, 4, -2, -3, 5, 5])
+        let text = try model.libLinearText()
+        #expect(text.hasSuffix("w\n-1.5 1.5 \n0.5 -0.5 \n0.0 0.0 \n"))
+        guard case .softmax(let again) = try read(text) else {
+            Issue.record("another kind of model")
+            return
+        }
+        #expect(try again.libLinearText() == text)
+    }
+
     /// LIBLINEAR's solvers 0 to 3 and 5 to 7 with more than two classes.
     @Test(arguments: [
         ("L2R_LR", LossKind.logistic), ("L2R_L2LOSS_SVC_DUAL", .hinge), ("L2R_L2LOSS_SVC", .hinge),
