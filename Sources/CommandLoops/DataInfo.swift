@@ -168,7 +168,7 @@ package struct DataInfo {
     // MARK: Ratings
 
     /// Describes ratings, and lists the `top` items with the most ratings.
-    package init(_ loaded: RatingsReader.Loaded, name: String, workers: Int, top: Int) {
+    package init(_ loaded: RatingsReader.Loaded, name: String, workers: Int, top: Int) throws(InputError) {
         let dataset = loaded.dataset
         let (rows, counts, mean) = (dataset.rowCount, dataset.counts, dataset.mean)
         var squares = 0.0
@@ -180,7 +180,7 @@ package struct DataInfo {
             sums[Int(rating.item)] += Double(rating.value)
         }
         let deviation = (squares / Double(rows)).squareRoot()
-        let density = Double(rows) / Double(dataset.users.count) / Double(dataset.items.count)
+        let density = try dataset.density()
         let scale = values.count > Self.mostRatingValues ? nil : values.sorted { $0.key < $1.key }
         let best = counts.items.indices.sorted { (counts.items[$1], $0) < (counts.items[$0], $1) }.prefix(top).map {
             (name: dataset.items[$0], ratings: counts.items[$0], mean: sums[$0] / Double(counts.items[$0]))

@@ -39,7 +39,8 @@ struct DataInfoCommand: VerbCommand {
         let info: DataInfo
         if input.format == .ratings {
             let loaded = try RatingsReader(team: team, options: plan.ratingOptions()).read(input)
-            info = DataInfo(loaded, name: input.path, workers: workers, top: top)
+            output.note(loaded.notes)
+            info = try DataInfo(loaded, name: input.path, workers: workers, top: top)
         } else if input.format.isDense {
             let loaded = try DenseReader(team: team, options: plan.denseOptions).read(input)
             if let note = loaded.dataset.categoryNote { output.note(note) }

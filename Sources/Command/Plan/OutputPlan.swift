@@ -150,3 +150,11 @@ extension DenseReader.Loaded {
         return dataset
     }
 }
+
+extension RatingsReader.Loaded {
+    /// Returns the data set, after printing the notes to standard error unless `--quiet` is given.
+    func noted(_ given: GivenOptions, isOwn: Bool = false) -> RatingsDataset {
+        for note in notes { given.note("\(dataset.name): \(note)", isOwn: isOwn) }
+        return dataset
+    }
+}

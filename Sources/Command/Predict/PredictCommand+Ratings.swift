@@ -54,6 +54,6 @@ extension PredictCommand {
         }
         var options = plan.ratingOptions(needsRatings: false)
         options.like = (model.users, model.items)
-        return try RatingsReader(team: team, options: options).read(input).dataset
+        return try RatingsReader(team: team, options: options).read(input).noted(given)
     }
 }

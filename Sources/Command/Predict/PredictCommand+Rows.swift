@@ -97,6 +97,8 @@ extension PredictCommand {
         var options = plan.denseOptions
         options.like = model.columns
         options.usualLabel = model.labelName
+        // Line k of the predictions belongs to row k of the file.
+        options.needsEveryRow = given.out != nil
         let raw = try DenseReader(team: team, options: options).read(input).noted(given)
         if raw.labelName == nil, given.out == nil {
             throw InputError(

@@ -106,7 +106,9 @@ struct StalenessCommand: VerbCommand {
             throw InputError(at: "\(Options.data.log)", "cannot be combined with \(other)")
         }
         let output = try OutputPlan(given, inputs: [log])
-        let staleness = try StalenessSummary(readingLog: log)
+        var notes: [String] = []
+        let staleness = try StalenessSummary(readingLog: log, notes: &notes)
+        output.note(notes)
         let record = RunRecord(log: log, staleness)
         if output.showsTables {
             var table = StalenessTable(first: nil, workers: [record.settings.workers])

@@ -40,7 +40,15 @@ struct TopologyCommand: VerbCommand {
         let environment = console.environment(seed: seed)
         if let graph {
             let choice = try GraphChoice(parsing: graph, at: "relaxed topology")
-            let mixing = try Mixing(choice.make(workers: workers, seed: seed, at: "relaxed topology"), rule)
+            let place = "relaxed topology"
+            let made: any Graph
+            if given.workers == nil {
+                made = try choice.make(usualWorkers: workers, most: Self.mostWorkers, seed: seed, at: place)
+            } else {
+                made = try choice.make(workers: workers, seed: seed, at: place)
+            }
+            if let file = made as? FileGraph { output.note(file.notes) }
+            let mixing = try Mixing(made, rule)
             let name = choice.description
             let figures = try GraphFigures(name, mixing, over: cost, megabytes: megabytes, hasMatrices: true)
             let drawing = GraphDrawing(mixing)
@@ -50,7 +58,7 @@ struct TopologyCommand: VerbCommand {
                 output.show(figures.table.rendered() + (isShown ? "\n" + matrix : ""))
             }
             if let svg = given.svg {
-                let title = "\(name), \(workers) workers"
+                let title = "\(name), \(made.workers) workers"
                 try AtomicFile.write(drawing.svg(title: title), to: console.file(svg), option: "\(Options.files.svg)")
             }
             return try output.writeJSON(figures, environment)

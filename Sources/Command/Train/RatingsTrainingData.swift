@@ -27,14 +27,14 @@ struct RatingsTrainingData: TrainingRows {
         }
         let start = monotonicNanoseconds()
         var options = plan.ratingOptions()
-        let all = try RatingsReader(team: team, options: options).read(input).dataset
+        let all = try RatingsReader(team: team, options: options).read(input).noted(plan.given, isOwn: plan.hasOwnFile)
         if let testPath = plan.given.test {
             options.like = (all.users, all.items)
             (train, test) = (
                 all,
                 try RatingsReader(team: team, options: options).read(
                     plan.openUnchecked(testPath, as: .ratings)
-                ).dataset
+                ).noted(plan.given)
             )
         } else if case .every(let k) = plan.holdOut {
             (train, test) = try all.split(holdingOutEvery: k)

@@ -58,7 +58,6 @@ struct SparseTrainingData: TrainingRows {
             train = train.widened(to: union.featureCount)
             labelled = union.labelled ?? train
         }
-        countsFromZero = fromZero
         let loss =
             plan.sparseLoss ?? start?.sparseLoss
             ?? (plan.positive == nil && labelled.hasManyClasses ? .softmax : .logistic)
@@ -79,13 +78,19 @@ struct SparseTrainingData: TrainingRows {
         if let warning = try train.scaleWarning() { output.note(warning) }
         let test = try plan.testPath().map { path in
             let test = try rows(DataInput(path, format: .libsvm), labels: Options.data.testLabel, plan.given.testLabel)
-            try test.requireNumbering(of: train)
+            if input.isSparseMatrix {
+                // A matrix does not number its columns, so the test rows decide.
+                fromZero = fromZero || test.countsFromZero
+            } else {
+                try test.requireNumbering(of: train)
+            }
             return switch loss {
             case .logistic, .hinge: try test.binary(positive: rule)
             case .softmax: try test.classified(as: train.classLabels)
             case .squared: test
             }
         }
+        countsFromZero = fromZero
         let (l2, intercept) = (plan.given.l2 ?? 0, plan.intercept ?? start?.hasIntercept ?? true)
         problem =
             if let kind = LossKind(rawValue: loss.rawValue) {

@@ -1,8 +1,28 @@
+import Foundation
 import Testing
 
 /// Files that must give the result of a clean one, from the command's point of view.
 @Suite struct OrdinaryFileTests {
     let workspace = try! Workspace()
+
+    private struct Figures: Decodable {
+        let rho: Double?
+        let density: Double?
+    }
+
+    /// The identity matrix of size 2 in compressed sparse rows, as an NPZ file.
+    private static let matrix = """
+        UEsDBC0AAAAIAAAAIQB7VrXz//////////8LABQAaW5kaWNlcy5ucHkBABAAiAAAAAAAAABJAAAAAAAAAJvsF+obEMnIUMZQrZ6SWpxcpG6l
+        oG6TaaKuo6Cell9UUpSYF59flJIKEndLzClOBYoXZyQWpAL5GkY6mjoKtQoUAC4GIGAEYgBQSwMELQAAAAgAAAAhAALsvan//////////woA
+        FABpbmRwdHIubnB5AQAQAIwAAAAAAAAATAAAAAAAAACb7BfqGxDJyFDGUK2eklqcXKRupaBuk2mirqOgnpZfVFKUmBefX5SSChJ3S8wpTgWK
+        F2ckFqQC+RrGOpo6CrUKFAAuBiBgBGImIAYAUEsDBC0AAAAIAAAAIQD+SNTA//////////8JABQAc2hhcGUubnB5AQAQAJAAAAAAAAAASQAA
+        AAAAAACb7BfqGxDJyFDGUK2eklqcXKRupaBuk2mhrqOgnpZfVFKUmBefX5SSChJ3S8wpTgWKF2ckFqQC+RpGOpo6CrUKFAAuJgYIgNEAUEsD
+        BC0AAAAIAAAAIQB8PpIc//////////8IABQAZGF0YS5ucHkBABAAiAAAAAAAAABKAAAAAAAAAJvsF+obEMnIUMZQrZ6SWpxcpG6loG6TZqKu
+        o6Cell9UUpSYF59flJIKEndLzClOBYoXZyQWpAL5GkY6mjoKtQoUAC4GhgZ7EAYAUEsBAi0DLQAAAAgAAAAhAHtWtfNJAAAAiAAAAAsAAAAA
+        AAAAAAAAAIABAAAAAGluZGljZXMubnB5UEsBAi0DLQAAAAgAAAAhAALsvalMAAAAjAAAAAoAAAAAAAAAAAAAAIABhgAAAGluZHB0ci5ucHlQ
+        SwECLQMtAAAACAAAACEA/kjUwEkAAACQAAAACQAAAAAAAAAAAAAAgAEOAQAAc2hhcGUubnB5UEsBAi0DLQAAAAgAAAAhAHw+khxKAAAAiAAA
+        AAgAAAAAAAAAAAAAAIABkgEAAGRhdGEubnB5UEsFBgAAAAAEAAQA3gAAABYCAAAAAA==
+        """
 
     @Test(arguments: [
         ("0 1 {}\n1 2 {}\n", "0,1\n1,2\n"), ("source,target,remark\n-,-,-\n0,1,ok\n1,2,ok\n", "0,1\n1,2\n"),
@@ -13,6 +33,43 @@ import Testing
             return try workspace.relaxed("topology file:graph --workers 3")
         }
         #expect(outcomes[0].code == 0 && outcomes[0].output == outcomes[1].output)
+    }
+
+    @Test func `a file of edges sets the number of workers and the first number`() throws {
+        try workspace.write("graph", "source,target,latency\n1,2,0.01\n2,3,0.01\n3,4,0.01\n4,1,0.01\n")
+        let outcome = try workspace.relaxed("topology file:graph --json -")
+        let rho = try #require(try decode(Figures.self, outcome.output).rho)
+        #expect(abs(rho - 1.0 / 3) < 1e-6)
+        #expect(outcome.errors.contains("nodes count from 1") && outcome.errors.contains("\"latency\""))
+    }
+
+    @Test func `rows without a label are left out of training, but get a prediction`() throws {
+        try workspace.write("t.csv", "x,y\n1,2.5\n2,\n3,2.5\n4,2.5\n")
+        let run = try workspace.relaxed("train t.csv --label y --workers 1 --model-out model")
+        #expect(run.code == 0 && run.errors.contains("left out: 1 row has no label (line 3)"))
+        #expect(try workspace.relaxed("predict model t.csv --quiet --out -").output.split(separator: "\n").count == 4)
+    }
+
+    @Test func `repeated ratings count once in the share of pairs`() throws {
+        try workspace.write("ratings", "a::7::1\na::7::2\na::7::3\na::8::4\nb::7::5\n")
+        #expect(try decode(Figures.self, workspace.relaxed("data info ratings --json -").output).density == 0.75)
+    }
+
+    @Test func `a log with the version after each update gets a note`() throws {
+        try workspace.write("log", "0,0,1\n0,1,2\n")
+        #expect(try workspace.relaxed("staleness --log log").errors.contains("every tau is 1 too high"))
+    }
+
+    @Test func `a sparse matrix is tested on rows that count from 0`() throws {
+        let matrix = try #require(Data(base64Encoded: Self.matrix, options: .ignoreUnknownCharacters))
+        try workspace.write("x.npz", matrix)
+        let head = "{'descr': '|u1', 'fortran_order': False, 'shape': (2,), }\n"
+        let magic: [UInt8] = [0x93, 0x4E, 0x55, 0x4D, 0x50, 0x59, 1, 0, UInt8(head.utf8.count), 0]
+        try workspace.write("y.npy", magic + Array(head.utf8) + [1, 0])
+        try workspace.write("test", "1 0:1\n0 1:1\n")
+        let run = try workspace.relaxed("train x.npz --label y.npy --test test --algorithm sgd --model-out m --json -")
+        #expect(try decode(Record.self, run.output).points.last?.accuracy == 1)
+        #expect(try workspace.text("m").hasSuffix("# features count from 0\n"))
     }
 
     @Test(arguments: ["logistic", "softmax"])
