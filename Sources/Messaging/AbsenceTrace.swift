@@ -12,7 +12,7 @@ struct AbsenceTrace: Sendable, Equatable {
     /// Lines may be in any order, and may overlap.
     init(_ text: TextLines, ranks: Int) throws(InputError) {
         var stops: [(rank: Int, rounds: Range<UInt64>)] = []
-        for row in text.rows {
+        for row in text.rows(columns: [["worker", "rank"], ["from", "start"], ["rounds", "duration"]]) {
             func refusal(_ expected: String) -> InputError {
                 InputError(at: text.place(row.line), found: TextLines.shown(text.lines[row.line]), expected: expected)
             }

@@ -111,6 +111,7 @@ public struct GraphSettings: Sendable {
             : ExchangeShape(name: "\(graph.name)-exchange", bytes: bytes)
         shape.isInStep = true
         if graph is Ring { return shape }
+        if let file = graph as? FileGraph, !file.notes.isEmpty { shape.note = file.notes.joined(separator: "; ") }
         var pairs: Set<[Int]> = []
         for round in 0..<graph.period {
             for rank in ranks {

@@ -43,6 +43,25 @@ import Testing
         #expect(outcome.errors.contains("nodes count from 1") && outcome.errors.contains("\"latency\""))
     }
 
+    @Test func `training says which column of a file of edges it left out`() throws {
+        try workspace.write("rows", String(repeating: "1 1:1\n0 2:1\n", count: 30))
+        try workspace.write("graph", "source,target,latency\n0,1,0.01\n1,2,0.01\n")
+        let run = try workspace.relaxed("train rows --algorithm dsgd:topology=file:graph --workers 3 --epochs 1")
+        #expect(run.code == 0 && run.output.contains("\"latency\""))
+    }
+
+    @Test func `a file of absences is read by its header`() throws {
+        try workspace.write("rows", String(repeating: "1 1:1\n0 2:1\n1 3:1\n", count: 30))
+        let files = ["1,2,9\n", "worker,rounds,from\n1,9,2\n", "1,9,2\n"]
+        let losses = try files.map { file in
+            try workspace.write("away", file)
+            let options = "--workers 3 --batch-size 2 --epochs 1 --faults trace:away --clock virtual --compute 1ms"
+            let run = try workspace.relaxed("train rows --algorithm dsgd \(options) --json -")
+            return try #require(try decode(Record.self, run.output).points.last?.trainLoss)
+        }
+        #expect(losses[0] == losses[1] && losses[0] != losses[2])
+    }
+
     @Test func `rows without a label are left out of training, but get a prediction`() throws {
         try workspace.write("t.csv", "x,y\n1,2.5\n2,\n3,2.5\n4,2.5\n")
         let run = try workspace.relaxed("train t.csv --label y --workers 1 --model-out model")

@@ -52,7 +52,7 @@ public struct D2: MessageAlgorithm {
     public var mixing: Mixing? { graph.mixing }
     public var exchange: ExchangeShape {
         var shape = graph.shape(elements: plan.problem.parameterCount)
-        shape.note = note
+        shape.note = note ?? shape.note
         return shape
     }
 
