@@ -32,7 +32,7 @@ public final class RunSection: OptionSection {
         OptionTraits(
             otherNames: ["threads"], soughtAs: ["jobs", "np", "num-workers", "processes", "cores"],
             help: [
-                .train: "N, the number of workers. Default: one per core; for hogwild, the fastest number.",
+                .train: "N. Default: one per core; for hogwild, the fastest.",
                 .machine: onePerCore, .benchCollectives: onePerCore,
                 .staleness: "N, or several: 1-8 means 1, 2, 4 and 8. Default: 1, 2, 4 and so on, and all cores.",
                 .advise: "N, or several: 2-16 means 2, 4, 8 and 16. Default: 8.",
@@ -47,7 +47,7 @@ public final class RunSection: OptionSection {
         OptionTraits(
             soughtAs: ["iterations", "passes"],
             help: [
-                .staleness: "Passes over the rows. Default: 5 to 40, more for more workers.",
+                .staleness: "Passes over the rows. Default: 5 to 40, rising with N.",
                 .theory: "Passes over the rows. Default: 5.", .advise: "Passes over the rows. Default: 2.",
             ]))
 
@@ -64,8 +64,8 @@ public final class RunSection: OptionSection {
     public let stepSize = text(
         "step-size", "schedule",
         """
-        gamma: a number, auto, theory, or a schedule such as 0.1*0.9^epoch or 0.1/t. Default: auto; for steps along \
-        single rows auto*0.3^epoch, which decays more slowly beyond 5 epochs.
+        gamma: a number, auto, theory, or a schedule such as 0.1/t. Default: auto; for single rows auto*0.3^epoch, \
+        stretched beyond 5 epochs.
         """, .training, OptionTraits(otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"]),
         example: "0.1")
 

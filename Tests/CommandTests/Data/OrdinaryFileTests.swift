@@ -57,7 +57,7 @@ import Testing
             try workspace.write("away", file)
             let options = "--workers 3 --batch-size 2 --epochs 1 --faults trace:away --clock virtual --compute 1ms"
             let run = try workspace.relaxed("train rows --algorithm dsgd \(options) --json -")
-            return try #require(try decode(Record.self, run.output).points.last?.trainLoss)
+            return try #require(try decode(Record.self, run.output).points.last?.loss)
         }
         #expect(losses[0] == losses[1] && losses[0] != losses[2])
     }
