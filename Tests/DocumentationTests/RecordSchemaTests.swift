@@ -4,6 +4,7 @@ import Measurement
 import Platform
 import Reporting
 import Testing
+import Training
 
 @testable import Command
 
@@ -15,13 +16,16 @@ import Testing
         let processSeconds: Double?
         let processorSeconds: Double?
     }
-    /// The figures of `--clock mpi`, for which this build cannot write an example.
-    private struct OverMPI: Decodable {
+    /// The figures for which there is no example that every build writes on every machine: those of `--clock mpi` and
+    /// of the wall clock, and those of defaults that depend on the cores.
+    private struct WithoutExample: Decodable {
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
-            let pollingCoreShare, computeLostShare: Double?
+            let pollingCoreShare, computeLostShare, modelledSeconds: Double?
         }
         let exchange: Figures?
+        let workerChoice: RunRecord.WorkerChoice?
+        let stepLimit: RunRecord.StepLimit?
     }
     private struct Runs: Decodable {
         let runs: [RunRecord]
@@ -39,16 +43,18 @@ import Testing
         "local-sgd:period=adaptive", "delayed-sgd:probes=1",
     ].map { $0 + " --clock virtual --compute 1ms" }
 
+    private static let racing = ["hogwild:layout=shared", "cyclades", "buckwild"]
     private static let sizes = "--gradient-megabytes 1 --model-megabytes 2"
 
     /// The types whose keys a record has, and commands that write such records. The first file is of sparse rows.
     private static var records: [(name: String, types: [any Decodable.Type], examples: [String])] {
         [
             (
-                "train", [OverMPI.self, RunRecord.self],
-                ["hogwild:layout=shared", "cyclades", "buckwild"].map { "train sparse --epochs 1 --algorithm \($0)" }
+                "train", [WithoutExample.self, RunRecord.self],
+                racing.map { "train sparse --epochs 1 --workers 2 --algorithm \($0)" }
                     + exchanging.map { "train sparse --epochs 1 --workers 4 --batch-size 8 --algorithm \($0)" }
-            ), ("runs", [Runs.self], ["train sparse --epochs 1 --algorithm hogwild:layout=shared,cyclades,buckwild"]),
+            ),
+            ("runs", [Runs.self], ["train sparse --epochs 1 --workers 2 --algorithm \(racing.joined(separator: ","))"]),
             (
                 "simulate", [],
                 [
