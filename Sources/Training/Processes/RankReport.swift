@@ -46,6 +46,7 @@ extension RankWorker {
     /// Adds what this rank has counted. Of `state`, only the types that `figures(of:)` reads on all ranks travel.
     func addCounts(to letter: inout Letter, isLast: Bool) {
         letter.add((ended, stoppedSteps, sawNonFinite))
+        letter.add(pauses.absence)
         recorder.addCounts(to: &letter, withLog: isLast)
         letter.add(state as? Double)
         letter.add(state as? MixingWatch)
@@ -54,6 +55,7 @@ extension RankWorker {
     /// Takes over the counts of the rank that this object stands for.
     func takeCounts(from letter: inout Letter, isLast: Bool) {
         (ended, stoppedSteps, sawNonFinite) = letter.take((UInt64, UInt64, Bool).self)
+        pauses.absence = letter.take()
         recorder.takeCounts(from: &letter)
         let (number, watch) = (letter.take(Double?.self), letter.take(MixingWatch?.self))
         if let number { state = number } else if let watch { state = watch }

@@ -65,16 +65,25 @@ extension RunPlan {
     /// Each process's share of the training rows, without the last processes if they run no workers.
     var sharesOfFiles: [Double]? { usedFiles?.map { Double($0.rows) / Double(rowCount) } }
 
+    /// N times a worker's share of all rows, on average over the workers of its process. Nil if all processes read the
+    /// same file.
+    func weightOfFile(worker: Int) -> Double? {
+        guard let layout = options.clock.processes, let usedFiles else { return nil }
+        let process = layout.process(of: worker)
+        let share = Double(usedFiles[process].rows) / Double(rowCount)
+        return share * Double(workers) / Double(layout.ranks(of: process, among: workers).count)
+    }
+
     /// The sampler of one of this process's workers, which divide its file among themselves. Nil if all processes read
     /// the same file.
     func samplerOfOwnFile(worker: Int, beginsAnywhere: Bool) throws(InputError) -> RowSampler? {
-        guard let layout = options.clock.processes, let shares = sharesOfFiles else { return nil }
+        guard let layout = options.clock.processes, let weight = weightOfFile(worker: worker) else { return nil }
         let (own, process) = (layout.ranks(among: workers), layout.group.process)
         let sampler = try RowSampler(
             options.order, rowCount: problem.rowCount, rank: worker - own.lowerBound, workers: own.count,
             seed: options.seed &+ UInt64(process) << 32, batchSize: options.batchSize, name: problem.summary.train.name,
             beginsAnywhere: beginsAnywhere)
-        sampler.weightOfFile = shares[process] * Double(workers) / Double(own.count)
+        sampler.weightOfFile = weight
         return sampler.following(self)
     }
 

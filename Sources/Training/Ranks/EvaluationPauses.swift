@@ -15,6 +15,9 @@ final class EvaluationPauses: @unchecked Sendable {
     /// Copies of x at the ends of segments that some workers have not finished yet. Used under the virtual clock if the
     /// mean of all models is evaluated.
     private var models: [Int: [Float]] = [:]
+    /// The worker's latest absence, and the copies of it that belong to `models`.
+    var absence = Absence()
+    private var absences: [Int: Absence] = [:]
 
     init(rank: Int, isServer: Bool, x: Vector) {
         self.rank = rank
@@ -50,7 +53,7 @@ final class EvaluationPauses: @unchecked Sendable {
             if isServer { return false }
             if schedule.arrivals(atEndOf: segment) == schedule.workers { return true }
             // This worker continues. The evaluation needs x as it is now: after the same step as the models of the others.
-            models[segment] = x.elements
+            (models[segment], absences[segment]) = (x.elements, absence)
             return false
         // The first worker to arrive has made the last update before the evaluation. The others find that the
         // evaluation has taken place.
@@ -60,4 +63,9 @@ final class EvaluationPauses: @unchecked Sendable {
 
     /// Returns this worker's x at the end of `segment`: the saved copy or, if this worker was the last to arrive, x as it is.
     func takeModel(atEndOf segment: Int) -> [Float] { models.removeValue(forKey: segment) ?? x.elements }
+
+    /// Returns the absence that belongs to the model at the end of `segment`. If that is nil, returns the latest one.
+    func takeAbsence(atEndOf segment: Int?) -> Absence {
+        segment.flatMap { absences.removeValue(forKey: $0) } ?? absence
+    }
 }

@@ -51,6 +51,8 @@ class FabricRunner: Runner {
     private(set) var schedule: RankSchedule?
     /// The workers' own models, all after the same step, if their mean is evaluated.
     private(set) var models: [[Float]] = []
+    /// Those of `models` whose workers take part in the run at that step, and their mean.
+    private var presentModels: [[Float]] = []
     private var mean: ModelMean?
     /// The seconds of one minibatch on a modelled clock, and whether they were measured here.
     private(set) var compute: (seconds: Double?, wasMeasured: Bool)
@@ -83,6 +85,9 @@ class FabricRunner: Runner {
         evaluator = try Self.makeEvaluator(
             plan, team: evaluators, withGradient: partitions != nil || options.gradientNorm != .never)
         workers = try Self.makeWorkers(algorithm, plan, partitions, ranks: rankCount, placement: placement)
+        if exchange.weighsModels, let weights = ModelWeights(plan, partitions) {
+            for worker in workers { worker.modelWeights = weights }
+        }
         partitionGradients = try Self.partitionGradients(plan, partitions, evaluators: evaluators.count)
         stepsPerEpoch = Self.stepsPerEpoch(algorithm, plan)
         var windows: [(ModelChunk, Vector)] = []
@@ -249,7 +254,11 @@ class FabricRunner: Runner {
             if replicas.isEmpty {
                 workers.filter { !$0.isServer }.map { model(of: $0, atEndOf: segment) }
             } else { replicas.map(\.elements) }
-        mean = ModelMean(of: models, team: evaluators)
+        let absences = workers.filter { !$0.isServer }.map { $0.pauses.takeAbsence(atEndOf: segment) }
+        let present = replicas.isEmpty ? Absence.participants(absences, after: steps) : Array(models.indices)
+        presentModels = present.map { models[$0] }
+        let weights = workers[0].modelWeights.map { weights in present.map { weights.values[$0] } }
+        mean = ModelMean(of: presentModels, weights: weights, team: evaluators)
     }
 
     /// The number of steps of the model.
@@ -357,7 +366,7 @@ class FabricRunner: Runner {
         return ModelFigures(
             train: found.train, test: found.test, penalty: found.penalty,
             gradientNormSquared: wanted.contains(.gradient) ? gradient.reduce(0) { $0 + $1 * $1 } : nil,
-            consensusDistance: ofKept ? nil : mean?.consensusDistance(of: models, team: evaluators),
+            consensusDistance: ofKept ? nil : mean?.consensusDistance(of: presentModels, team: evaluators),
             bytesSent: ofKept ? nil : traffic.bytes)
     }
 
@@ -379,6 +388,7 @@ class FabricRunner: Runner {
     /// If no evaluations were requested, this evaluates only as many models as a tenth of the training time allows: see
     /// `EvaluationBudget`. After a signal it evaluates none, because the user waits for the end.
     private func workerLosses(_ status: RunStatus) throws(InputError) -> RunRecord.WorkerLosses? {
+        let models = presentModels
         guard plan.options.algorithm.facts.evaluates.isMean, models.count > 1, status != .diverged,
             status != .interrupted
         else { return nil }

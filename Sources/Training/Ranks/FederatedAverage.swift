@@ -11,7 +11,7 @@ internal import Platform
 /// those that arrive to all N workers (federated averaging, McMahan et al. 2017).
 ///
 /// If no model arrives, the server sends its previous mean. A worker that does not receive the mean keeps its own model
-/// (as in Yu et al. 2019).
+/// (as in Yu et al. 2019). If it was stopped at the time, it gets the server's model when it returns.
 struct FederatedAverage: Sendable {
     /// m.
     let participants: Int
@@ -48,22 +48,48 @@ struct FederatedAverage: Sendable {
 
     /// Replaces x by the mean of the models of `sample`, at the end of step `t`.
     func average(_ worker: RankWorker, of sample: [Int], step t: UInt64, over communicator: Communicator) throws {
-        func exchange(to targets: [Int], from sources: [Int], _ combine: (Span<Float>) -> Void) throws {
-            let round = NeighbourRound(targets: targets, sources: sources, receivingOrder: Array(sources.indices))
-            try communicator.exchange(worker.x, in: round, at: t, under: plan.options.faults) { combine($1) }
+        func exchange(to targets: [Int], from sources: [Int], _ combine: (Int, Span<Float>) -> Void) throws {
+            try communicator.exchange(worker.x, in: Self.round(targets, sources), at: t, under: plan.options.faults) {
+                combine($0, $1)
+            }
         }
         let sum = worker.gradient
-        var count = 0
+        let weights = worker.isServer ? worker.modelWeights?.values : nil
+        var count: Float = 0
         sum.fill(with: 0)
-        if sample.contains(worker.rank) { try exchange(to: [worker.server], from: []) { _ in } }
-        try exchange(to: [], from: worker.isServer ? sample : [worker.server]) { model in
-            sum.add(times: model)
-            count += 1
+        if sample.contains(worker.rank) { try exchange(to: [worker.server], from: []) { _, _ in } }
+        try exchange(to: [], from: worker.isServer ? sample : [worker.server]) { place, model in
+            let weight = Float(weights?[sample[place]] ?? 1)
+            sum.add(weight, times: model)
+            count += weight
         }
         if count > 0 {
             worker.x.copy(from: sum)
-            worker.x.scale(by: 1 / Float(count))
+            worker.x.scale(by: 1 / count)
         }
-        if worker.isServer { try exchange(to: Array(0..<plan.workers), from: []) { _ in } }
+        if worker.isServer { try exchange(to: Array(0..<plan.workers), from: []) { _, _ in } }
+    }
+
+    /// The workers that miss the mean of step `t` because they are stopped. A worker only looks at itself.
+    func stoppedWorkers(for worker: RankWorker, step t: UInt64) -> [Int] {
+        let ranks = worker.isServer ? 0..<plan.workers : worker.rank..<worker.rank + 1
+        return ranks.filter { plan.options.faults.isStopped($0, round: t) }
+    }
+
+    /// Sends the server's model to the workers of `stopped` that return at step `t`, and removes them from it. This
+    /// message is never lost: a worker cannot rejoin without it.
+    func readmit(_ stopped: inout [Int], _ worker: RankWorker, step t: UInt64, over communicator: Communicator) throws {
+        let returning = stopped.filter { !plan.options.faults.isStopped($0, round: t) }
+        if returning.isEmpty { return }
+        stopped.removeAll(where: returning.contains)
+        let round = worker.isServer ? Self.round(returning, []) : Self.round([], [worker.server])
+        let received = worker.gradient
+        received.fill(with: 0)
+        try communicator.exchange(worker.x, in: round, at: t, under: .none) { received.add(times: $1) }
+        if !worker.isServer { worker.x.copy(from: received) }
+    }
+
+    private static func round(_ targets: [Int], _ sources: [Int]) -> NeighbourRound {
+        NeighbourRound(targets: targets, sources: sources, receivingOrder: Array(sources.indices))
     }
 }

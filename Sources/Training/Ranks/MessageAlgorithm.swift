@@ -198,6 +198,8 @@ public struct ExchangeShape: Sendable {
 
     /// For each of `programs`, the share of the computation that it waits for: see `LayerSizes.shares(overlaps:)`.
     var computeShares = [1.0]
+    /// Whether the exchange averages models by `RankWorker.modelWeights`.
+    var weighsModels = false
     /// The seconds of a step for fetching and updating, in addition to those of the gradient.
     var stageSeconds = 0.0
 

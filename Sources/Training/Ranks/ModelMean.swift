@@ -9,11 +9,16 @@ struct ModelMean {
 
     let values: [Double]
 
-    init(of models: [[Float]], team: WorkerTeam) {
+    /// `weights` has one for each model. Default: equal weights.
+    init(of models: [[Float]], weights: [Double]? = nil, team: WorkerTeam) {
+        let weights = weights ?? Array(repeating: 1, count: models.count)
+        let total = weights.reduce(0, +)
         values = Self.inShares(of: models.first?.count ?? 0, for: models, team) { range in
             var sums = [Double](repeating: 0, count: range.count)
-            for model in models { for i in range { sums[i - range.lowerBound] += Double(model[i]) } }
-            return sums.map { $0 / Double(models.count) }
+            for (model, weight) in zip(models, weights) {
+                for i in range { sums[i - range.lowerBound] += weight * Double(model[i]) }
+            }
+            return sums.map { $0 / total }
         }
     }
 

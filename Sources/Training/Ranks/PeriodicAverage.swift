@@ -5,6 +5,7 @@ public import Messaging
 public import Platform
 
 /// x_n = x_n - gamma g_n(x_n) on worker n. After every H-th step, each x_n becomes (1/N) sum_n x_n, by any collective.
+/// If the workers have different numbers of rows, the mean is weighted by them.
 ///
 /// The run evaluates and keeps the mean of the workers' current models, also between two averages. The theory is about
 /// this mean. It contains every step of every worker, even if the run ends between two averages, and evaluating it
@@ -35,7 +36,7 @@ public struct PeriodicAverage: Sendable {
     public var stopLatency: UInt64? { UInt64(period) }
     public var exchange: ExchangeShape {
         var shape = collective.shape(for: plan)
-        shape.period = period
+        (shape.period, shape.weighsModels) = (period, true)
         return shape
     }
 
@@ -58,6 +59,9 @@ public struct PeriodicAverage: Sendable {
 
     /// Replaces x by the mean of the workers' models.
     func average(_ worker: RankWorker, over communicator: Communicator) throws {
+        if let weights = worker.modelWeights, !worker.isServer {
+            worker.x.scale(by: Float(weights.values[worker.rank]))
+        }
         try collective.sum(worker.x, over: communicator)
         worker.x.scale(by: 1 / Float(worker.workers))
     }

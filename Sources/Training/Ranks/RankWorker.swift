@@ -41,6 +41,11 @@ public final class RankWorker: @unchecked Sendable {
     /// What the algorithm keeps about this rank for its `figures(of:)`.
     public var state: (any Sendable)?
 
+    /// The weights of all workers' models in an average; nil if they are equal.
+    var modelWeights: ModelWeights? {
+        didSet { for sampler in minibatches.samplers { sampler.weightOfModel = modelWeights?.values[rank] ?? 1 } }
+    }
+
     private(set) var run: RankRun!
     private var stepSizes = StepSizes()
     /// Steps that this rank has begun, and how many of these it has ended.
@@ -139,10 +144,16 @@ public final class RankWorker: @unchecked Sendable {
         stepSize = stepSizes.size(of: run.countsOwnSteps ? begun : t)
         if let faults {
             isStopped = faults.isStopped(rank, round: begun)
-            if isStopped { stoppedSteps += 1 }
+            if isStopped { noteAbsence(at: begun) }
         }
         begun += 1
         return Step(t: t, size: stepSize)
+    }
+
+    /// Records that this worker computes nothing in step `t`.
+    func noteAbsence(at t: UInt64) {
+        stoppedSteps += 1
+        pauses.absence.add(step: t)
     }
 
     /// gamma_t for update t of the model in a window. Call it where the update is applied: only there t is known.

@@ -63,9 +63,11 @@ public final class RowSampler: @unchecked Sendable {
     }
 
     /// The weight of this worker's mean gradient in the mean over the workers: N times its share of the rows, about 1.
-    public var weight: Double { schedule.weight * weightOfFile }
+    public var weight: Double { schedule.weight * weightOfFile / weightOfModel }
     /// If each process has a file of its own: the weight of this process's workers on average.
     var weightOfFile = 1.0
+    /// The part of the weight that applies to the worker's model instead of its gradients: see `ModelWeights`.
+    var weightOfModel = 1.0
 
     /// The rows that this worker visits, or positions in its own rows if `--partition` assigns them.
     var partition: Partition { schedule.partition }

@@ -136,4 +136,32 @@ import Testing
         let error = #expect(throws: InputError.self) { try Self.result(Self.options("asgd:servers=3")) }
         #expect(error?.found.hasPrefix("needs 7 ranks for 4 workers, but the processes have only 6") == true)
     }
+
+    /// Rows with the single feature 1, and the same target.
+    private static func rows(_ count: Int, target: Float) throws -> LinearProblem {
+        let rows: [(label: Float, features: [(UInt32, Float)])] = Array(repeating: (target, [(0, 1)]), count: count)
+        return LinearProblem(
+            objective: LinearObjective(loss: .squared, intercept: false),
+            train: try SparseDataset(featureCount: 1, rows: rows))
+    }
+
+    @Test(arguments: [
+        "local-sgd", "slow-momentum:beta=0.2", "diloco:momentum=0.2", "local-sgd:period=adaptive,first=8",
+        "local-sgd:period=1000", "local-sgd:participants=0.99",
+    ])
+    func `models of unequal files are averaged by rows`(algorithm: String) throws {
+        var options = try Self.options(algorithm)
+        (options.epochs, options.batchSize, options.stepSize) = (12, 2, StepSize(0.5))
+        let files = try [Self.rows(90, target: 0), Self.rows(10, target: 10), Self.rows(2, target: 99)]
+        options.files = files.map(\.summary.train)
+        let found = try Self.result(options, problem: { files[$0] })
+        #expect(abs(found.parameters[0] - 1) < 1e-3)
+    }
+
+    @Test func `a stopped worker of another process is not in the kept model`() throws {
+        var options = try Self.options("dsgd")
+        options.faults = try Faults(parsing: "stop:3:0:100000", ranks: 4, seed: 1)
+        let native = try TrainingRun(problem: Self.problem(), workers: 4, options: options).run()
+        #expect(try Self.result(options).parameters == native.parameters)
+    }
 }

@@ -78,20 +78,23 @@ public struct LocalSGD: MessageAlgorithm {
         if isAdaptive { worker.buffers[0].copy(from: worker.x) }
         var (round, alone): (UInt64, Int) = (0, 0)
         var sample = federation?.sample(round: 0)
+        var stopped: [Int] = []
         while let step = try worker.nextStep() {
+            if !stopped.isEmpty { try federation?.readmit(&stopped, worker, step: step.t, over: communicator) }
             if sample?.contains(worker.rank) ?? !worker.isServer {
                 try worker.computeGradient()
                 worker.descend(step.size)
                 worker.recordStaleness(UInt64(((sample?.count ?? worker.workers) - 1) * alone))
             } else if !worker.isServer {
                 worker.skipGradient()
-                if !worker.isStopped { worker.stoppedSteps += 1 }
+                if !worker.isStopped { worker.noteAbsence(at: step.t) }
             }
             period.note(step: step.size)
             alone += 1
             guard alone == period.steps else { continue }
             if let federation, let sample {
                 try federation.average(worker, of: sample, step: step.t, over: communicator)
+                stopped = federation.stoppedWorkers(for: worker, step: step.t)
             } else {
                 try average.average(worker, over: communicator)
             }

@@ -60,6 +60,8 @@ import Testing
         var (x, server) = (gradients.start, gradients.start[0])
         var (computed, lost) = (0, 0)
         for t in UInt64(0)..<20 {
+            // Worker 1 has missed the means of steps 5 and 8.
+            if t == 11 && faults.isStopped(1, round: 10) { x[1] = server }
             let drawn = federation?.sample(round: t / 3) ?? Array(0..<5)
             for n in drawn where !faults.isStopped(n, round: t) {
                 x[n] = sum([x[n]], -Self.gamma, [gradients(of: n, at: x[n])])[0]
@@ -123,5 +125,56 @@ import Testing
             }
         }
         #expect((100..<300).contains(refused))
+    }
+
+    @Test(arguments: ["native", "virtual"], ["local-sgd:period=3", "dsgd", "push-sum", "relay-sum", "quasi-global-momentum"])
+    func `a stopped worker is not in the kept model`(clock: String, algorithm: String) throws {
+        let faults = try Faults(parsing: "stop:3:0:100000", ranks: 4, seed: 1)
+        let (result, models) = try run(algorithm, workers: 4, steps: 20) {
+            ($0.clock, $0.faults, $0.evaluationsPerEpoch) = (clockOptions(clock), faults, 1)
+        }
+        let present = models.prefix(3).map { $0.map(Double.init) }
+        expect([result.parameters], [mean(present)], algorithm)
+        #expect(abs(try #require(result.record.points.last?.consensusDistance) - distance(present) / 3) < 1e-6)
+    }
+
+    @Test func `workers that were not drawn are not in the kept model`() throws {
+        let drawn = try federation(0.4, workers: 5).sample(round: 6)
+        let (result, models) = try run("local-sgd:period=3,participants=0.4", workers: 5, steps: 20)
+        expect([result.parameters], [mean(drawn.map { models[$0].map(Double.init) })], "drawn")
+    }
+
+    @Test func `each evaluation counts the workers of its own step, however far others are ahead`() throws {
+        let faults = try Faults(parsing: "stop:3:2:4+stop:0:8:3+stop:1:9:9+stop:2:9:9+stop:3:10:9", ranks: 4, seed: 1)
+        let losses = try ["native", "virtual"].map { clock in
+            try run("local-sgd:period=5", workers: 4, steps: 20) {
+                ($0.clock, $0.faults, $0.evaluationsPerEpoch) = (clockOptions(clock), faults, 1)
+            }.result.record.points.map(\.loss)
+        }
+        #expect(losses[0] == losses[1])
+    }
+
+    @Test func `if all workers are away, those that left last count`() {
+        var absences = [Absence](repeating: Absence(), count: 3)
+        for (rank, first) in [UInt64(0), 4, 4].enumerated() {
+            for t in first..<6 { absences[rank].add(step: t) }
+        }
+        #expect(Absence.participants(absences, after: 6) == [1, 2])
+        #expect(Absence.participants(absences, after: 7) == [0, 1, 2])
+    }
+
+    @Test func `an adaptive period measures each gradient over its own steps`() throws {
+        let (x, anchor) = (try Vector(count: 1), try Vector(count: 1))
+        (x[0], anchor[0]) = (0, 0)
+        var period = AdaptivePeriod(first: 8)
+        var periods: [Int] = []
+        // Eight steps of 0.5 along each of these gradients.
+        for gradient in [Float(4), 4, 3, 1] {
+            for _ in 0..<8 { period.note(step: 0.5) }
+            x[0] -= 4 * gradient
+            period.note(average: x, anchor: anchor)
+            periods.append(period.steps)
+        }
+        #expect(periods == [8, 8, 6, 2])
     }
 }

@@ -200,4 +200,16 @@ import Testing
         #expect(try refusal("local-sgd:period=3,group=2")?.found.contains("group") == true)
         #expect(try refusal("local-sgd") { $0.exchange.collective = "rung" }?.found.contains("rung") == true)
     }
+
+    @Test(arguments: ["ring-allreduce", "parameter-server"])
+    func `unequal partitions of one file weight the models`(collective: String) throws {
+        // The two workers get a block of 64 rows and one of 8 rows, and a minibatch has whole partitions.
+        let problem = TargetProblem(rows: 72, width: 3)
+        let result = try run(problem, period: 8, workers: 2) {
+            ($0.order, $0.batchSize, $0.epochs, $0.stepSize) = (.blocks, 64, 32, StepSize(0.5))
+            $0.exchange.collective = collective
+        }.run()
+        let x = result.parameters.map(Double.init)
+        for i in x.indices { #expect(abs((0..<72).reduce(0) { $0 + problem.gradient(of: $1, at: x, i) }) / 72 < 1e-3) }
+    }
 }
