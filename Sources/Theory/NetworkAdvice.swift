@@ -104,16 +104,17 @@ public struct NetworkAdvice {
             // A gain below one in a thousand does not count.
             let own = try price(candidate, workers: workers, over: network(with)).secondsPerGradient
             if b.loss >= -1e-3 * own { return nil }
-            var last = a.x
-            for _ in 0..<60 {
-                let x = (a.x * b.loss - b.x * a.loss) / (b.loss - a.loss)
+            var (last, iterations) = (a.x, 0)
+            while true {
+                // If the method is slow, bisection takes over, which always converges.
+                iterations += 1
+                let x = iterations > 60 ? (a.x + b.x) / 2 : (a.x * b.loss - b.x * a.loss) / (b.loss - a.loss)
                 let found = try loss(network(x))
-                if abs(x - last) <= 1e-4 * abs(x) { return x }
+                guard abs(x - last) > 1e-4 * abs(x) else { return x }
                 last = x
                 // The Illinois variant: halve the value at the retained endpoint, so that it does not get stuck.
                 if found < 0 { (b, a.loss) = ((x, found), a.loss / 2) } else { (a, b.loss) = ((x, found), b.loss / 2) }
             }
-            return last
         }
         switch candidate.relaxation {
         case .compression:

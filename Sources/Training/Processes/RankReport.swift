@@ -47,6 +47,7 @@ extension RankWorker {
     func addCounts(to letter: inout Letter, isLast: Bool) {
         letter.add((ended, stoppedSteps, sawNonFinite))
         letter.add(pauses.absence)
+        letter.add(unconvergedSteps)
         recorder.addCounts(to: &letter, withLog: isLast)
         letter.add(state as? Double)
         letter.add(state as? MixingWatch)
@@ -55,7 +56,7 @@ extension RankWorker {
     /// Takes over the counts of the rank that this object stands for.
     func takeCounts(from letter: inout Letter, isLast: Bool) {
         (ended, stoppedSteps, sawNonFinite) = letter.take((UInt64, UInt64, Bool).self)
-        pauses.absence = letter.take()
+        (pauses.absence, unconvergedSteps) = (letter.take(), letter.take())
         recorder.takeCounts(from: &letter)
         let (number, watch) = (letter.take(Double?.self), letter.take(MixingWatch?.self))
         if let number { state = number } else if let watch { state = watch }

@@ -56,7 +56,8 @@ enum AggregationRule: Sendable, Equatable {
     }
 
     /// Replaces `result` by the aggregate of `gradients`. It must hold the previous aggregate, or zeros at first.
-    func apply(to gradients: [Vector], updating result: Vector, scratch: Vector) {
+    /// Returns false if the rule's iteration has not converged.
+    @discardableResult func apply(to gradients: [Vector], updating result: Vector, scratch: Vector) -> Bool {
         let count = gradients.count
         func distance(_ a: Vector, _ b: Vector) -> Double {
             scratch.copy(from: a)
@@ -85,20 +86,9 @@ enum AggregationRule: Sendable, Equatable {
             let scores = squares.map { $0.sorted().prefix(count - f - 2).reduce(0, +) }
             result.copy(from: gradients[scores.indices.min { scores[$0] < scores[$1] }!])
         case .geometricMedian:
-            // Weiszfeld's iteration: the mean with weights 1 / distance, until the point hardly moves.
-            Self.mean.apply(to: gradients, updating: result, scratch: scratch)
-            for _ in 0..<100 {
-                let distances = gradients.map { distance($0, result) }
-                // The floor keeps the weight of a gradient finite if the point reaches it.
-                let floor = max(1e-6 * Self.median(of: distances), 1e-40)
-                let weights = distances.map { 1 / max($0, floor) }
-                let total = weights.reduce(0, +)
-                scratch.copy(from: result)
-                result.fill(with: 0)
-                combine(weights.map { $0 / total })
-                scratch.add(-1, times: result)
-                if scratch.sumOfSquares.squareRoot() * total <= 1e-5 * Double(count) { break }
-            }
+            // Liars could move the mean arbitrarily far from the result, but not the median of each coordinate.
+            Self.trimmedMean(of: gradients, dropping: (count - 1) / 2, into: result)
+            return GeometricMedian(vectors: gradients).improve(result)
         case .centredClipping(let given):
             let distances = gradients.map { distance($0, result) }
             let radius = given ?? Self.median(of: distances)
@@ -106,6 +96,7 @@ enum AggregationRule: Sendable, Equatable {
             result.scale(by: Float(1 - weights.reduce(0, +)))
             combine(weights)
         }
+        return true
     }
 
     /// The lower one of the middle values: liars cannot raise it above all honest values.

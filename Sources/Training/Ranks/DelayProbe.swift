@@ -116,7 +116,10 @@ final class DelayProbe: @unchecked Sendable {
         var stream = RandomStream(seed: plan.options.seed, for: .theory)
         var direction = base.map { _ in stream.nextNormal() }
         var norm = direction.reduce(0) { $0 + $1 * $1 }.squareRoot()
-        for _ in 0..<30 where norm > 0 {
+        var (iterations, previous) = (0, 0.0)
+        // The estimate grows towards the eigenvalue, so this ends.
+        while norm > 0 && (iterations < 30 || norm > 1.001 * previous) {
+            (iterations, previous) = (iterations + 1, norm)
             for j in direction.indices { point[j] = x[j] + Float(length * direction[j] / norm) }
             direction = zip(gradient(at: point), base).map { ($0 - $1) / length }
             norm = direction.reduce(0) { $0 + $1 * $1 }.squareRoot()

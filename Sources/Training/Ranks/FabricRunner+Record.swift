@@ -44,6 +44,10 @@ extension FabricRunner {
             ).seconds(steps: Int(max(1, state.updates)))
         }
         figures.note = algorithm.warning(about: models) ?? shape.note
+        if case let steps = workers.reduce(0, { $0 + $1.unconvergedSteps }), steps > 0 {
+            let warning = "the aggregate had not converged in \(steps) of \(state.updates) steps"
+            figures.note = figures.note.map { "\($0); \(warning)" } ?? warning
+        }
         guard state.updates > 0 else { return figures }
         let iterations = Double(state.updates)
         figures.secondsPerIteration = state.seconds / iterations

@@ -62,6 +62,8 @@ public final class RankWorker: @unchecked Sendable {
     private(set) var isStopped = false
     /// The number of steps in which this rank computed nothing, because of a fault or because it was not sampled.
     var stoppedSteps: UInt64 = 0
+    /// The number of steps whose aggregate came from an iteration that had not converged.
+    var unconvergedSteps = 0
     /// Whether a gradient was not finite.
     var sawNonFinite = false
     /// An error that this rank could not throw where it happened. Its next step throws it.

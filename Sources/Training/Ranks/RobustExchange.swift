@@ -67,7 +67,7 @@ struct RobustExchange: Sendable {
         communicator.unpriced {
             for g in gradients { convert(g) }
             attack?.forge(gradients, step: t, seed: plan.options.seed)
-            rule.apply(to: gradients, updating: result, scratch: worker.gradient)
+            if !rule.apply(to: gradients, updating: result, scratch: worker.gradient) { worker.unconvergedSteps += 1 }
             worker.gradient.copy(from: result)
         }
     }

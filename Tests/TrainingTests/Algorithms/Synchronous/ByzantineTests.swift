@@ -198,6 +198,35 @@ import Testing
         }
         #expect(accepted > 50)
     }
+
+    @Test func `a bare majority determines the geometric median, however far the others are`() throws {
+        let rows = Models(repeating: [-1], count: 11) + Models(repeating: [-1e6], count: 10)
+        #expect(try aggregate("geometric-median", rows) == [-1])
+    }
+
+    @Test func `the geometric median leaves a vector that is not the minimum, and says if it needs more steps`() throws {
+        // The median of each coordinate is the first corner. The Fermat point has both coordinates (3 - sqrt(3)) / 6.
+        let own = try vectors([[0, 0], [1, 0], [0, 1], [0, 0]])
+        let median = GeometricMedian(vectors: Array(own[..<3]))
+        #expect(!median.improve(own[3], mostIterations: 2))
+        #expect(median.improve(own[3]))
+        expect([own[3].elements], [[0.211325, 0.211325]], "Fermat point")
+    }
+
+    @Test func `a record says in how many steps the aggregate had not converged`() throws {
+        let given = try GivenOptions(["aggregate": "geometric-median"], for: .train)
+        let training = try dataParallelRun(TargetProblem(rows: 30, width: 2), .gradientAggregation, workers: 3) {
+            ($0.given, $0.exchange.collective) = (given, nil)
+        }
+        training.ranks[3].unconvergedSteps = 2
+        #expect(try training.run().record.exchange?.note?.hasSuffix("had not converged in 2 of 5 steps") == true)
+    }
+
+    @Test func `krum sums over exactly N - F - 2 neighbours`() throws {
+        // With 2 neighbours the best point is 1, with 3 it is 25, and with 4 it is 20.
+        let rows: Models = [[0], [1], [2], [20], [23], [25], [29]]
+        #expect(try aggregate("krum", rows) == [25])
+    }
 }
 
 /// The clock of this name. A step on `wall` is as short as possible.

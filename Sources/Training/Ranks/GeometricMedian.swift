@@ -1,0 +1,71 @@
+// Finds the point with the smallest sum of distances to some vectors. The server's thread uses it.
+
+internal import Messaging
+
+/// Weiszfeld's iteration, with the step of Vardi and Zhang (2000) for a point that is one of the vectors. It computes in
+/// double precision, because float32 cannot resolve the last steps.
+struct GeometricMedian {
+    /// The length of the mean unit vector towards the vectors, at which a point counts as the median.
+    private static let tolerance = 1e-5
+
+    let vectors: [Vector]
+
+    /// Moves `result` from its present value to the median. Returns false if `mostIterations` were not enough.
+    func improve(_ result: Vector, mostIterations: Int = 1_000) -> Bool {
+        var point = result.elements.map { Double($0) }
+        defer { for j in point.indices { result[j] = Float(point[j]) } }
+        let limit = Self.tolerance * Double(vectors.count)
+        var tried: Set<Int> = []
+        for _ in 0..<mostIterations {
+            let here = pull(at: point)
+            if here.excess <= limit { return true }
+            // If a vector is itself the median, the iteration only approaches it.
+            if let nearest = here.nearest, tried.insert(nearest).inserted {
+                let candidate = vectors[nearest].elements.map { Double($0) }
+                if pull(at: candidate).excess <= limit {
+                    point = candidate
+                    return true
+                }
+            }
+            let step = here.excess / here.length / here.weight
+            for j in point.indices { point[j] += step * here.sum[j] }
+        }
+        return false
+    }
+
+    /// The sum of the unit vectors from a point towards the vectors that differ from it.
+    private struct Pull {
+        var sum: [Double]
+        var length = 0.0
+        /// `length` minus the number of vectors that equal the point. It is at most 0 at the median.
+        var excess = 0.0
+        /// The sum of 1 / distance.
+        var weight = 0.0
+        /// The index of the nearest of these vectors.
+        var nearest: Int?
+    }
+
+    private func pull(at point: [Double]) -> Pull {
+        var pull = Pull(sum: Array(repeating: 0, count: point.count))
+        var (equal, least) = (0.0, Double.infinity)
+        for (index, vector) in vectors.enumerated() {
+            vector.withSpan { values in
+                var squares = 0.0
+                for j in point.indices {
+                    let difference = Double(values[j]) - point[j]
+                    squares += difference * difference
+                }
+                let distance = squares.squareRoot()
+                if distance == 0 { equal += 1 }
+                guard distance > 0, distance.isFinite else { return }
+                let weight = 1 / distance
+                for j in point.indices { pull.sum[j] += weight * (Double(values[j]) - point[j]) }
+                pull.weight += weight
+                if distance < least { (least, pull.nearest) = (distance, index) }
+            }
+        }
+        pull.length = pull.sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
+        pull.excess = pull.length - equal
+        return pull
+    }
+}
