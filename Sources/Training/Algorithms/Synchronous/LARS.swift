@@ -8,7 +8,8 @@ internal import Objectives
 public import Platform
 
 /// Data-parallel SGD in which the step of each layer is proportional to the norm of that layer, however large its
-/// gradient is. A layer is a matrix with its biases; a linear model is one layer.
+/// gradient is. A layer is a matrix with its biases; a linear model is one layer. With weight decay wd, the step is
+/// along (g + wd x) / (norm(g) + wd norm(x)).
 ///
 /// The step size grows linearly with the N B rows of a step (Goyal et al. 2017). Large batches also need `--warm-up`,
 /// and usually `--momentum`.
@@ -58,14 +59,16 @@ public struct LARS: MessageAlgorithm, AutomaticStepChooser {
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             try communicator.allReduce(g, by: collective)
-            // g is the sum over the workers. Only its direction matters.
-            if rule.weightDecay > 0 { g.add(Float(rule.weightDecay) * Float(worker.workers), times: x) }
+            // g is the sum over the workers, so the weight decay counts N times.
+            let decay = rule.weightDecay * Double(worker.workers)
             velocity.scale(by: Float(rule.momentum))
             for layer in layers {
-                let slope = norm(of: g, in: layer)
+                let size = norm(of: x, in: layer)
+                let slope = norm(of: g, in: layer) + decay * size
                 if slope < 1e-20 { continue }
+                if decay > 0 { g.add(Float(decay), times: x, in: layer) }
                 // A layer that starts at zero would never move without a lower bound on its norm.
-                let length = Double(step.size) * trust * max(norm(of: x, in: layer), 1)
+                let length = Double(step.size) * trust * max(size, 1)
                 velocity.add(Float(length / slope), times: g, in: layer)
             }
             x.add(-1, times: velocity)

@@ -11,10 +11,10 @@ import Testing
         var (x, v) = (model.zeros, model.zeros)
         for t in 0..<8 {
             for sampler in samplers { sampler.advance() }
-            let g = model.gradient(x, of: samplers.flatMap(\.chosen)).plus(0.25, x)
+            let g = model.gradient(x, of: samplers.flatMap(\.chosen))
             // A step has 6 rows, three times as many as the setting says. The warm-up has 4 steps.
             let gamma = 0.1 * 3 * min(1, Double(t + 1) / 4)
-            v = model.zeros.plus(0.5, v).plus(gamma * max(x.norm, 1) / g.norm, g)
+            v = model.zeros.plus(0.5, v).plus(gamma * max(x.norm, 1) / (g.norm + 0.25 * x.norm), g.plus(0.25, x))
             x = x.plus(-1, v)
         }
         let result = try model.run("lars:trust=1,rows=2", workers: 3, batchSize: 2, clock: clock) {
