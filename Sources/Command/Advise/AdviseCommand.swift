@@ -45,7 +45,7 @@ struct AdviseCommand: VerbCommand {
         try given.checkNetwork(
             scale: max(
                 IterationCost.largestScale(parameters: size), Double(size) / Double(problem?.parameterCount ?? size)))
-        let batchSize = try rows?.rows.batchSize(given.batchSize)
+        let batchSize = try rows?.rows.batchSize(given.batchSize, workers: sweep.workers.max() ?? 1)
         let team = try rows?.team ?? WorkerTeam(placement: .unpinned(workers: 1))
         let coding: Double? =
             switch try given.codingTime() ?? CodecTime.measured {

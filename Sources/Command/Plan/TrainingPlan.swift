@@ -130,15 +130,15 @@ struct TrainingPlan {
     // MARK: Runs
 
     /// The runs with N `workers`: one for each algorithm and seed. `epochs` can replace the usual number of
-    /// epochs, depending on the batch size.
+    /// epochs, depending on the batch size. The default batch size is at most `rowsPerWorker`.
     func jobs(
-        on format: DataFormat, workers: Int, epochs: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
+        on format: DataFormat, workers: Int, rowsPerWorker: Int = .max, epochs: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
     ) throws(InputError) -> [TrainingJob] {
         let replay = try given.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
         var jobs: [TrainingJob] = []
         for algorithm in algorithms(for: format) {
             var options = try options(of: algorithm, on: format)
-            if given.batchSize == nil { options.batchSize = algorithm.facts.batchSize(among: algorithms(for: format)) }
+            options.batchSize = given.batchSize ?? min(rowsPerWorker, usualBatchSize(of: algorithm, on: format))
             let usual = Self.usualEpochs(on: format)
             options.epochs = given.epochs ?? epochs(usual, options.batchSize)
             if given.stepSize == nil { options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs) }
@@ -160,7 +160,12 @@ struct TrainingPlan {
         return jobs
     }
 
-    private static func usualEpochs(on format: DataFormat) -> Int { format == .ratings ? 20 : 5 }
+    /// The default batch size, if there are enough rows.
+    func usualBatchSize(of algorithm: Algorithm, on format: DataFormat) -> Int {
+        algorithm.facts.batchSize(among: algorithms(for: format))
+    }
+
+    static func usualEpochs(on format: DataFormat) -> Int { format == .ratings ? 20 : 5 }
 
     /// Whether algorithms in shared memory may use fewer workers than cores. They may not if an option depends on the
     /// number of workers, or asks for their staleness.

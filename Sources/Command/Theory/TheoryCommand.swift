@@ -46,7 +46,7 @@ struct TheoryCommand: VerbCommand {
         let (rows, team) = try plan.readProblem(output)
         // One asynchronous worker is SGD, which takes one row in each step.
         let isSGD = workers == 1 && algorithms.contains { $0.facts.evaluates.countsUpdates }
-        let batchSize = try rows.batchSize(given.batchSize ?? (isSGD ? 1 : nil))
+        let batchSize = try rows.batchSize(given.batchSize ?? (isSGD ? 1 : nil), workers: workers)
         let problem = rows.problem
         try given.checkNetwork(scale: IterationCost.largestScale(parameters: problem.parameterCount))
         let survey = try ProblemSurvey(problem, team: team, seed: seed)

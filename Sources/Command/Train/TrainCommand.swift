@@ -38,7 +38,12 @@ struct TrainCommand: VerbCommand {
         let session = try TrainingSession(plan, team: team, workers: count)
         if Processes.isFollower { return try session.follow(team: team) }
         if workers == nil, let layout = given.processes { count = try session.mostWorkers(in: layout) }
-        let jobs = try session.jobs(workers: count, evaluators: team.count, choosesWorkers: plan.choosesWorkers())
+        let fitting = workers == nil && given.processes == nil ? try session.workersThatFit(cores: count) : count
+        let jobs = try session.jobs(
+            workers: fitting, evaluators: fitting < count ? fitting : team.count, choosesWorkers: plan.choosesWorkers())
+        if fitting < count && !session.algorithms.allSatisfy(\.facts.isSerial) {
+            output.note("the data have too few rows for \(count) workers, so the default is \(fitting)")
+        }
         let stop = console.stopRequest()
         session.note(notices, jobs)
         let display = TrainingDisplay(
@@ -83,6 +88,7 @@ struct TrainCommand: VerbCommand {
         // This comes after the files are written, because it ends the process if the reader of the tables has closed
         // the pipe.
         display.end()
+        if let note = zip(jobs, records).lazy.compactMap(session.restartNote).first { output.note(note) }
         for error in failures.dropLast() { Relaxed.say(error) }
         if let last = failures.last { throw last }
         try Interruption.endOfRuns(records, stop: stop)

@@ -43,10 +43,10 @@ extension TrainingRows {
             + (cpus.isEmpty ? ", not pinned\n" : " on CPUs \(CPUList.format(cpus)) (\(placement.policy))\n")
     }
 
-    /// Returns the batch size B of a worker. Default: 64, or the number of rows if that is smaller. Throws if there are
-    /// fewer rows than `asked`.
-    func batchSize(_ asked: Int?) throws(InputError) -> Int {
-        guard let asked else { return min(64, rowCount) }
+    /// Returns the batch size B of a worker. Default: 64, or the rows of each of N `workers` if they are fewer.
+    /// Throws if there are fewer rows than `asked`.
+    func batchSize(_ asked: Int?, workers: Int) throws(InputError) -> Int {
+        guard let asked else { return max(1, min(64, rowCount / workers)) }
         guard (1...rowCount).contains(asked) else {
             throw InputError(
                 at: "\(Options.run.batchSize)", found: "\(asked)",

@@ -56,7 +56,8 @@ struct TrainingSession {
     func jobs(workers: Int, evaluators: Int, choosesWorkers: Bool = false) throws -> [TrainingJob] {
         let (problem, priced) = (rows.problem, plan.given.asParameters)
         if let priced { try plan.given.checkNetwork(scale: Double(priced) / Double(problem.parameterCount)) }
-        let all = try plan.jobs(on: format, workers: workers) { usual, batchSize in
+        let all = try plan.jobs(on: format, workers: workers, rowsPerWorker: rowsPerWorker(workers: workers)) {
+            usual, batchSize in
             sweep.map {
                 problem.epochsForStaleness(workers: min($0.workers, $0.cores), batchSize: batchSize, usual: usual)
             } ?? usual
@@ -95,6 +96,7 @@ struct TrainingSession {
     /// Prints `notices`, and notes on the data that the user should know before the runs.
     func note(_ notices: [String], _ jobs: [TrainingJob]) {
         plan.output.note(notices + rows.notes + processNotes(workers: jobs.first?.workers ?? 1))
+        if let note = batchSizeNote(jobs) { plan.output.note(note) }
         if jobs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
             plan.output.note(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; "

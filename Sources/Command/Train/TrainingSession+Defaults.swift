@@ -1,0 +1,57 @@
+// Fits the defaults of `train` and `staleness` to the data and the saved model, and says so. The main thread uses it.
+
+import CommandOptions
+import Datasets
+import Measurement
+import Platform
+import Reporting
+import Training
+
+extension TrainingSession {
+    /// The default number of workers on `cores` cores: fewer if a worker would not have the rows of a minibatch. Two
+    /// workers remain, so that a parallel algorithm stays parallel.
+    func workersThatFit(cores: Int) throws -> Int {
+        if case .explicit = try plan.given.placementPolicy() { return cores }
+        let needed = try plan.jobs(on: format, workers: cores).map { job in
+            max(job.options.batchSize, job.isDataParallel ? job.options.order.rowsPerBlock : 1)
+        }
+        let count = min(cores, rows.rowCount, max(2, rows.rowCount / (needed.max() ?? 1)))
+        // Some options need more workers, such as a fault of rank 3.
+        guard count < cores, (try? jobs(workers: count, evaluators: count)) != nil else { return cores }
+        return count
+    }
+
+    /// The rows of each of N `workers`, at least 1. All runs of a sweep use the value of its largest N.
+    func rowsPerWorker(workers: Int) -> Int {
+        if algorithms.allSatisfy(\.facts.isSerial) { return rows.rowCount }
+        let most = plan.isSweep ? (try? plan.given.workerCounts())?.max() ?? sweep?.workers ?? workers : workers
+        return max(1, (files?.reduce(0) { $0 + $1.rows } ?? rows.rowCount) / most)
+    }
+
+    /// Says if the default batch size was too large for the data; nil otherwise.
+    func batchSizeNote(_ jobs: [TrainingJob]) -> String? {
+        guard plan.given.batchSize == nil else { return nil }
+        for options in jobs.map(\.options) {
+            let usual = plan.usualBatchSize(of: options.algorithm, on: format)
+            if options.batchSize < usual {
+                return "the batch size is \(options.batchSize) instead of \(usual), because a worker has no more rows"
+            }
+        }
+        return nil
+    }
+
+    /// Says that a falling default step size has started again with `--model-in`, and how to continue it instead. Nil
+    /// if it has not.
+    func restartNote(_ job: TrainingJob, _ record: RunRecord) -> String? {
+        guard job.model != nil, plan.given.stepSize == nil, let last = record.points.last, last.epoch > 0,
+            let start = (try? StepSize(parsing: record.settings.stepSize))?.start
+        else { return nil }
+        let epochs = TrainingPlan.usualEpochs(on: format)
+        var usual = job.options.algorithm.facts.stepSize(on: format)
+        usual.start = start
+        let next = usual.continued(afterEpochs: epochs, updates: Double(epochs) * Double(last.updates) / last.epoch)
+        guard next != usual else { return nil }
+        return "with \(Options.files.modelIn) the step size starts again at \(start), which can raise the loss; "
+            + "\(Options.run.stepSize) '\(next)' continues a run of \(epochs) epochs"
+    }
+}

@@ -1,0 +1,58 @@
+import CommandOptions
+import Platform
+import Testing
+import Training
+
+@testable import Command
+
+/// Defaults that depend on the size of the data, or on a saved model.
+@Suite struct FittedDefaultsTests {
+    private let workspace: Workspace
+
+    init() throws {
+        workspace = try Workspace()
+        try workspace.write("rows", (0..<150).map { "\($0 % 2) \(1 + $0 % 2):1 \(3 + $0 % 5):1\n" }.joined())
+    }
+
+    @Test(arguments: ["gradient-aggregation", "local-sgd", "ad-psgd", "minibatch-sgd"])
+    func `with 64 workers, 5 epochs are about 5 passes over 150 rows`(algorithm: String) throws {
+        let outcome = try workspace.relaxed(
+            "train rows --algorithm \(algorithm) --workers 64 --order shuffled --clock virtual --compute 1ms --json -")
+        let passes = try #require(try decode(Record.self, outcome.output).points.last).epoch
+        #expect((4...5.5).contains(passes))
+        #expect(outcome.errors.contains("the batch size is 2 instead of 64"))
+    }
+
+    @Test(arguments: [
+        (["algorithm": "dsgd"], 2), (["algorithm": "dsgd", "batch-size": "10"], 15), (["algorithm": "hogwild"], 150),
+        (["algorithm": "dsgd", "faults": "stop:9:0:1"], 256),
+    ])
+    func `by default there are only workers that have a minibatch`(options: [String: String], workers: Int) throws {
+        let plan = try TrainingPlan(GivenOptions(options, for: .train), data: workspace.folder.path + "/rows")
+        let session = try TrainingSession(plan, team: WorkerTeam(placement: .unpinned(workers: 1)), workers: 256)
+        #expect(try session.workersThatFit(cores: 256) == workers)
+    }
+
+    @Test func `theory fits its batch size to the rows of a worker`() throws {
+        struct Theory: Decodable { let batchSize: Int }
+        let outcome = try workspace.relaxed("theory rows --algorithm gradient-aggregation --compute 1ms --json -")
+        #expect(try decode(Theory.self, outcome.output).batchSize == 18)
+    }
+
+    @Test func `a saved model comes with the step size that continues its run`() throws {
+        let train = "train rows --algorithm sgd --json -"
+        let first: Record = try decode(workspace.relaxed("\(train) --model-out model").output)
+        let note = try workspace.relaxed("\(train) --model-in model --epochs 1").errors
+        let advised = String(try #require(note.firstMatch(of: /--step-size '(.*)' continues a run of 5 epochs/)).1)
+        let (old, new) = (try StepSize(parsing: first.settings.stepSize), try StepSize(parsing: advised))
+        #expect(abs(new.during(epoch: 1).value(0) / old.during(epoch: 6).value(0) - 1) < 1e-3)
+        let continued = try workspace.relaxed("\(train) --model-in model --epochs 1 --step-size \(advised)")
+        #expect(continued.code == 0 && !continued.errors.contains("starts again"))
+        #expect(!(try workspace.relaxed("train rows --algorithm gd --model-in model").errors.contains("starts again")))
+    }
+
+    @Test(arguments: [("2/(1+0.01t)", "0.5/(1+0.0025t)"), ("2/sqrt(1+0.01t)", "1/sqrt(1+0.0025t)")])
+    func `a schedule in t continues after its updates`(schedule: String, rest: String) throws {
+        #expect(try StepSize(parsing: schedule).continued(afterEpochs: 5, updates: 300) == StepSize(parsing: rest))
+    }
+}
