@@ -64,6 +64,11 @@ public struct NetworkCost: Sendable, Hashable {
         return NetworkCost(box.links.link(from: from, to: to), ports: ports)
     }
 
+    /// The network of a run with N `workers`, in which servers that `links` does not name are linked like the workers.
+    package func placingServers(after workers: Int) -> NetworkCost {
+        links.map { NetworkCost($0.placingServers(after: workers), ports: ports) } ?? self
+    }
+
     /// The uniform network with the longest latency and the longest transfer time of any pair.
     public var slowest: NetworkCost { links.map { NetworkCost($0.slowest, ports: ports) } ?? self }
 

@@ -38,6 +38,11 @@ public struct NetworkLinks: Sendable, Hashable {
     private var groupOfRank: [Int] = []
     /// Links by `from * maximumRanks + to`.
     private var pairs: [Int: Link] = [:]
+    /// The ranks that the file names.
+    package private(set) var namedRanks: Set<Int> = []
+    /// The link of servers that the file does not name; nil if that is `between`.
+    package private(set) var serverLink: Link?
+    private var firstServer = Int.max
 
     /// Reads a file. Errors name the line.
     public init(reading path: String) throws(InputError) {
@@ -89,7 +94,34 @@ public struct NetworkLinks: Sendable, Hashable {
         if !pairs.isEmpty, to < Self.maximumRanks, let link = pairs[from * Self.maximumRanks + to] { return link }
         let isWithin =
             max(from, to) < groupOfRank.count && groupOfRank[from] >= 0 && groupOfRank[from] == groupOfRank[to]
-        return isWithin ? within : between
+        if isWithin { return within }
+        guard let serverLink, max(from, to) >= firstServer else { return between }
+        return isUnnamedServer(from) || isUnnamedServer(to) ? serverLink : between
+    }
+
+    private func isUnnamedServer(_ rank: Int) -> Bool { rank >= firstServer && !namedRanks.contains(rank) }
+
+    /// The links of a run whose servers follow N `workers`. Unless the file has a line `between`, servers that it does
+    /// not name get the link that most pairs of workers have, or the slowest of several such links.
+    func placingServers(after workers: Int) -> NetworkLinks {
+        guard workers > 1, !lines.contains(where: { $0.hasPrefix("between ") }) else { return self }
+        var copy = self
+        (copy.pairs, copy.serverLink) = ([:], nil)
+        let grouped = groups(workers: workers).reduce(0) { $0 + $1.count * ($1.count - 1) }
+        var counts = [between: workers * (workers - 1) - grouped]
+        counts[within, default: 0] += grouped
+        for (key, link) in pairs {
+            let (from, to) = key.quotientAndRemainder(dividingBy: Self.maximumRanks)
+            guard max(from, to) < workers else { continue }
+            counts[copy.link(from: from, to: to), default: 0] -= 1
+            counts[link, default: 0] += 1
+        }
+        let commonest = counts.max {
+            ($0.value, $0.key.secondsPerMegabyte, $0.key.latencySeconds)
+                < ($1.value, $1.key.secondsPerMegabyte, $1.key.latencySeconds)
+        }
+        (copy.pairs, copy.serverLink, copy.firstServer) = (pairs, commonest?.key, workers)
+        return copy
     }
 
     /// The number of ordered pairs with a link of their own.
@@ -117,6 +149,7 @@ public struct NetworkLinks: Sendable, Hashable {
         }
         var copy = self
         (copy.within, copy.between, copy.pairs) = (scaled(within), scaled(between), pairs.mapValues(scaled))
+        copy.serverLink = serverLink.map(scaled)
         return copy
     }
 
@@ -131,9 +164,11 @@ public struct NetworkLinks: Sendable, Hashable {
             groupOfRank[rank] = groups.count
         }
         groups.append(ranks)
+        namedRanks.formUnion(ranks)
     }
 
     private mutating func add(_ link: Link, from senders: [Int], to receivers: [Int]) {
+        namedRanks.formUnion(senders + receivers)
         for from in senders {
             for to in receivers where to != from { pairs[from * Self.maximumRanks + to] = link }
         }

@@ -70,6 +70,7 @@ public struct Advisor {
     public mutating func rows(
         workers: Int, over cost: NetworkCost, running: Int, progress: (Progress) -> Void = { _ in }
     ) throws -> [Row] {
+        let cost = cost.placingServers(after: workers)
         let all = try Candidate.all(workers: workers, over: cost)
         let straggler = try model(workers: workers)
         let prices = try all.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
@@ -193,7 +194,7 @@ public struct Advisor {
         func done() -> Double { Double(places.count) / Double(counts.count * networks.count) }
         for workers in counts {
             let straggler = try model(workers: workers)
-            for network in networks {
+            for network in networks.map({ $0.placingServers(after: workers) }) {
                 let all = try Candidate.all(workers: workers, over: network)
                 let prices = try all.map { candidate in
                     progress(Progress(candidate: candidate, fraction: done(), loss: .nan))

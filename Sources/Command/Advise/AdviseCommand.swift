@@ -35,6 +35,7 @@ struct AdviseCommand: VerbCommand {
         if let sizes = given.vectorSizes { return try compareImplementations(sizes, sweep) }
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: plan.inputs)
+        output.note(sweep.networks[0].notes(workers: sweep.workers.max() ?? 1, servers: 1))
         let seed = given.seed ?? 1
         let environment = console.environment(seed: seed)
         let rows = given.parameters == nil ? try plan.readProblem(output) : nil
@@ -114,7 +115,7 @@ struct AdviseCommand: VerbCommand {
         }
         let output = try OutputPlan(given)
         let advice = ImplementationAdvice(
-            sizes, workers: sweep.workers[0], over: sweep.networks[0], computeSeconds: compute)
+            sizes, workers: sweep.workers[0], over: sweep.networks[0].placingServers(after: sweep.workers[0]), computeSeconds: compute)
         try write(advice, console.environment(seed: nil), output)
     }
 

@@ -204,7 +204,7 @@ extension BenchCollectivesCommand {
         _ collectives: [SweptCollective], workers: Int, sizes: [Int], over cost: NetworkCost, straggler: Straggler,
         keptEvents: Int
     ) throws(InputError) -> [(sweep: CollectiveSweep, predicted: [Double]?)] {
-        let clock = try given.fabricClock()
+        let (clock, cost) = (try given.fabricClock(workers: workers), cost.placingServers(after: workers))
         var plan: [(sweep: CollectiveSweep, predicted: [Double]?)] = []
         var messages = 0.0
         /// The modelled duration of all sweeps together, in seconds.

@@ -19,12 +19,12 @@ enum ClockKind: String, CaseIterable {
 extension GivenOptions {
     var clockKind: ClockKind { self.clock.flatMap(ClockKind.init) ?? .native }
 
-    /// The clock for the fabric that connects the ranks.
-    func fabricClock() throws(InputError) -> FabricClock {
+    /// The clock for the fabric that connects N `workers` and their servers.
+    func fabricClock(workers: Int) throws(InputError) -> FabricClock {
         switch clockKind {
         case .native, .mpi: .native
-        case .wall: .wall(try networkCost())
-        case .virtual: .virtual(try networkCost())
+        case .wall: .wall(try networkCost().placingServers(after: workers))
+        case .virtual: .virtual(try networkCost().placingServers(after: workers))
         }
     }
 
@@ -103,7 +103,7 @@ extension GivenOptions {
     /// a serial algorithm, nil for all.
     func clockOptions(workers: Int, computing: Int?, seed: UInt64) throws(InputError) -> ClockOptions {
         var options = ClockOptions()
-        options.kind = try fabricClock()
+        options.kind = try fabricClock(workers: workers)
         options.processes = processes
         options.computeSeconds = self.compute
         options.straggler = try stragglers(workers: workers, computing: computing, seed: seed)
@@ -158,5 +158,23 @@ extension NetworkCost {
             "\(others) otherwise",
         ]
         return "\(baseName(links.name)) (\(parts.compactMap(\.self).joined(separator: "; ")))"
+    }
+
+    /// Notes on a network file that does not name the ranks of a run: its servers, or ranks that the run lacks.
+    func notes(workers: Int, servers: Int) -> [String] {
+        guard let links = placingServers(after: workers).links else { return [] }
+        let name = baseName(links.name)
+        var notes: [String] = []
+        if let link = links.serverLink, !links.namedRanks.isSuperset(of: workers..<workers + servers) {
+            notes.append(
+                "servers that \(name) does not name get the commonest link of the workers: "
+                    + "\(Quantity.bitRate(8e6 / link.secondsPerMegabyte)), latency \(Quantity.seconds(link.latencySeconds))")
+        }
+        if let last = links.namedRanks.max(), last >= workers + servers {
+            notes.append(
+                "\(name) names ranks up to \(last), but the run has \(Quantity.plural(workers, "worker"))"
+                    + (servers == 0 ? "" : "; servers take the ranks from \(workers) on"))
+        }
+        return notes
     }
 }

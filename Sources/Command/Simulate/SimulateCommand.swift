@@ -46,6 +46,9 @@ struct SimulateCommand: VerbCommand {
         else {
             throw InputError(at: "\(tools.pattern)", "needs \(Options.run.workers) and \(tools.megabytes)")
         }
+        let cost = cost.placingServers(after: workers)
+        let hasServers = pattern == .asgd || pattern == .parameterServer
+        output.note(cost.notes(workers: workers, servers: hasServers ? given.servers ?? 1 : 0))
         let computing: [Pattern] = [.asgd, .parameterServer]
         let computes = computing.contains(pattern)
         for (option, users) in [

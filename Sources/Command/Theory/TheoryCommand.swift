@@ -40,7 +40,9 @@ struct TheoryCommand: VerbCommand {
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: plan.inputs)
         let figure = try given.file(ofFigure: "descent").map { path throws(InputError) in try FigureFile(path) }
-        let cost = try given.networkCost()
+        let cost = try given.networkCost().placingServers(after: workers)
+        let servers = algorithms.contains { $0.facts.evaluates == .window } ? 1 : 0
+        output.note(cost.notes(workers: workers, servers: servers))
         let straggler = try given.stragglers(workers: workers, seed: seed)
         let environment = console.environment(seed: seed)
         let (rows, team) = try plan.readProblem(output)

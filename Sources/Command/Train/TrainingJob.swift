@@ -32,6 +32,14 @@ struct TrainingJob {
     /// The approximate number of evaluations.
     var evaluations: Int { 1 + options.epochs * max(1, options.evaluationsPerEpoch) }
 
+    /// The number of ranks beyond the workers.
+    func servers(on problem: any MinibatchProblem) throws -> Int {
+        var options = options
+        // Without a computation time, the forecast simulates nothing.
+        options.clock.computeSeconds = nil
+        return try TrainingRun.forecast(problem: problem, workers: workers, options: options).servers
+    }
+
     /// Trains, with progress on the terminal, and calls `show` after every evaluation. `earlier` has the records of the
     /// runs to which this one is compared.
     ///

@@ -4,8 +4,10 @@ import CommandLoops
 import CommandOptions
 import Datasets
 import Measurement
+import Messaging
 import Platform
 import Reporting
+import SwitchModel
 import Theory
 import Training
 
@@ -96,6 +98,10 @@ struct TrainingSession {
     /// Prints `notices`, and notes on the data that the user should know before the runs.
     func note(_ notices: [String], _ jobs: [TrainingJob]) {
         plan.output.note(notices + rows.notes + processNotes(workers: jobs.first?.workers ?? 1))
+        if let job = jobs.first, let cost = job.options.clock.kind.cost, cost.links != nil {
+            let servers = jobs.compactMap { try? $0.servers(on: rows.problem) }.max() ?? 0
+            plan.output.note(cost.notes(workers: job.workers, servers: servers))
+        }
         if let note = batchSizeNote(jobs) { plan.output.note(note) }
         if jobs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
             plan.output.note(

@@ -29,6 +29,9 @@ public struct StepForecast: Sendable {
     /// Steps until a worker's update has reached all models, if the algorithm has no W that determines it.
     public var stepsUntilMixed: Int?
 
+    /// The number of ranks beyond the workers.
+    package var servers = 0
+
     /// The forecast for a single worker, which sends nothing.
     public init() {}
 }
@@ -49,6 +52,7 @@ extension TrainingRun {
         guard plan.inSharedMemory(made) == nil, let algorithm = made as? any MessageAlgorithm else { return forecast }
         forecast.gradients =
             options.algorithm.facts.evaluates.countsUpdates ? algorithm.gradientsPerUpdate : plan.workers
+        forecast.servers = max(0, algorithm.ranks(workers: plan.workers) - plan.workers)
         forecast.largestStaleness = algorithm.largestStaleness
         forecast.gradientsTaken = algorithm.gradientsTaken ?? forecast.gradients
         forecast.mixing = algorithm.mixing
