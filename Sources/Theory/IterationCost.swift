@@ -72,6 +72,9 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         self.staleness = staleness
     }
 
+    /// The number of messages to and from servers, beyond which a run that measures a time is shortened.
+    package static let mostMessages = 1 << 20
+
     /// The minimum number of floats in the small stand-in model that `measured` trains.
     private static let fewestFloats = 64
 
@@ -114,7 +117,8 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         let gradients = forecast.gradients
         let isAsynchronous = algorithm.facts.evaluates.countsUpdates
         // The number of rounds, in which each worker computes once.
-        let fewest = clock.straggler != .none ? 512 : isAsynchronous ? 192 : 32
+        let affordable = max(32, mostMessages / (2 * max(1, forecast.servers) * workers))
+        let fewest = min(affordable, clock.straggler != .none ? 512 : isAsynchronous ? 192 : 32)
         let rounds = isDrawn ? max(fewest, 32_768 / workers) : fewest
         // A multiple of 16 periods, so that each of the 16 evaluations comes at the end of a period.
         let (least, whole) = (isAsynchronous ? rounds * workers / gradients : rounds, 16 * forecast.period)

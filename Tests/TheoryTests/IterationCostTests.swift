@@ -129,4 +129,20 @@ import Training
             try IterationCost.measured(of: algorithm, parameters: 8, workers: 6, clock: clock).staleness)
         #expect(uneven.largest >= 19 && uneven.mean <= 5)
     }
+
+    @Test func `a shortened simulation of random times is not noisier than a whole one`() throws {
+        var clock = ClockOptions()
+        clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+        (clock.computeSeconds, clock.straggler) = (1, .lognormal(sigma: 1.5, seed: 1))
+        var exchange = ExchangeOptions()
+        (exchange.collective, exchange.sendsZeros) = ("ring-allreduce", true)
+        let cost = try IterationCost(
+            of: Algorithm(parsing: "gradient-aggregation"), parameters: 1_000, workers: 40, clock: clock,
+            exchange: exchange)
+        // Messages take no time, so an iteration lasts as long as its slowest worker.
+        let slowest = (UInt64(500)..<1_000).map { t in
+            (0..<40).reduce(0.0) { max($0, clock.straggler.factor(rank: $1, step: t)) }
+        }
+        #expect(abs(cost.seconds - slowest.reduce(0, +) / 500) < 1e-6)
+    }
 }

@@ -53,6 +53,7 @@ struct AdvisedRun {
             let needed = Self.fewestIterations * workers * candidate.algorithm.facts.batchSize
             set(run.epochs, "\(max(1, (needed + Self.bundledRows - 1) / Self.bundledRows))")
             if candidate.algorithm.facts.options.contains(.denseMessages) { set(Options.exchange.denseMessages, "") }
+            set(run.maxSeconds, try Self.timeLimit(row, workers: workers).map(Self.text))
         }
         command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), texts)
 
@@ -66,6 +67,17 @@ struct AdvisedRun {
         let found = header.targetLoss == nil ? record.exchange?.secondsPerIteration : record.secondsToTarget
         guard let found else { return nil }
         seconds = found
+    }
+
+    /// The virtual time after which a run has sent `IterationCost.mostMessages` to and from its servers; nil if an
+    /// epoch on the bundled flights has fewer.
+    static func timeLimit(_ row: Advisor.Row, workers: Int) throws -> Double? {
+        let algorithm = row.candidate.algorithm
+        guard algorithm.facts.evaluates == .window else { return nil }
+        let job = TrainingJob(options: TrainingOptions(algorithm), workers: workers, index: 0)
+        let updates = IterationCost.mostMessages / (2 * max(1, try job.servers(on: ModelSize(parameters: 1 << 10))))
+        guard updates < bundledRows / algorithm.facts.batchSize else { return nil }
+        return max(1e-6, min(1e9, Double(updates) * row.price.seconds))
     }
 
     /// The time with a unit, as on the command line, with six digits.

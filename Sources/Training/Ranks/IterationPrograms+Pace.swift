@@ -38,6 +38,23 @@ extension IterationPrograms {
         return (pace.step, megabytes)
     }
 
+    /// Like `steady`, for workers with random times that all wait for each other. `slowest` returns the longest
+    /// computation of an iteration.
+    ///
+    /// If not all iterations can be simulated, the mean of a few would be noisy. A short simulation then only finds how
+    /// much the exchange adds to the slowest computation, whose mean is taken over all iterations.
+    func steady(
+        over cost: NetworkCost, iterations: Int, slowest: (_ iteration: Int) -> Double
+    ) -> (seconds: Double, megabytes: Double) {
+        if most(iterations) == iterations { return steady(over: cost, iterations: iterations, areAlike: false) }
+        func mean(_ count: Int) -> Double {
+            (count / 2..<count).reduce(0) { $0 + slowest($1) } / Double(count - count / 2)
+        }
+        let few = max(2, most(iterations) / 8)
+        let short = steady(over: cost, iterations: few, areAlike: false)
+        return (short.seconds - mean(few) + mean(iterations), short.megabytes)
+    }
+
     /// `iterations`, or fewer if they would have more than 4 million operations; at least 2.
     private func most(_ iterations: Int) -> Int {
         max(2, min(iterations, 4_000_000 / operationCount))

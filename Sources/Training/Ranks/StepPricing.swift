@@ -38,8 +38,13 @@ struct StepPricing {
 
     /// Iterations that each consist of the computation between two exchanges, and one exchange.
     private func iterations(_ exchange: [any RankPrograms]) -> IterationPrograms {
+        IterationPrograms(exchange, workers: workers, shares: shape.computeShares, computeSeconds: computation)
+    }
+
+    /// The seconds that a rank computes between two exchanges.
+    private var computation: @Sendable (_ rank: Int, _ iteration: Int) -> Double {
         let (period, straggler, seconds) = (shape.period, straggler, busySeconds)
-        return IterationPrograms(exchange, workers: workers, shares: shape.computeShares) { rank, iteration in
+        return { rank, iteration in
             guard straggler.isDrawn else { return straggler.factor(rank: rank, step: 0) * seconds * Double(period) }
             return (0..<period).reduce(0) {
                 $0 + straggler.factor(rank: rank, step: UInt64(iteration * period + $1)) * seconds
@@ -119,7 +124,12 @@ struct StepPricing {
         // Sometimes two messages reach a port at the same time. Rounding then decides which one is first, and the other
         // is a whole message later. The mean over many iterations evens this out.
         let count = straggler.isDrawn ? 1_000 : isEven ? max(48, 4_096 / workers) : 512
-        let (seconds, megabytes) = iterations(programs).steady(over: cost, iterations: count, areAlike: isEven)
+        let (all, computation) = (iterations(programs), computation)
+        // Between neighbours, ranks do not wait for the slowest of all.
+        let (seconds, megabytes) =
+            straggler.isDrawn && !shape.isInStep
+            ? all.steady(over: cost, iterations: count) { t in (0..<workers).reduce(0) { max($0, computation($1, t)) } }
+            : all.steady(over: cost, iterations: count, areAlike: isEven)
         return (seconds / period, megabytes / period)
     }
 
