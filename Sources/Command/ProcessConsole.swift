@@ -7,7 +7,7 @@ import Training
 
 /// The console of a command that has the process to itself.
 struct ProcessConsole: Console {
-    var commandLine: [String] { CommandLine.arguments }
+    var commandLine: [String] { Program.arguments }
 
     func file(_ path: String) -> String { path }
 

@@ -41,7 +41,7 @@ struct Relaxed: ParsableCommand {
             try? MatrixProducts.prepare()
             try Processes.start(ifAskedBy: words)
             command = try self.command(words)
-            if let command = command as? any VerbCommand { try command.requireSameInAllProcesses() }
+            if let command = command as? any VerbCommand { try command.meetOtherProcesses() }
         } catch {
             return end(error, code: 2, words)
         }

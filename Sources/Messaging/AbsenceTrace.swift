@@ -34,6 +34,11 @@ struct AbsenceTrace: Sendable, Equatable {
         }
     }
 
+    /// The rank, the first round and the end of each absence.
+    var numbers: [UInt64] {
+        absences.enumerated().flatMap { rank, own in own.flatMap { [UInt64(rank), $0.lowerBound, $0.upperBound] } }
+    }
+
     /// False for ranks beyond the workers, which are servers.
     func isAbsent(_ rank: Int, round: UInt64) -> Bool {
         guard rank < absences.count else { return false }

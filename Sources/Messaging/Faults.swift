@@ -127,6 +127,11 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
         return isLost ? .lost : .arrives
     }
 
+    /// What was read from the files of traces, as numbers to compare.
+    package var traceNumbers: [UInt64] {
+        faults.flatMap { fault -> [UInt64] in if case .trace(let trace) = fault { trace.numbers } else { [] } }
+    }
+
     /// The two ranks of each link that is cut at some time.
     public var cutLinks: [(Int, Int)] {
         faults.compactMap { fault in if case .cut(let ends, _) = fault { (ends[0], ends[1]) } else { nil } }

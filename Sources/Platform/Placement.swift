@@ -52,6 +52,12 @@ public struct Placement: Sendable, Equatable, Encodable {
     ///
     /// Throws for fewer than one worker, and for a CPU in an explicit list that is missing, offline or not usable.
     public init(_ policy: PlacementPolicy, workers: Int? = nil, on topology: Topology) throws(InputError) {
+        try self.init(policy, workers: workers, after: nil, on: topology)
+    }
+
+    /// Places the workers after the `earlier` workers of other processes. These would see other programs on other CPUs,
+    /// so busy CPUs are avoided only if `earlier` is nil.
+    package init(_ policy: PlacementPolicy, workers: Int?, after earlier: Int?, on topology: Topology) throws(InputError) {
         let count = workers ?? policy.defaultWorkerCount(on: topology)
         guard count >= 1 else {
             throw InputError(at: "the number of workers", found: "\(count)", expected: "at least 1")
@@ -60,7 +66,11 @@ public struct Placement: Sendable, Equatable, Encodable {
         guard count <= 65_536 else {
             throw InputError(at: "the number of workers", found: "\(count)", expected: "at most 65536")
         }
-        let order = try policy.order(on: topology, workers: count)
+        var order = try earlier == nil ? policy.order(on: topology, workers: count) : policy.order(on: topology)
+        if let earlier, !order.isEmpty {
+            let first = earlier % order.count
+            order = Array(order[first...] + order[..<first])
+        }
         var coreOf: [Int: Topology.Core] = [:]
         for core in topology.cores { for cpu in core.cpus { coreOf[cpu] = core } }
         let cores = (0..<count).map { rank in order.isEmpty ? nil : coreOf[order[rank % order.count]] }

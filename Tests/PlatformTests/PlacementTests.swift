@@ -248,4 +248,13 @@ struct Expectation {
         #expect(error?.place == "the placement")
         #expect(error?.found == "\"\(name)\"")
     }
+
+    @Test func `workers of a later process continue the list of CPUs`() throws {
+        let topology = try Topology.ofThisMachine()
+        let all = try Placement(.compact, workers: topology.usableCPUs.count + 3, on: topology).workers.map(\.cpu)
+        for earlier in 0..<3 {
+            let own = try Placement(.compact, workers: 2, after: earlier, on: topology)
+            #expect(own.workers.map(\.cpu) == Array(all[earlier..<earlier + 2]))
+        }
+    }
 }

@@ -235,4 +235,10 @@ static inline relaxed_block relaxed_aes_round(relaxed_block state, relaxed_block
 /// The version and revision of the compiler that read this header: the clang inside the Swift toolchain.
 static inline const char *relaxed_compiler(void) { return __VERSION__; }
 
+/// The name of the program and its arguments, followed by NULL.
+char **relaxed_arguments(void);
+
+/// A checksum of the program's ELF build id or, if it has none, of its code.
+uint64_t relaxed_build_id(void);
+
 #endif

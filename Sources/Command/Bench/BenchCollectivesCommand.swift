@@ -53,9 +53,7 @@ struct BenchCollectivesCommand: VerbCommand {
         for (index, (swept, predicted)) in plan.enumerated() {
             let collective = swept.collective
             line.update(.init(label: collective.name, fraction: Double(index) / Double(plan.count)))
-            let ranks = collective.ranks(workers: workers)
-            let own = given.processes?.ranks(among: ranks).count ?? ranks
-            let place = own == 0 ? nil : try given.place(workers: own).placement
+            let place = try given.place(ranks: collective.ranks(workers: workers))
             let (found, timeline) = try swept.run(placement: place, predicted: predicted)
             if let timeline { try output.write(timeline, title: collective.name, workers: workers) }
             rows += found

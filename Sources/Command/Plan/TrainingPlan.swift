@@ -260,7 +260,7 @@ extension GivenOptions {
     }
 
     func placementPolicy() throws(InputError) -> PlacementPolicy {
-        // Processes on one machine would all choose the same cores, so by default their launcher places them.
+        // By default, the launcher places the processes.
         try PlacementPolicy(parsing: self.placement ?? (clockKind == .mpi ? "none" : "physical-first"))
     }
 

@@ -25,9 +25,11 @@ extension VerbCommand {
     /// Throws if an option has an invalid value or cannot be combined with another one.
     func check() throws { try arguments.check() }
 
-    /// Throws if other processes of `--clock mpi` run another command.
-    func requireSameInAllProcesses() throws {
-        if Processes.group != nil { try Processes.requireSameCommand(Self.verb, given) }
+    /// Throws if other processes of `--clock mpi` run another command. Otherwise finds those that share its CPUs.
+    func meetOtherProcesses() throws {
+        guard let group = Processes.group else { return Processes.warnIfAlone(Self.verb) }
+        try Processes.requireSameCommand(Self.verb, given)
+        try SharedCPUs.find(in: group, given)
     }
 
     /// The help of the verb: one sentence, the arguments of each way to call it, and an explanation.

@@ -1,7 +1,6 @@
 // Starts and ends the group of processes of `--clock mpi`, and checks that they agree. The main thread uses it.
 
 import CommandOptions
-import FoundationEssentials
 import Glibc
 import MPILink
 import Messaging
@@ -24,12 +23,21 @@ enum Processes {
         let group = try ProcessGroup.overMPI()
         started.withLock { $0 = group }
         // Under the launcher of another MPI, each process would think that it is alone, and all would write the same files.
-        for name in ["OMPI_COMM_WORLD_SIZE", "PMI_SIZE"] where group.count == 1 {
-            guard let size = ProcessInfo.processInfo.environment[name].flatMap({ Int($0) }), size > 1 else { continue }
+        if case let size = Launcher.processCount(), size > 1, group.count == 1 {
             throw InputError(
                 at: "\(Options.clock.clock) mpi", found: "\(size) processes that cannot reach each other",
-                expected: "the mpirun of the MPI with which relaxed was built")
+                expected: "the mpirun of the MPI with which relaxed was built, or srun --mpi=pmix")
         }
+    }
+
+    /// Warns if a launcher has started several processes of a verb that could use MPI, but does not. That is no error,
+    /// because a script may give each process options of its own.
+    static func warnIfAlone(_ verb: Verb) {
+        let count = Launcher.processCount()
+        guard count > 1, Options.clock.clock.facts.verbs.contains(verb) else { return }
+        Relaxed.say(
+            "warning: without \(Options.clock.clock) mpi, each of the \(count) processes runs alone and writes its own "
+                + "results; files of the same name overwrite each other")
     }
 
     static func isAsked(by words: [String]) -> Bool {
@@ -47,9 +55,10 @@ enum Processes {
 
     // MARK: Agreement
 
-    /// Throws on all processes unless all have the same version, verb and options.
+    /// Throws on all processes unless all have the same build, verb and options.
     static func requireSameCommand(_ verb: Verb, _ given: GivenOptions) throws(InputError) {
-        try requireSame([("the version", "version \(RunEnvironment.version)"), ("the verb", "`\(verb.rawValue)`")])
+        let build = "version \(RunEnvironment.version) with the build id \(String(Program.buildID, radix: 16))"
+        try requireSame([("the version", build), ("the verb", "`\(verb.rawValue)`")])
         try requireSame(sharedOptions(given))
     }
 
@@ -99,10 +108,18 @@ extension GivenOptions {
         return Processes.group.map { RankLayout($0, ranksPerProcess: self.ranksPerProcess ?? 1) }
     }
 
+    /// The places of this process's ranks in a run of `count` ranks. Nil if it has none.
+    func place(ranks count: Int) throws(InputError) -> Placement? {
+        guard let layout = processes else { return try place(workers: count).placement }
+        let own = layout.ranks(among: count).count
+        if own == 0 { return nil }
+        let earlier = SharedCPUs.earlierProcesses.reduce(0) { $0 + layout.ranks(of: $1, among: count).count }
+        return try Placement(placementPolicy(), workers: own, after: earlier, on: Topology.ofThisMachine())
+    }
+
     /// Threads for this process's ranks in a run of `count` ranks. Nil if it has none.
     func team(ranks count: Int) throws(InputError) -> WorkerTeam? {
-        let own = processes?.ranks(among: count).count ?? count
-        return own == 0 ? nil : try WorkerTeam(placement: place(workers: own).placement)
+        try place(ranks: count).map { placement throws(InputError) in try WorkerTeam(placement: placement) }
     }
 }
 

@@ -2,7 +2,7 @@
 
 /// Values that are added one after the other, and taken in the same order with the same types.
 ///
-/// Values travel as they lie in memory. So all processes must run the same version on the same kind of processor.
+/// Values travel as they lie in memory. So all processes must run the same build on the same kind of processor.
 package struct Letter: Sendable {
     private(set) var bytes: [UInt8]
     private var next = 0

@@ -27,6 +27,8 @@ package final class ProcessGroup: Sendable {
 
     package var isLeader: Bool { process == 0 }
 
+    package func isOnThisMachine(_ other: Int) -> Bool { service.call { $0.wire.link.isOnThisMachine(other) } }
+
     /// The processor time that the service thread has used, in seconds.
     package var pollingSeconds: Double { service.call { _ in threadSeconds() } }
 

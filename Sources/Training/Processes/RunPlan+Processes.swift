@@ -2,6 +2,7 @@
 
 internal import CommandOptions
 internal import Datasets
+internal import Graphs
 internal import Measurement
 internal import Messaging
 internal import Platform
@@ -27,21 +28,43 @@ extension RunPlan {
     }
 
     /// Returns this plan and its step size as all processes have agreed on them. Files of their own can give them
-    /// different automatic values. Throws if they would start from different models.
+    /// different automatic values. Throws if they have read different models, graphs or faults.
     func agreeing(on stepSize: StepSize) throws(InputError) -> (RunPlan, StepSize) {
         guard let group = options.clock.processes?.group else { return (self, stepSize) }
-        let checksum = unsafe try startParameters().withUnsafeBytes { unsafe Checksum.of($0) }
-        let own = (step: stepSize.start ?? 0, epochs: options.epochsPerEvaluation, checksum: checksum)
+        try requireSame(try startParameters(), "other initial parameters", "\(Options.files.modelIn)", in: group)
+        try requireSame(try graphNumbers(), "other edges or weights", "the graph", in: group)
+        try requireSame(options.faults.traceNumbers, "other absences", "the trace of \(Options.run.faults)", in: group)
+        let own = (step: stepSize.start ?? 0, epochs: options.epochsPerEvaluation)
         let all = try group.share(Letter(own)).map { $0.first(type(of: own)) }
-        if let other = all.firstIndex(where: { $0.checksum != all[0].checksum }) {
-            throw InputError(
-                at: "process \(other)", found: "other initial parameters",
-                expected: "those of process 0; is \(Options.files.modelIn) the same file everywhere?")
-        }
         var (options, stepSize) = (options, stepSize)
         stepSize.start = all.map(\.step).min()
         options.epochsPerEvaluation = all[0].epochs
         return (RunPlan(problem: problem, workers: workers, options: options), stepSize)
+    }
+
+    /// Throws on all processes unless `values` have the same checksum in all of them. They were read from `file`.
+    private func requireSame(
+        _ values: [some BitwiseCopyable], _ difference: String, _ file: String, in group: ProcessGroup
+    ) throws(InputError) {
+        let checksum = unsafe values.withUnsafeBytes { unsafe Checksum.of($0) }
+        let all = try group.share(Letter(checksum)).map { $0.first(UInt64.self) }
+        if let other = all.firstIndex(where: { $0 != all[0] }) {
+            throw InputError(
+                at: "process \(other)", found: difference,
+                expected: "those of process 0; is \(file) the same file everywhere?")
+        }
+    }
+
+    /// The edges and weights of the algorithm's graph, as numbers to compare; empty unless it comes from a file.
+    private func graphNumbers() throws(InputError) -> [Double] {
+        guard let text = options.algorithm.values[GraphSettings.graphFacts.key],
+            let choice = try? GraphChoice(parsing: text), choice.type is FileGraph.Type
+        else { return [] }
+        let graph = try choice.make(workers: workers, seed: options.seed)
+        return (0..<workers).flatMap { rank -> [Double] in
+            let targets: [Double] = graph.slots(of: rank, round: 0).map { Double($0 ?? -1) }
+            return [Double(targets.count)] + targets + (graph.weights(of: rank, round: 0) ?? [])
+        }
     }
 
     // MARK: A file for each process

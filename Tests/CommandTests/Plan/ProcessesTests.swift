@@ -40,6 +40,23 @@ import Testing
         #expect(measured.output == (try workspace.shell("\(advise) --latency 70us --bandwidth 95Mbps --csv -").output))
     }
 
+    @Test(arguments: [
+        ([:], 1), (["OMPI_COMM_WORLD_SIZE": "4"], 4), (["PMI_SIZE": "3"], 3), (["SLURM_STEP_NUM_TASKS": "8"], 8),
+        (["SLURM_NTASKS": "8", "SLURM_PROCID": "0"], 1), (["SLURM_NTASKS": "8", "SLURM_PROCID": "5"], 8),
+        (["SLURM_NTASKS": "8", "SLURM_STEP_ID": "0", "SLURM_STEP_NUM_TASKS": "1"], 1),
+        (["OMPI_COMM_WORLD_SIZE": "1", "SLURM_STEP_NUM_TASKS": "8"], 1),
+    ])
+    func `the launcher's variables give the number of processes`(environment: [String: String], count: Int) {
+        #expect(Launcher.processCount(in: environment) == count)
+    }
+
+    @Test func `processes that each train alone are warned, even if quiet`() throws {
+        let workspace = try Workspace()
+        try workspace.write("rows", "1 1:1\n0 2:1\n")
+        let outcome = try workspace.shell("export SLURM_STEP_NUM_TASKS=4; relaxed train rows --algorithm gd --quiet")
+        #expect(outcome.code == 0 && outcome.errors.hasPrefix("warning: without --clock mpi, each of the 4 processes"))
+    }
+
     #if !MPI
         @Test func `a build without MPI says how to get it`() throws {
             let outcome = try Workspace().relaxed("train --clock mpi")

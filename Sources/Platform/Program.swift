@@ -1,0 +1,17 @@
+// Describes the running program. Any thread may use it.
+
+internal import CPlatformShims
+
+/// The program of this process.
+package enum Program {
+    /// The name of the program and its arguments. `CommandLine.arguments` is empty if /proc is not mounted.
+    package static var arguments: [String] {
+        guard let words = unsafe relaxed_arguments() else { return CommandLine.arguments }
+        var all: [String] = []
+        while let word = unsafe words[all.count] { all.append(unsafe String(cString: word)) }
+        return all
+    }
+
+    /// A number that differs between builds, and that copying or stripping the program does not change.
+    package static var buildID: UInt64 { relaxed_build_id() }
+}
