@@ -57,7 +57,9 @@ public struct Placement: Sendable, Equatable, Encodable {
 
     /// Places the workers after the `earlier` workers of other processes. These would see other programs on other CPUs,
     /// so busy CPUs are avoided only if `earlier` is nil.
-    package init(_ policy: PlacementPolicy, workers: Int?, after earlier: Int?, on topology: Topology) throws(InputError) {
+    package init(_ policy: PlacementPolicy, workers: Int?, after earlier: Int?, on topology: Topology)
+        throws(InputError)
+    {
         let count = workers ?? policy.defaultWorkerCount(on: topology)
         guard count >= 1 else {
             throw InputError(at: "the number of workers", found: "\(count)", expected: "at least 1")

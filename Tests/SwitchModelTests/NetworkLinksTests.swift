@@ -91,7 +91,9 @@ struct NetworkLinksTests {
         ("group 0-1\ngroup 2-3\nwithin 1s 1MB/s\nlink 0-1 2-3 3s 1MB/s", 3), ("link 0 1 9s 1MB/s", 50e-6),
         ("group 0-3\nwithin 1s 1MB/s\nbetween 4s 1MB/s", 4), ("group 0-3\nwithin 1s 1MB/s\nlink 0 4 5s 1MB/s", 5),
     ])
-    func `a server that the file leaves out gets the commonest link of the workers`(text: String, latency: Double) throws {
+    func `a server that the file leaves out gets the commonest link of the workers`(text: String, latency: Double)
+        throws
+    {
         let cost = try network(text).placingServers(after: 4)
         #expect(abs(cost.between(0, 4).latencySeconds - latency) < 1e-12 && cost.between(4, 0) == cost.between(0, 4))
         #expect(try cost.scalingTransfers(by: 2).between(0, 4) == cost.between(0, 4).scalingTransfers(by: 2))

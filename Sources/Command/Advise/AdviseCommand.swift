@@ -115,7 +115,8 @@ struct AdviseCommand: VerbCommand {
         }
         let output = try OutputPlan(given)
         let advice = ImplementationAdvice(
-            sizes, workers: sweep.workers[0], over: sweep.networks[0].placingServers(after: sweep.workers[0]), computeSeconds: compute)
+            sizes, workers: sweep.workers[0], over: sweep.networks[0].placingServers(after: sweep.workers[0]),
+            computeSeconds: compute)
         try write(advice, console.environment(seed: nil), output)
     }
 

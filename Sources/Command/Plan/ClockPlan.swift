@@ -168,7 +168,8 @@ extension NetworkCost {
         if let link = links.serverLink, !links.namedRanks.isSuperset(of: workers..<workers + servers) {
             notes.append(
                 "servers that \(name) does not name get the commonest link of the workers: "
-                    + "\(Quantity.bitRate(8e6 / link.secondsPerMegabyte)), latency \(Quantity.seconds(link.latencySeconds))")
+                    + "\(Quantity.bitRate(8e6 / link.secondsPerMegabyte)), latency \(Quantity.seconds(link.latencySeconds))"
+            )
         }
         if let last = links.namedRanks.max(), last >= workers + servers {
             notes.append(

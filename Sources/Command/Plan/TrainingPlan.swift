@@ -132,7 +132,8 @@ struct TrainingPlan {
     /// The runs with N `workers`: one for each algorithm and seed. `epochs` can replace the usual number of
     /// epochs, depending on the batch size. The default batch size is at most `rowsPerWorker`.
     func jobs(
-        on format: DataFormat, workers: Int, rowsPerWorker: Int = .max, epochs: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
+        on format: DataFormat, workers: Int, rowsPerWorker: Int = .max,
+        epochs: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
     ) throws(InputError) -> [TrainingJob] {
         let replay = try given.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
         var jobs: [TrainingJob] = []

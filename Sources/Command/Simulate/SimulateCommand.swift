@@ -47,8 +47,6 @@ struct SimulateCommand: VerbCommand {
             throw InputError(at: "\(tools.pattern)", "needs \(Options.run.workers) and \(tools.megabytes)")
         }
         let cost = cost.placingServers(after: workers)
-        let hasServers = pattern == .asgd || pattern == .parameterServer
-        output.note(cost.notes(workers: workers, servers: hasServers ? given.servers ?? 1 : 0))
         let computing: [Pattern] = [.asgd, .parameterServer]
         let computes = computing.contains(pattern)
         for (option, users) in [
@@ -70,6 +68,7 @@ struct SimulateCommand: VerbCommand {
 
         let travelling = megabytes / compression
         let loads = pattern == .asgd ? try serverLoads(megabytes: travelling) : nil
+        output.note(cost.notes(workers: workers, servers: loads?.megabytes.count ?? (computes ? 1 : 0)))
         let count =
             (loads?.megabytes.count ?? 1)
             * (computes ? 2 * updates : pattern.messageCount(workers: workers, updates: updates))

@@ -126,8 +126,9 @@ struct StepPricing {
         let count = straggler.isDrawn ? 1_000 : isEven ? max(48, 4_096 / workers) : 512
         let (all, computation) = (iterations(programs), computation)
         // Between neighbours, ranks do not wait for the slowest of all.
+        let waitsForAll = !shape.isInStep && (programs[0] is PatternPrograms || programs[0] is CompressedPrograms)
         let (seconds, megabytes) =
-            straggler.isDrawn && !shape.isInStep
+            straggler.isDrawn && waitsForAll
             ? all.steady(over: cost, iterations: count) { t in (0..<workers).reduce(0) { max($0, computation($1, t)) } }
             : all.steady(over: cost, iterations: count, areAlike: isEven)
         return (seconds / period, megabytes / period)

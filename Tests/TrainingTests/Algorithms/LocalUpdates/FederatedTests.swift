@@ -127,7 +127,9 @@ import Testing
         #expect((100..<300).contains(refused))
     }
 
-    @Test(arguments: ["native", "virtual"], ["local-sgd:period=3", "dsgd", "push-sum", "relay-sum", "quasi-global-momentum"])
+    @Test(
+        arguments: ["native", "virtual"],
+        ["local-sgd:period=3", "dsgd", "push-sum", "relay-sum", "quasi-global-momentum"])
     func `a stopped worker is not in the kept model`(clock: String, algorithm: String) throws {
         let faults = try Faults(parsing: "stop:3:0:100000", ranks: 4, seed: 1)
         let (result, models) = try run(algorithm, workers: 4, steps: 20) {

@@ -204,7 +204,8 @@ import Testing
         #expect(try aggregate("geometric-median", rows) == [-1])
     }
 
-    @Test func `the geometric median leaves a vector that is not the minimum, and says if it needs more steps`() throws {
+    @Test func `the geometric median leaves a vector that is not the minimum, and says if it needs more steps`() throws
+    {
         // The median of each coordinate is the first corner. The Fermat point has both coordinates (3 - sqrt(3)) / 6.
         let own = try vectors([[0, 0], [1, 0], [0, 1], [0, 0]])
         let median = GeometricMedian(vectors: Array(own[..<3]))
