@@ -3,8 +3,10 @@
 import CommandOptions
 import Compression
 import Measurement
+import Messaging
 import Platform
 import Reporting
+import SwitchModel
 import Theory
 import Training
 
@@ -53,7 +55,8 @@ struct AdvisedRun {
             let needed = Self.fewestIterations * workers * candidate.algorithm.facts.batchSize
             set(run.epochs, "\(max(1, (needed + Self.bundledRows - 1) / Self.bundledRows))")
             if candidate.algorithm.facts.options.contains(.denseMessages) { set(Options.exchange.denseMessages, "") }
-            set(run.maxSeconds, try Self.timeLimit(row, workers: workers).map(Self.text))
+            let limit = try Self.timeLimit(candidate.algorithm, workers: workers, secondsPerUpdate: row.price.seconds)
+            set(run.maxSeconds, limit.map(Self.text))
         }
         command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), texts)
 
@@ -71,13 +74,13 @@ struct AdvisedRun {
 
     /// The virtual time after which a run has sent `IterationCost.mostMessages` to and from its servers; nil if an
     /// epoch on the bundled flights has fewer.
-    static func timeLimit(_ row: Advisor.Row, workers: Int) throws -> Double? {
-        let algorithm = row.candidate.algorithm
+    static func timeLimit(_ algorithm: Algorithm, workers: Int, secondsPerUpdate: Double) throws -> Double? {
         guard algorithm.facts.evaluates == .window else { return nil }
-        let job = TrainingJob(options: TrainingOptions(algorithm), workers: workers, index: 0)
+        var job = TrainingJob(options: TrainingOptions(algorithm), workers: workers, index: 0)
+        job.options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         let updates = IterationCost.mostMessages / (2 * max(1, try job.servers(on: ModelSize(parameters: 1 << 10))))
         guard updates < bundledRows / algorithm.facts.batchSize else { return nil }
-        return max(1e-6, min(1e9, Double(updates) * row.price.seconds))
+        return max(1e-6, min(1e9, Double(updates) * secondsPerUpdate))
     }
 
     /// The time with a unit, as on the command line, with six digits.

@@ -1,4 +1,5 @@
 import CommandOptions
+import Foundation
 import Platform
 import Testing
 import Training
