@@ -15,7 +15,7 @@ import Training
         try workspace.write("rows", (0..<150).map { "\($0 % 2) \(1 + $0 % 2):1 \(3 + $0 % 5):1\n" }.joined())
     }
 
-    @Test(arguments: ["gradient-aggregation", "local-sgd", "ad-psgd", "minibatch-sgd"])
+    @Test(arguments: ["gradient-aggregation", "local-sgd", "ad-psgd", "dsgd"])
     func `with 64 workers, 5 epochs are about 5 passes over 150 rows`(algorithm: String) throws {
         let outcome = try workspace.relaxed(
             "train rows --algorithm \(algorithm) --workers 64 --order shuffled --clock virtual --compute 1ms --json -")
