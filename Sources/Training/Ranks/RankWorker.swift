@@ -115,6 +115,12 @@ public final class RankWorker: @unchecked Sendable {
         recorder.begin(run)
     }
 
+    /// Counts the training time from `seconds` instead. Call it before the first step.
+    func restartClock(at seconds: Double) {
+        run = RankRun(run.schedule, run.communicator, isServer: isServer, at: seconds)
+        recorder.begin(run)
+    }
+
     /// Records the training time at the end of the program, and discards steps whose modelled delay was cut short.
     func end() {
         run.noteTime()

@@ -64,8 +64,8 @@ extension ReplayableAlgorithm {
     /// The worker's link to the server, for one run.
     func connect(_ worker: RankWorker, over communicator: Communicator) throws(FabricError) -> ServerLink {
         let link = link(of: worker, over: communicator)
-        // Many workers take long to get ready. The first ones would work alone, and the others would miss their turns.
-        if communicator.meetsByTree { try communicator.barrier() }
+        // Many workers take milliseconds to get ready, and the first ones would work alone.
+        if communicator.meetsByTree { worker.restartClock(at: try communicator.beginTogether()) }
         return link
     }
 
