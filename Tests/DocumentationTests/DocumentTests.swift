@@ -30,7 +30,8 @@ import Training
     @Test func `the table of modules is that of the folder Sources`() throws {
         let article = try #require(try Catalog.documents()["Architecture"])
         let section = try #require(article.range(of: "## Modules"))
-        let table = article[section.upperBound...].split(separator: "\n").filter { $0.hasPrefix("| `") }
+        let lines = article[section.upperBound...].split(separator: "\n").prefix { !$0.hasPrefix("## ") }
+        let table = lines.filter { $0.hasPrefix("| `") }
         let named = table.flatMap { row in row.split(separator: "|")[0].matches(of: /`([^`]+)`/).map { String($0.1) } }
         let folders = try FileManager.default.contentsOfDirectory(
             atPath: Catalog.root.appendingPathComponent("Sources").path)
