@@ -8,6 +8,8 @@ final class WallTransport: Transport {
     private let context: RankContext
     private let rank: Int
     private let wall: WallClock
+    /// The book of `wall`. Reaching it through `wall` would count a reference, which all ranks would write at the same time.
+    private let ports: ReservationBook
     /// When this rank's last call should have ended, and the thread's processor time when that call returned.
     private var dueSeconds = 0.0
     private var leftSeconds = 0.0
@@ -25,6 +27,7 @@ final class WallTransport: Transport {
         context = RankContext(fabric: fabric, rank: rank)
         self.rank = rank
         self.wall = wall
+        ports = wall.ports
     }
 
     var now: Double { wall.seconds }
@@ -72,12 +75,12 @@ final class WallTransport: Transport {
     /// Reserves the ports for a message. Returns when it arrives, as far as is known.
     private func reserve(at due: Double, from sender: Int, to receiver: Int, bytes: Int) -> Double {
         if context.signals.endsWallWaits { return due }
-        return wall.ports.reserve(at: due, from: sender, to: receiver, bytes: bytes)
+        return ports.reserve(at: due, from: sender, to: receiver, bytes: bytes)
     }
 
     /// When the oldest message from `peer` arrives, as far as is known.
     private func arrival(from peer: Int) -> Double {
-        context.signals.endsWallWaits ? -.infinity : wall.ports.arrival(from: peer, to: rank)
+        context.signals.endsWallWaits ? -.infinity : ports.arrival(from: peer, to: rank)
     }
 
     var modelledSeconds: Double { enter() }
@@ -120,7 +123,7 @@ final class WallTransport: Transport {
     func awaitSendPort() throws(FabricError) {
         var due = enter()
         while true {
-            let free = wall.ports.sendPortFree(of: rank)
+            let free = ports.sendPortFree(of: rank)
             if free <= due { break }
             due = free
             try wait(until: due)
@@ -182,7 +185,7 @@ final class WallTransport: Transport {
             due = max(due, arrival)
             try wait(until: due)
             if context.signals.endsWallWaits { return due }
-            arrival = wall.ports.settle(from: sender, to: receiver ?? rank, at: due)
+            arrival = ports.settle(from: sender, to: receiver ?? rank, at: due)
             if arrival <= due { return due }
         }
     }
@@ -323,7 +326,7 @@ final class WallTransport: Transport {
             arrival = reserve(at: due, from: rank, to: stream.owner, bytes: stream.byteCount)
             // No rank asks for this message again when it arrives, so it is accepted in advance.
             if !context.signals.endsWallWaits {
-                arrival = wall.ports.settle(from: rank, to: stream.owner, at: arrival)
+                arrival = ports.settle(from: rank, to: stream.owner, at: arrival)
             }
         }
         let transfer = wall.cost.between(rank, stream.owner).transferSeconds(megabytes: Double(stream.byteCount) / 1e6)

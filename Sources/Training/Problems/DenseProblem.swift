@@ -261,17 +261,19 @@ extension DenseProblem: InPlaceProblem {
     }
 }
 
-private final class DenseGradients: MinibatchGradients {
+@safe private final class DenseGradients: MinibatchGradients {
+    /// Owns the memory of `rows`. A gradient counts no reference to it: all workers would write that count at the same time.
     private let data: DenseDataset
+    private let rows: LabelledRows
     private let workspace: any DenseWorkspace
 
     init(data: DenseDataset, workspace: any DenseWorkspace) {
         self.data = data
+        unsafe rows = DenseProblem.rows(of: data)
         self.workspace = workspace
     }
 
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
-        unsafe workspace.gradient(at: parameters, of: DenseProblem.rows(of: data), chosen: chosen, into: &gradient)
-            .isFinite
+        unsafe workspace.gradient(at: parameters, of: rows, chosen: chosen, into: &gradient).isFinite
     }
 }

@@ -211,18 +211,19 @@ private final class LinearGradients: MinibatchGradients {
     static let mostRowsInFloat = 1_024
 
     private let problem: LinearProblem
+    /// A copy, so that a gradient counts no reference to the data: all workers would write that count at the same time.
+    private let features: Int
     /// One sum per parameter for sums in double precision; otherwise empty.
     private let totals: PageBuffer<Double>
 
     init(_ problem: LinearProblem, batchSize: Int) throws(InputError) {
         self.problem = problem
+        features = problem.train.featureCount
         totals = try PageBuffer(count: batchSize > Self.mostRowsInFloat ? problem.parameterCount : 0, hugePages: true)
     }
 
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
-        let data = problem.train
         let objective = problem.objective
-        let features = data.featureCount
         return unsafe parameters.withUnsafeBufferPointer { parameters in
             unsafe gradient.withUnsafeMutableBufferPointer { gradient in
                 var isFinite = true
@@ -248,7 +249,7 @@ private final class LinearGradients: MinibatchGradients {
                         into: gradient.baseAddress!, parameters.baseAddress!, scale: Float(objective.l2),
                         count: features)
                 }
-                withExtendedLifetime(data) {}
+                withExtendedLifetime(self) {}
                 return isFinite
             }
         }

@@ -240,16 +240,19 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
 private final class SoftmaxGradients: MinibatchGradients {
     private let problem: SoftmaxProblem
+    /// A copy, for the same reason as in `LinearGradients`.
+    private let features: Int
     /// The scores of one row.
     private let scores: PageBuffer<Float>
 
     init(problem: SoftmaxProblem, scores: consuming PageBuffer<Float>) {
         self.problem = problem
+        features = problem.train.featureCount
         self.scores = scores
     }
 
     func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
-        let (data, objective) = (problem.train, problem.objective)
+        let objective = problem.objective
         return unsafe parameters.withUnsafeBufferPointer { parameters in
             unsafe gradient.withUnsafeMutableBufferPointer { gradient in
                 unsafe gradient.update(repeating: 0)
@@ -260,9 +263,9 @@ private final class SoftmaxGradients: MinibatchGradients {
                 if objective.l2 > 0 {
                     unsafe addScaled(
                         into: gradient.baseAddress!, parameters.baseAddress!, scale: Float(objective.l2),
-                        count: data.featureCount * objective.classes)
+                        count: features * objective.classes)
                 }
-                withExtendedLifetime(data) {}
+                withExtendedLifetime(self) {}
                 return isFinite
             }
         }

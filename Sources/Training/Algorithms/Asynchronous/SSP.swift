@@ -34,7 +34,7 @@ public struct SSP: ReplayableAlgorithm {
         let server = try connect(worker, over: communicator)
         var clock: UInt64 = 0  // c
         while try worker.nextStep() != nil {
-            try server.pull { state in
+            try server.pull { [bound] state in
                 clock <= bound || state.fewestUpdates(by: 0..<worker.workers) >= clock - bound
             }
             try server.computeGradient()
