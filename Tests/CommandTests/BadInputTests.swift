@@ -155,7 +155,7 @@ struct BadInputTests {
         try workspace.write("data", sampleRows(20))
         try workspace.write("edges", "0,1\n")
         try workspace.write("events", "[]")
-        try workspace.write("vector", "1\n2\n3\n4\n")
+        try workspace.write("vector", "\u{1}\0\0?\u{2}\0\0@")
         #expect(try workspace.relaxed("train data --epochs 1 --algorithm sgd --model-out model").code == 0)
         let before = try ["data", "edges", "events", "vector", "model"].map { try workspace.text($0) }
         try expectRefusal(line, in: workspace, ["found the file of an input, expected another file"])
