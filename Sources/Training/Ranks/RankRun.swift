@@ -14,8 +14,8 @@ internal import Synchronization
     private let unmanagedCommunicator: Unmanaged<Communicator>
     private let stop: Unmanaged<StopRequest>
     /// When the rank's program began.
-    let beginSeconds: Double
-    private let deadline: Double?
+    private(set) var beginSeconds: Double
+    private var deadline: Double?
     /// Whether only the server can end the run, and this rank can only ask it to.
     private let asksServer: Bool
     let countsUpdates: Bool
@@ -30,6 +30,12 @@ internal import Synchronization
         asksServer = schedule.serverEnds && !isServer
         countsUpdates = schedule.evaluates.countsUpdates
         countsOwnSteps = schedule.countsOwnSteps
+    }
+
+    /// Counts the training time from `seconds` instead.
+    mutating func restart(at seconds: Double) {
+        deadline = deadline.map { $0 + (seconds - beginSeconds) }
+        beginSeconds = seconds
     }
 
     var schedule: RankSchedule { unsafe unmanagedSchedule.takeUnretainedValue() }

@@ -164,10 +164,10 @@ final class RankSchedule: Sendable {
 
     @inline(never) private mutating func changedSize(of t: UInt64) -> Float {
         if t >= steps.upperBound {
-            let schedule = unsafe schedule!.takeUnretainedValue()
-            let (next, end) = schedule.schedule(at: t)
+            // All ranks get here at about the same time, so none counts a reference.
+            let (next, end) = unsafe schedule!._withUnsafeGuaranteedRef { $0.schedule(at: t) }
             (current, steps) = (next, t..<end)
-            constant = schedule.constantStepSize(from: t, next)
+            constant = unsafe schedule!._withUnsafeGuaranteedRef { $0.constantStepSize(from: t, next) }
         }
         return unsafe constant ?? schedule!._withUnsafeGuaranteedRef { $0.stepSize(t, current!) }
     }

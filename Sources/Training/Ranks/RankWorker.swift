@@ -117,7 +117,7 @@ public final class RankWorker: @unchecked Sendable {
 
     /// Counts the training time from `seconds` instead. Call it before the first step.
     func restartClock(at seconds: Double) {
-        run = RankRun(run.schedule, run.communicator, isServer: isServer, at: seconds)
+        run.restart(at: seconds)
         recorder.begin(run)
     }
 

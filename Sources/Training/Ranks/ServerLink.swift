@@ -179,6 +179,7 @@ final class SparseLink: ServerLink {
     private let windows: [Window]
     private let pipelined: Int
     private let isPlain: Bool
+    private let mayDrop: Bool
     /// Whether pushes read ahead. They cannot if reads wait for a condition.
     private var readsAhead = false
     /// The versions at which the next gradient is computed, by window.
@@ -199,6 +200,7 @@ final class SparseLink: ServerLink {
         }
         pipelined = algorithm.layout.pipelined
         isPlain = algorithm.layout.isPlain
+        mayDrop = algorithm.exchange.mayDrop
         reads = Array(repeating: 0, count: windows.count)
         oldReads = Array(repeating: 0, count: windows.count * pipelined)
         super.init(algorithm, worker, over: communicator)
@@ -214,17 +216,23 @@ final class SparseLink: ServerLink {
         read = reads[0]
         readsAhead = condition == nil
         // With dropped gradients, a read can be newer than the worker's last update.
-        if readsAhead && isPlain && !algorithm.exchange.mayDrop { worker.readsBehindUpdates(from: reads[0]) }
+        if readsAhead && isPlain && !mayDrop { worker.readsBehindUpdates(from: reads[0]) }
     }
 
     private func readNext(when condition: ((WindowState) -> Bool)? = nil) throws {
-        for chunk in windows.indices {
-            reads[chunk] = try windows[chunk].pull(floats: steps.nextCount(chunk), when: condition) { x in
-                steps.bind(to: x, chunk: chunk)
-                steps.readNext(chunk)
-            }
+        // Taking a window from the list counts a reference to it, which all workers would write at the same time.
+        if windows.count == 1 { return try readNext(0, from: server, when: condition) }
+        for chunk in windows.indices { try readNext(chunk, from: windows[chunk], when: condition) }
+        worker.recordRead(reads)
+    }
+
+    @inline(__always) private func readNext(_ chunk: Int, from window: Window, when condition: ((WindowState) -> Bool)?)
+        throws
+    {
+        reads[chunk] = try window.pull(floats: steps.nextCount(chunk), when: condition) { x in
+            steps.bind(to: x, chunk: chunk)
+            steps.readNext(chunk)
         }
-        if windows.count > 1 { worker.recordRead(reads) }
     }
 
     override func computeGradient() throws {
