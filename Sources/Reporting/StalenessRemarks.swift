@@ -12,9 +12,16 @@ package enum StalenessRemarks {
         [turns(records), ports(records)].compactMap { $0.map { $0 + "\n" } }.joined()
     }
 
+    /// The options with which a modelled server is never busy.
+    private static var freePorts: String {
+        "\(Options.clock.latency) 0 \(Options.clock.bandwidth) 100000Gbps \(Options.clock.compute) 1ms"
+    }
+
     private static func turns(_ records: [RunRecord]) -> String? {
         guard records.contains(where: \.workersTookTurns) else { return nil }
-        return "\(turnsMark) more workers than cores: they took turns, so this is not the tau of N cores"
+        return
+            "\(turnsMark) more workers than cores: they took turns, so this is not the tau of N cores, nor their loss; "
+            + "\(Options.clock.clock) virtual \(freePorts) simulates asgd on N cores"
     }
 
     /// A worker that waits for the server's port has not read the model yet, so its wait adds nothing to tau.
@@ -26,9 +33,8 @@ package enum StalenessRemarks {
                 && staleness.all.mean < 0.75 * Double(record.settings.workers - 1)
         }
         guard let least = limited.map(\.settings.workers).min() else { return nil }
-        let clock = Options.clock
         return "from N = \(least) on, the modelled server's ports limit tau, because workers queue before they read; "
-            + "\(clock.latency) 0 \(clock.bandwidth) 100000Gbps \(clock.compute) 1ms removes this limit, and "
+            + "\(freePorts) removes this limit, and "
             + "asgd:read=asked makes them read before they queue"
     }
 
@@ -38,7 +44,7 @@ package enum StalenessRemarks {
         guard let last = limited.max(by: { $0.settings.workers < $1.settings.workers }) else { return "" }
         let counts = Set(limited.map(\.settings.workers)).sorted()
         let which = counts.count == 1 ? "N = \(counts[0])" : "N = \(counts[0]) to \(last.settings.workers)"
-        return "stale gradients need smaller steps at \(which): down to \(last.settings.stepSize)\n"
+        return "the default step size was lowered for the delay at \(which), down to \(last.settings.stepSize)\n"
     }
 }
 

@@ -33,18 +33,26 @@ public struct StalenessTable: Sendable {
     /// Formats `runs`, which have the same algorithm and the same number of workers.
     public mutating func line(_ runs: [RunRecord]) -> String {
         let losses = runs.map { $0.points[$0.keptPoint].loss }
+        // A diverged run keeps an earlier model, whose loss would look like a result.
+        let loss = runs.contains { $0.status == .diverged } ? "diverged" : lossText(Double.mean(of: losses))
         return line(
             workers: runs[0].settings.workers, runs.map(\.staleness),
-            updatesPerSecond: Double.mean(of: runs.map(\.updatesPerSecond)), loss: Double.mean(of: losses))
+            updatesPerSecond: Double.mean(of: runs.map(\.updatesPerSecond)), lossText: loss)
     }
 
     /// Formats the staleness of one or several runs. The line has the means of their figures, and percentiles over all their updates.
     public mutating func line(
         workers: Int, _ runs: [StalenessSummary], updatesPerSecond: Double? = nil, loss: Double? = nil
     ) -> String {
+        line(workers: workers, runs, updatesPerSecond: updatesPerSecond, lossText: lossText(loss))
+    }
+
+    private mutating func line(workers: Int, _ runs: [StalenessSummary], updatesPerSecond: Double?, lossText: String)
+        -> String
+    {
         let mark = runs.contains { $0.takesTurns == true } ? StalenessRemarks.turnsMark : marksTurns ? " " : ""
         let head = [
-            "\(workers)\(mark)", updatesPerSecond.map { Quantity.count($0) } ?? "-", lossText(loss),
+            "\(workers)\(mark)", updatesPerSecond.map { Quantity.count($0) } ?? "-", lossText,
         ]
         if runs.allSatisfy({ $0.method == .serial || $0.method == .inStep }) {
             return table.line(head + ["0", "-", "0", "0", "0", "-"])

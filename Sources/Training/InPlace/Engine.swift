@@ -28,6 +28,8 @@ class Engine: SharedTrainer, @unchecked Sendable {
     private var overTime = StalenessOverTime()
     /// Rows visited by each worker; `counters` has their updates.
     private let rowsVisited: WorkerCounters
+    /// Where the workers meet before each call of `work`, which all of them must make; nil if they need not meet.
+    let startLine: StartLine?
 
     /// - `recording`: how to record staleness; by default as the run's options say.
     init(
@@ -61,6 +63,7 @@ class Engine: SharedTrainer, @unchecked Sendable {
         observation = try Observation(of: problem, workers: workers, options)
         rowsVisited = WorkerCounters(workers: count)
         counters = WorkerCounters(workers: count)
+        startLine = StartLine(workers: count, on: run.team.placement)
         step = try problem.makeSteps(spreadsPenalty: algorithm.spreadsPenalty)
     }
 
@@ -129,6 +132,7 @@ class Engine: SharedTrainer, @unchecked Sendable {
                     }
                 },
                 whileWaiting: whileWaiting, every: 0.1)
+            taken = startLine?.seconds ?? taken
             taken += replicas?.settle(team: team) ?? 0
             seconds += taken
             observation?.merge(workers, team: team, updates: updates - before, seconds: taken)
@@ -150,11 +154,13 @@ class Engine: SharedTrainer, @unchecked Sendable {
         let blocksPerPiece = max(1, Self.rowsPerLook / schedule.blockLength)
         let clock = StampClock.best
         let parameters = worker.replica?.copy.values ?? run.model
+        startLine?.begin(rank: worker.rank)
         if let windows { worker.probe?.begin(windows, at: clock.now(), completed: worker.updates) }
         worker.replica?.begin(stepSize: worker.rowStep(segment.stepSize))
         defer {
             worker.probe?.finish(at: clock.now(), completed: worker.updates)
             worker.replica?.finish(updates: worker.updates)
+            startLine?.end(rank: worker.rank)
         }
         var block = range.lowerBound
         while block < range.upperBound {

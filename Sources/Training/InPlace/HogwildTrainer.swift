@@ -130,12 +130,13 @@ final class HogwildTrainer: Engine, @unchecked Sendable {
                 let index = round.isMultiple(of: 2) ? place : contestants.count - 1 - place
                 let (own, count) = (contestants[index], blocks[index])
                 let segment = Segment(index: 0, count: 1, stepSize: stepSizes[index], deadline: nil, stop: run.stop)
-                let seconds = team.run { [offset] rank in
+                let whole = team.run { [offset] rank in
                     guard rank < own.count else { return }
                     // Each pass uses other rows, as in an epoch.
                     let first = offset % (own[rank].schedule.blockCount - count + 1)
                     self.work(own[rank], segment, first..<first + count, nil) { _ in }
                 }
+                let seconds = startLine?.seconds ?? whole
                 offset += count
                 guard seconds > 0 else { continue }
                 if round > 0 { rates[index].append(Double(count * length * own.count) / seconds) }

@@ -129,10 +129,12 @@ final class ReplicaCopy: @unchecked Sendable {
 }
 
 /// All copies of a run's model.
-final class Replicas: Sendable {
+@safe final class Replicas: Sendable {
     let plan: ReplicaPlan
     let period: MergePeriod
     let copies: [ReplicaCopy]
+    /// The same copies, for use without counting references. Between segments, all ranks visit each copy at the same time.
+    private let uncounted: [Unmanaged<ReplicaCopy>]
     let chunks: Int
     /// The most workers that may merge into one copy at a time. With few of them for the chunks, none waits for a lock.
     let mostMergers: Int
@@ -157,6 +159,7 @@ final class Replicas: Sendable {
                 try ReplicaCopy(copy, model: index == 0 ? model : nil, parameters: model.count, ranks: ranks))
         }
         self.copies = copies
+        unsafe uncounted = copies.map { unsafe .passUnretained($0) }
         chunks = (model.count + ReplicaCopy.chunkFloats - 1) / ReplicaCopy.chunkFloats
         mostMergers = period.isStableAtAnyPeriod ? max(1, chunks / 8) : .max
         made = WorkerCounters(workers: ranks)
@@ -190,7 +193,7 @@ final class Replicas: Sendable {
     /// How much of a copy's changes counts in a merge. `steps` is the sum of the step sizes of its rows since the last merge.
     private func shares(_ index: Int, steps: Float) -> MergeShares {
         unsafe MergeShares(
-            curvatures: period.curvatures.pointer, replicas: copies[copies[index].plan.parent].plan.children,
+            curvatures: period.curvatures.pointer, replicas: plan.copies[plan.copies[index].parent].children,
             steps: steps)
     }
 
@@ -327,8 +330,14 @@ final class Replicas: Sendable {
 
     /// Merges `floats` of a chunk, or the whole chunk if vectors are merged by lines. No other thread may merge this part at the same time.
     private func mergePart(_ index: Int, _ chunk: Int, _ floats: Range<Int>, _ shares: MergeShares) {
-        let copy = copies[index]
-        let parent = copies[copy.plan.parent]
+        unsafe uncounted[index]._withUnsafeGuaranteedRef { copy in
+            unsafe uncounted[copy.plan.parent]._withUnsafeGuaranteedRef { mergePart(copy, $0, chunk, floats, shares) }
+        }
+    }
+
+    private func mergePart(
+        _ copy: ReplicaCopy, _ parent: ReplicaCopy, _ chunk: Int, _ floats: Range<Int>, _ shares: MergeShares
+    ) {
         let isShared = copy.plan.members.count > 1
         if let marks = unsafe copy.lineMarks {
             unsafe mergeLines(copy, parent, chunk, marks, isShared, shares)

@@ -2,6 +2,7 @@
 
 internal import Measurement
 internal import Messaging
+internal import Platform
 internal import SwitchModel
 
 extension FabricRunner {
@@ -87,7 +88,10 @@ extension FabricRunner {
         }
         let waits = LockWaits.summary(of: computing.map(\.recorder.lockWaits))
         if !waits.isEmpty { summary.lockWaits = waits }
-        summary.waitingForLock = LockWaits.meanMissed(of: computing.map(\.recorder.lockWaits))
+        // If workers take turns on their cores, a few long waits make up the mean, and a sample says nothing about it.
+        if evaluators.placement.oversubscription <= 1 {
+            summary.waitingForLock = LockWaits.meanMissed(of: computing.map(\.recorder.lockWaits))
+        }
         return summary
     }
 

@@ -24,6 +24,13 @@ import Testing
         #expect(free.code == 0 && !free.output.contains("ports limit tau"))
     }
 
+    @Test func `a diverged run shows no loss in a sweep`() throws {
+        try workspace.write("data", String(repeating: "1 1:3\n2 1:4\n", count: 100))
+        let line = "staleness data --objective squared --algorithm asgd --workers 1 --epochs 1 --step-size 100"
+        let outcome = try workspace.relaxed(line)
+        #expect(outcome.code == 1 && outcome.output.contains(" diverged "))
+    }
+
     @Test func `the lock of asgd is a choice of the native clock`() throws {
         try workspace.write("data", sampleRows(60))
         let line = "train data --algorithm asgd:lock=mutex --workers 3 --epochs 2"
