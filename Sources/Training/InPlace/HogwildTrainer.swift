@@ -82,7 +82,9 @@ final class HogwildTrainer: Engine, @unchecked Sendable {
             let (layout, plan, period, step) = candidates[best]
             ownStep = step
             use(
-                try Replicas(plan, of: run.model, period: period, recordsStaleness: recording != .off),
+                try Replicas(
+                    plan, of: run.model, period: period, epochs: run.plan.options.epochs,
+                    recordsStaleness: recording != .off),
                 rows: hogwild.mergeRows)
             found.name = layout.rawValue
             found.replicas = plan.replicas
@@ -111,7 +113,8 @@ final class HogwildTrainer: Engine, @unchecked Sendable {
         var contestants = [try newWorkers()]
         for candidate in candidates {
             let replicas = try Replicas(
-                candidate.plan, of: run.model, period: candidate.period, recordsStaleness: false)
+                candidate.plan, of: run.model, period: candidate.period, epochs: run.plan.options.epochs,
+                recordsStaleness: false)
             let own = try newWorkers()
             replicas.join(own, rows: nil, team: team)
             contestants.append(own)

@@ -40,6 +40,8 @@ final class MergePeriod: Sendable {
     private static let mergesPerEpoch = 16
     /// Merges per epoch if merging is expensive. All replicas are merged at the end of an epoch in any case.
     static let fewestMergesPerEpoch = 2
+    /// Merges in a whole run if they are stable at any period. Each damps the changes strongly, so with fewer the model falls behind.
+    private static let dampedMergesPerRun = 80
     private static let sparseDrift = 2_500.0
     /// The most replicas on sparse rows whose drift the period limits.
     private static let fewReplicas = 8
@@ -146,6 +148,13 @@ final class MergePeriod: Sendable {
     func rows(stepSize: Double, costlyRows: Double = 0) -> Int {
         let most = max(Double(mostRows), min(costlyRows, Double(mostCostlyRows)))
         return max(leastRows, Int(min(mostSteps / max(1e-30, stepSize), most)))
+    }
+
+    /// The rows after which a replica must be merged in a run of `epochs` epochs, whatever that costs.
+    func latestRows(epochs: Int) -> Int {
+        guard isStableAtAnyPeriod else { return .max }
+        let spread = mostRows.multiplied(by: Self.mergesPerEpoch).multiplied(by: epochs) / Self.dampedMergesPerRun
+        return max(leastRows, mostRows, min(spread, mostCostlyRows))
     }
 
     /// The most rows between two merges of the common coordinates.

@@ -25,6 +25,8 @@ final class ReplicaWorker {
     private let rowsPerUpdate: Int
     /// The requested number of rows between two merges; nil to choose it from the time of a merge and the drift of the replicas.
     private let fixedRows: Int?
+    /// The updates after which this worker merges even if it has to wait.
+    private let latestUpdates: Int
     private let period: MergePeriod
     /// The chunk with which a merge begins, different for each replica.
     private let firstChunk: Int
@@ -69,6 +71,7 @@ final class ReplicaWorker {
         self.rowsPerUpdate = rowsPerUpdate
         copy = replicas.copy(of: rank)
         fixedRows = rows
+        latestUpdates = max(1, (rows ?? replicas.latestRows) / rowsPerUpdate)
         period = replicas.period
         common =
             rows != nil
@@ -135,14 +138,18 @@ final class ReplicaWorker {
         }
         let isDue = updatesUntilWhole <= 0
         let isWhole =
-            isDue && replicas.merge(rank: rank, updates: updates, from: firstChunk, steps: steps(updatesUnmerged))
+            isDue
+            && replicas.merge(
+                rank: rank, updates: updates, from: firstChunk, steps: steps(updatesUnmerged),
+                isUrgent: updatesUnmerged >= latestUpdates)
         let end = clock.now()
         ticksMerging &+= end &- start
         ticksTraining &+= start &- begin
         begin = end
         updatesTimed = 0
         guard isWhole else {
-            return plan(whole: isDue ? max(1, Self.rowsUntilRetry / rowsPerUpdate) : updatesUntilWhole, stepSize)
+            let retry = max(1, min(Self.rowsUntilRetry / rowsPerUpdate, latestUpdates - updatesUnmerged))
+            return plan(whole: isDue ? retry : updatesUntilWhole, stepSize)
         }
         merges += 1
         updatesUnmerged = 0
@@ -166,6 +173,6 @@ final class ReplicaWorker {
             stepSize: stepSize, costlyRows: rowsOfMerge.map { $0 / Self.mostTimeForLearning } ?? 0)
         let cheap = rowsOfMerge.map { $0 / Self.mostTime } ?? .infinity
         let rows = cheap < Double(most) ? min(most, max(MergePeriod.fewestRows, Int(cheap))) : most
-        return max(1, max(rows, Int(min(1e9, (rowsOfMerge ?? 0) * mergesPerTurn))) / rowsPerUpdate)
+        return min(latestUpdates, max(1, max(rows, Int(min(1e9, (rowsOfMerge ?? 0) * mergesPerTurn))) / rowsPerUpdate))
     }
 }

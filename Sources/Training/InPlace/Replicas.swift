@@ -138,6 +138,8 @@ final class ReplicaCopy: @unchecked Sendable {
     let chunks: Int
     /// The most workers that may merge into one copy at a time. With few of them for the chunks, none waits for a lock.
     let mostMergers: Int
+    /// The rows after which a worker merges even if it has to wait.
+    let latestRows: Int
     private let recordsStaleness: Bool
     /// For each rank, how many updates it has published, and how many of them have been merged from its replica.
     private let made: WorkerCounters
@@ -145,12 +147,13 @@ final class ReplicaCopy: @unchecked Sendable {
 
     /// Creates the copies of `model`, still empty: `join` fills them.
     init(
-        _ plan: ReplicaPlan, of model: SharedParameters, period: MergePeriod, recordsStaleness: Bool
+        _ plan: ReplicaPlan, of model: SharedParameters, period: MergePeriod, epochs: Int = 1, recordsStaleness: Bool
     ) throws(InputError) {
         precondition(plan.replicas > 1, "a plan without replicas")
         precondition(period.curvatures.count == model.count, "\(period.curvatures.count) curvatures of \(model.count)")
         self.plan = plan
         self.period = period
+        latestRows = period.latestRows(epochs: epochs)
         self.recordsStaleness = recordsStaleness
         let ranks = plan.copyOfRank.count
         var copies: [ReplicaCopy] = []
@@ -199,20 +202,20 @@ final class ReplicaCopy: @unchecked Sendable {
 
     /// Merges the replica of `rank`, beginning with chunk `first`. The copy that it is merged into is then merged itself,
     /// but only after as many merges as it has children, and so on up the tree. Returns false at once if too many other
-    /// workers are merging into that copy.
+    /// workers are merging into that copy, unless the merge `isUrgent`.
     ///
     /// `updates` is the rank's total, and `steps` the sum of the step sizes of its rows since the last merge. Must run
     /// on the rank's thread.
-    func merge(rank: Int, updates: UInt64, from first: Int, steps: Float) -> Bool {
+    func merge(rank: Int, updates: UInt64, from first: Int, steps: Float, isUrgent: Bool) -> Bool {
         made.publish(updates, rank: rank)
-        return merge(plan.copyOfRank[rank], from: first, steps: steps)
+        return merge(plan.copyOfRank[rank], from: first, steps: steps, isUrgent: isUrgent)
     }
 
-    private func merge(_ index: Int, from first: Int, steps: Float) -> Bool {
+    private func merge(_ index: Int, from first: Int, steps: Float, isUrgent: Bool) -> Bool {
         let (copy, above) = (copies[index], copies[index].plan.parent)
         let parent = copies[above]
-        guard enter(parent) else { return false }
-        defer { leave(parent) }
+        guard isUrgent || enter(parent) else { return false }
+        defer { if !isUrgent { leave(parent) } }
         let shares = shares(index, steps: steps)
         for chunk in (first..<first + chunks).lazy.map({ [chunks] in $0 % chunks }) {
             copy.claims.take(chunk)
@@ -229,7 +232,11 @@ final class ReplicaCopy: @unchecked Sendable {
             return true
         }
         // If the next copy is busy, the next worker that merges here tries again.
-        if merge(above, from: first, steps: parent.stepsUnmerged) { parent.pending.store(0, ordering: .relaxed) }
+        let pending = parent.pending.exchange(0, ordering: .relaxed)
+        if pending >= parent.plan.children, merge(above, from: first, steps: parent.stepsUnmerged, isUrgent: isUrgent) {
+            return true
+        }
+        parent.pending.add(pending, ordering: .relaxed)
         return true
     }
 

@@ -131,6 +131,9 @@ import Testing
         // The step size times the curvature of a row is 0.01 (4 + 4 + 1) / 4.
         #expect(try period(2).rows(stepSize: 0.01) == 3_125)
         #expect(try [8, 32, 128].map { try period($0).rows(stepSize: 0.01) } == [1_736, 3_125, 3_125])
+        // With 50,000 rows an epoch: 16 merges an epoch, 80 in a run, or 2 an epoch.
+        #expect(try [1, 5, 20, 100].map { try period(32).latestRows(epochs: $0) } == [3_125, 3_125, 12_500, 25_000])
+        #expect(try period(8).latestRows(epochs: 5) == .max)
     }
 
     /// The first of two workers, each with a replica. The model has two parameters, initially 0, with curvatures 0.25
