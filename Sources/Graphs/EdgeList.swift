@@ -65,7 +65,11 @@ struct EdgeList {
         {
             notes.append("the text above the edges is read as a title, and the third column as mixing weights")
         }
-        if let unused = columns?.unused, !unused.isEmpty, edges.first?.weight == nil {
+        // Other programs give every edge of an unweighted graph the weight 1.
+        if edges.count > nodes.count / 2, edges.allSatisfy({ $0.weight == 1 }) {
+            edges = edges.map { Edge(line: $0.line, from: $0.from, to: $0.to, isOneWay: $0.isOneWay, weight: nil) }
+            notes.append("all weights are 1, so they are not used as mixing weights")
+        } else if let unused = columns?.unused, !unused.isEmpty, edges.first?.weight == nil {
             notes.append(
                 "left out: \(unused.prefix(5).map { TextLines.shown($0) }.joined(separator: ", ")); "
                     + "only a column named weight sets mixing weights")

@@ -34,7 +34,7 @@ extension TrainingSession {
         for options in jobs.map(\.options) {
             let usual = plan.usualBatchSize(of: options.algorithm, on: format)
             if options.batchSize < usual {
-                return "the batch size is \(options.batchSize) instead of \(usual), because a worker has no more rows"
+                return "the batch size is \(options.batchSize) instead of \(usual), because each worker has so few rows"
             }
         }
         return nil
@@ -52,6 +52,6 @@ extension TrainingSession {
         let next = usual.continued(afterEpochs: epochs, updates: Double(epochs) * Double(last.updates) / last.epoch)
         guard next != usual else { return nil }
         return "with \(Options.files.modelIn) the step size starts again at \(start), which can raise the loss; "
-            + "\(Options.run.stepSize) '\(next)' continues a run of \(epochs) epochs"
+            + "\(Options.run.stepSize) '\(next)' continues a run of \(epochs) epochs, but not one of another length"
     }
 }

@@ -24,8 +24,8 @@ extension RunRecord {
 
         package var figure: AlgorithmFigure {
             var text: FigureText =
-                "\(workers) worker\(workers == 1 ? " is" : "s are") fastest for this job on \(cores) cores ("
-            text += trial.isEmpty ? "it is very short" : "rows/s in a trial: "
+                "\(workers) worker\(workers == 1 ? " is" : "s are") fastest for this job, of up to \(cores) ("
+            text += trial.isEmpty ? "the run is too short for a trial" : "rows/s in a trial: "
             for (index, speed) in trial.enumerated() {
                 text += "\(index == 0 ? "" : ", ")\(.rate(speed.rowsPerSecond)) with \(speed.workers)"
             }

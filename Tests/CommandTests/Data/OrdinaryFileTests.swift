@@ -26,6 +26,7 @@ import Testing
 
     @Test(arguments: [
         ("0 1 {}\n1 2 {}\n", "0,1\n1,2\n"), ("source,target,remark\n-,-,-\n0,1,ok\n1,2,ok\n", "0,1\n1,2\n"),
+        ("0 1 {'weight': 1}\n1 2 {'weight': 1.0}\n", "0,1\n1,2\n"),
         ("Weight;To;From\n0,25;1;0\n0,5;2;1\n", "0,1,0.25\n1,2,0.5\n"),
     ]) func `the columns of a graph are taken by name`(text: String, clean: String) throws {
         let outcomes = try [text, clean].map { text in

@@ -36,6 +36,6 @@ import Testing
         let line = "train data --algorithm asgd:lock=mutex --workers 3 --epochs 2"
         let record = try decode(Record.self, workspace.relaxed("\(line) --json -").output)
         #expect(record.staleness.count == 120)
-        try expectRefusal("\(line) --clock virtual", in: workspace, ["lock=mutex", "the native clock"])
+        try expectRefusal("\(line) --clock virtual", in: workspace, ["lock=mutex", "--clock native"])
     }
 }
