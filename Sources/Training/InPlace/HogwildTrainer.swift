@@ -57,7 +57,7 @@ final class HogwildTrainer: Engine, @unchecked Sendable {
             let members = plan.copies.map(\.members.count).filter { $0 > 0 }
             let period = try problem.mergePeriod(replicas: plan.replicas, rows: fewestRows * (members.min() ?? 1))
             // Only the workers of one replica make each other's gradients stale.
-            let step = try run.plan.resolvedStepSize(staleness: Double((members.max() ?? 1) - 1))
+            let step = try run.plan.resolvedStepSize(staleness: hogwild.expectedStaleness(workers: members.max() ?? 1))
             let rowStep = Double(step.size.during(epoch: 0).value(0)) / Double(workers[0].fullBatch)
             let rows = period.rows(stepSize: rowStep, costlyRows: .infinity)
             let merging = LayoutChoice.mergeSeconds(problem, rows: rows) / (Double(rows) * perRow)

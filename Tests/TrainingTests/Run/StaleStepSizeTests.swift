@@ -48,7 +48,7 @@ import Testing
 
     @Test(arguments: [
         ("asgd", 127.0), ("asgd:pipelined=2", 255), ("asgd:step=delay-adaptive", 127), ("ssp", 127), ("dc-asgd", 127),
-        ("ringmaster-asgd:bound=41", 40), ("hogwild", 127), ("buckwild", 127), ("saga", 127), ("svrg", 127),
+        ("ringmaster-asgd:bound=41", 40), ("hogwild", 76.2), ("buckwild", 127), ("saga", 127), ("svrg", 127),
         ("delayed-sgd:law=uniform:20-60", 40), ("delayed-sgd:law=geometric:0.98", 49),
     ])
     func `with 128 workers, auto is 1 / (curvature x expected tau)`(algorithm: String, tau: Double) throws {

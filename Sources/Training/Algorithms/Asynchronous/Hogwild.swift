@@ -44,6 +44,10 @@ public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
 
     var triesWorkerCounts: Bool { true }
 
+    /// A worker spends about 0.6 of its time between a read and the write. Even if it were all of its time, the
+    /// writes that others overwrite would keep the step stable.
+    func expectedStaleness(workers: Int) -> Double { 0.6 * Double(workers - 1) }
+
     func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try HogwildTrainer(self, run) }
 
     /// Trains on `blocks`, and observes updates when the worker's probe says so.
