@@ -109,6 +109,8 @@ extension Figure {
             if let least = axis.least { script += "set \(letter)range [\(least):]\n" }
             let tics = axis.tics.map { Quantity.plain($0) }.joined(separator: ", ")
             if !tics.isEmpty { script += "set \(letter)tics (\(tics))\n" }
+            // Gnuplot would extend the axis to the next power of ten.
+            if !tics.isEmpty && axis.scale == .logarithmic { script += "set autoscale \(letter)fix\n" }
         }
         if let most = y.most { script += "set yrange [:\(most / units.y.size)]\n" }
         if !hasKey { script += "unset key\n" }
