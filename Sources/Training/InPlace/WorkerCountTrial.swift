@@ -99,11 +99,13 @@ package enum WorkerCountTrial {
         try runner.fill()
         runner.keep()
         let trainer = runner.trainer
+        // A few replicas merge often while steps are long, so the first epoch is slower than most.
+        let middle = plan.options.epochs / 2
         var best = 0.0
         for epoch in 0..<3 {
             _ = try trainer.prepare(epoch: epoch, stepSize: stepSize.during(epoch: 0))
             let segment = Segment(
-                index: 0, count: 1, stepSize: (trainer.ownStep?.size ?? stepSize).during(epoch: 0),
+                index: 0, count: 1, stepSize: (trainer.ownStep?.size ?? stepSize).during(epoch: middle),
                 deadline: monotonicNanoseconds(in: seconds), stop: stop)
             let before = trainer.rowsDone
             let taken = try trainer.train(segment) {}.seconds
