@@ -19,9 +19,7 @@ package enum StalenessRemarks {
 
     private static func turns(_ records: [RunRecord]) -> String? {
         guard records.contains(where: \.workersTookTurns) else { return nil }
-        return
-            "\(turnsMark) more workers than cores: they took turns, so this is not the tau of N cores, nor their loss; "
-            + "\(Options.clock.clock) virtual \(freePorts) simulates asgd on N cores"
+        return "\(turnsMark) more workers than cores took turns: this is not the tau or loss of N cores"
     }
 
     /// A worker that waits for the server's port has not read the model yet, so its wait adds nothing to tau.
