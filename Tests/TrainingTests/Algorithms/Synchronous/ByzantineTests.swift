@@ -125,7 +125,7 @@ import Testing
             $0.given = given
             $0.clock = clockOptions(clock)
         }
-        expect(models, x, algorithm)
+        expect(models.dropLast(), x, algorithm)  // the last rank is the server
         #expect(result.record.exchange?.note == "the server aggregates by median; lying workers: 2:sign-flip:3")
     }
 

@@ -28,7 +28,7 @@ import Testing
         for _ in 0..<6 {
             x = Models(repeating: quantized(mean(sum(x, -Self.gamma, gradients(x)).map(quantized))), count: 3)
         }
-        expect(try run("model-aggregation", clock: clock).models, x, clock)
+        expect(try run("model-aggregation", clock: clock).models.dropLast(), x, clock)
     }
 
     @Test func `ec-sgd reports Omega, its distance from the sequence without compression divided by gamma`() throws {
@@ -62,7 +62,7 @@ import Testing
             let (result, models) = try run("gradient-coding:approximate=yes,take=\(take)", workers: 7, steps: 8) {
                 ($0.clock.straggler, $0.clock.computeSeconds) = (straggler, 1)
             }
-            expect(models, x, "take=\(take)")
+            expect(models.dropLast(), x, "take=\(take)")
             #expect(result.record.exchange?.figures["coveredShare"] == Double(used.count) / 7)
         }
     }
@@ -74,6 +74,6 @@ import Testing
         let found = try run("gradient-coding:approximate=yes,take=3", workers: 4, steps: 8) {
             $0.clock = clockOptions(clock)
         }
-        expect(found.models, exact.map { $0.map(Double.init) }, clock)
+        expect(found.models.dropLast(), exact.map { $0.map(Double.init) }, clock)
     }
 }
