@@ -88,12 +88,11 @@ let package = Package(
             swiftSettings: kernels),
         .target(
             name: "Datasets",
-            dependencies: ["CommandOptions", "Kernels", "Platform", "CArchive", "CZlib", "CBundledData"],
+            dependencies: ["Kernels", "Platform", "CArchive", "CZlib", "CBundledData"],
             swiftSettings: hot),
         .target(
             name: "Messaging",
             dependencies: [
-                "CommandOptions",
                 "SwitchModel", "Kernels", "Platform", "CPlatformShims",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
@@ -105,21 +104,21 @@ let package = Package(
             swiftSettings: strict),
         .target(
             name: "Collectives",
-            dependencies: ["CommandOptions", "Compression", "Messaging", "SwitchModel", "Kernels", "Platform"],
+            dependencies: ["Compression", "Messaging", "SwitchModel", "Kernels", "Platform"],
             swiftSettings: hot),
         .target(
-            name: "Compression", dependencies: ["CommandOptions", "Kernels", "Platform", "CPlatformShims"],
+            name: "Compression", dependencies: ["Kernels", "Platform", "CPlatformShims"],
             swiftSettings: hot),
         .target(
-            name: "Objectives", dependencies: ["CommandOptions", "Datasets", "Kernels", "Platform", "COpenBLAS"],
+            name: "Objectives", dependencies: ["Datasets", "Kernels", "Platform", "COpenBLAS"],
             swiftSettings: hot),
         .target(
             name: "Measurement",
             dependencies: ["Platform", .product(name: "Histogram", package: "hdrhistogram-swift")],
             swiftSettings: strict),
-        .target(name: "SwitchModel", dependencies: ["CommandOptions", "Platform"], swiftSettings: strict),
+        .target(name: "SwitchModel", dependencies: ["Platform"], swiftSettings: strict),
         .target(
-            name: "Graphs", dependencies: ["CommandOptions", "Kernels", "Platform", "COpenBLAS"], swiftSettings: hot),
+            name: "Graphs", dependencies: ["Kernels", "Platform", "COpenBLAS"], swiftSettings: hot),
         .target(
             name: "Training",
             dependencies: [
@@ -131,14 +130,13 @@ let package = Package(
         .target(
             name: "Theory",
             dependencies: [
-                "CommandOptions",
                 "Training", "Collectives", "Compression", "Messaging", "Graphs", "SwitchModel", "Objectives",
                 "Measurement", "Datasets", "Kernels", "Platform",
             ],
             swiftSettings: strict),
         .target(
             name: "Reporting",
-            dependencies: ["CommandOptions", "Measurement", "SwitchModel", "Platform", "CPlatformShims"],
+            dependencies: ["Measurement", "SwitchModel", "Platform", "CPlatformShims"],
             swiftSettings: strict),
         .target(
             name: "RelaxedSGD",

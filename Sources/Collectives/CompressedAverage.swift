@@ -1,4 +1,3 @@
-internal import CommandOptions
 public import Compression
 internal import Kernels
 public import Messaging
@@ -88,7 +87,7 @@ public final class CompressedAverage: CodedMessages {
                 slots = workers
             case .none:
                 throw InputError(
-                    at: "\(Options.exchange.collective)", found: "natural with the codec \(configuration)",
+                    at: .collective, found: "natural with the codec \(configuration)",
                     expected: """
                         a codec with an aggregation of its own: low-rank, count-sketch, random-k, sparsify, top-k, threshold, \
                         nonzeros, or two codecs joined by +

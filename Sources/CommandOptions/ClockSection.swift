@@ -12,41 +12,41 @@ public final class ClockSection: OptionSection {
     private static let clocked: Set<Verb> = [.train, .staleness, .benchCollectives]
 
     public let clock = choice(
-        "clock", "clock", ["native", "wall", "virtual", "mpi"],
+        .clock, "clock", ["native", "wall", "virtual", "mpi"],
         """
         native (real time), wall (real time with modelled delays), virtual (simulated time) or mpi (processes of \
         mpirun). Default: native.
         """, clocked)
 
     public let ranksPerProcess = count(
-        "ranks-per-process", in: 1...65_536,
+        .ranksPerProcess, in: 1...65_536,
         "With --clock mpi: the workers and servers in each process. Default: 1.", clocked, OptionTraits(rare: true))
 
     public let latency = time(
-        "latency", "Network latency, added to the transfer time of each message. Default: 50us.", networked,
+        .latency, "Network latency, added to the transfer time of each message. Default: 50us.", networked,
         OptionTraits(rareVerbs: .training))
 
     public let bandwidth = text(
-        "bandwidth", "rate", "Bandwidth per port, such as 1GB/s. Default: 10Gbps.",
+        .bandwidth, "rate", "Bandwidth per port, such as 1GB/s. Default: 10Gbps.",
         networked, example: "1Gbps")
 
     public let compute = time(
-        "compute", "Time for one minibatch gradient on a modelled clock, such as 5ms.",
+        .compute, "Time for one minibatch gradient on a modelled clock, such as 5ms.",
         [.train, .staleness, .theory, .advise, .simulate, .benchCollectives])
 
     public let transferPerMb = time(
-        "transfer-per-mb", "Time to transfer one megabyte (10^6 bytes), instead of --bandwidth.", networked,
+        .transferPerMb, "Time to transfer one megabyte (10^6 bytes), instead of --bandwidth.", networked,
         OptionTraits(rare: true))
 
     public let ports = choice(
-        "ports", "kind", ["occupied", "pipelined"],
+        .ports, "kind", ["occupied", "pipelined"],
         """
         How long a message blocks its two ports: occupied (latency and transfer) or pipelined (transfer only). \
         Default: occupied.
         """, networked, OptionTraits(rare: true))
 
     public let straggler = text(
-        "straggler", "model",
+        .straggler, "model",
         """
         Which workers are slow on a modelled clock, such as constant:0:10 (worker 0 takes 10 times as long) or \
         lognormal:0.5.
@@ -54,19 +54,19 @@ public final class ClockSection: OptionSection {
         [.train, .staleness, .theory, .advise, .benchCollectives], OptionTraits(rare: true), example: "lognormal:0.5")
 
     public let codecTime = text(
-        "codec-time", "time",
+        .codecTime, "time",
         """
         Time to encode or decode on a modelled clock: none, measured, or a time per megabyte of floats, such as 1ms. \
         Default: none; for advise: measured.
         """, [.train, .staleness, .advise], OptionTraits(rare: true), example: "1ms")
 
     public let asParameters = count(
-        "as-parameters", in: 1...1_000_000_000_000,
+        .asParameters, in: 1...1_000_000_000_000,
         "Charge messages on a modelled clock as if the model had this many parameters, such as 25M.",
         [.train, .staleness, .advise], OptionTraits(rare: true))
 
     public let network = file(
-        "network",
+        .network,
         """
         Latency and bandwidth within and between groups of workers, or of single pairs. The file has lines such as \
         `group 0-7`, `within 50us 10Gbps`, `between 1ms 1Gbps` and `link 0 9 20ms 100Mbps`. Or `measured`: the \
@@ -75,20 +75,20 @@ public final class ClockSection: OptionSection {
         OptionTraits(rareVerbs: [.train, .staleness, .theory, .advise], soughtAs: ["links", "groups"]))
 
     public let overlap = flag(
-        "overlap", "Exchange each layer's gradient while the layers below it are still being computed.",
+        .overlap, "Exchange each layer's gradient while the layers below it are still being computed.",
         [.train, .simulate], OptionTraits(rare: true))
 
     public let layerwise = flag(
-        "layerwise", "Exchange the layers one by one as --overlap does, but only after the whole gradient is computed.",
+        .layerwise, "Exchange the layers one by one as --overlap does, but only after the whole gradient is computed.",
         [.train, .simulate], OptionTraits(rare: true))
 
     public let layers = text(
-        "layers", "widths",
+        .layers, "widths",
         "Exchange the gradient of a perceptron with these widths, such as 784-1024-10, instead of --megabytes.",
         [.simulate], OptionTraits(rare: true), example: "784-1024-10")
 
     public let gradientMegabytes = number(
-        "gradient-megabytes", "size",
+        .gradientMegabytes, "size",
         """
         Size of a gradient as it is sent. With --model-megabytes, it compares gradient-aggregation, \
         model-aggregation and global-replica.
@@ -96,16 +96,16 @@ public final class ClockSection: OptionSection {
     ) { (0...1e9).contains($0) }
 
     public let modelMegabytes = number(
-        "model-megabytes", "size", "Size of the model as it is sent; see --gradient-megabytes.",
+        .modelMegabytes, "size", "Size of the model as it is sent; see --gradient-megabytes.",
         [.simulate, .advise, .theory], OptionTraits(rare: true), expected: "a size from 0 to 1e9"
     ) { (0...1e9).contains($0) }
 
     public let fetchTime = time(
-        "fetch-time", "Time to fetch the model and a minibatch from memory on a modelled clock. Default: 0.", [.train],
+        .fetchTime, "Time to fetch the model and a minibatch from memory on a modelled clock. Default: 0.", [.train],
         OptionTraits(rare: true), in: 0...3_600)
 
     public let updateTime = time(
-        "update-time", "Time to update all parameters on a modelled clock. Default: 0.", [.train],
+        .updateTime, "Time to update all parameters on a modelled clock. Default: 0.", [.train],
         OptionTraits(rare: true), in: 0...3_600)
 
     public var rules: [OptionRule] {

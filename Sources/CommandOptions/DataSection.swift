@@ -10,97 +10,97 @@ public final class DataSection: OptionSection {
     private static let untested: [Verb: String] = [.theory: "does not use test rows"]
 
     public let test = file(
-        "test", "Test rows, for measuring loss and accuracy.", tested, OptionTraits(refusals: untested))
+        .test, "Test rows, for measuring loss and accuracy.", tested, OptionTraits(refusals: untested))
 
-    public let log = file("log", "Read another program's log of updates; train nothing.", [.staleness])
+    public let log = file(.log, "Read another program's log of updates; train nothing.", [.staleness])
 
     public let label = text(
-        "label", "where",
+        .label, "where",
         "Where the labels are: a column by name or number; for IDX and NPY a file; for NPZ an array.",
         .reading, OptionTraits(soughtAs: ["target", "label-column", "y"]), example: "1")
 
     public let holdOut = text(
-        "hold-out", "rows",
+        .holdOut, "rows",
         "Hold out training rows for testing: 5 means every fifth row, 20% a random fifth. Not for LIBSVM.",
         .problems,
         OptionTraits(soughtAs: ["test-split", "validation-split", "test-size"]),
         example: "5")
 
     public let separator = text(
-        "separator", "character",
+        .separator, "character",
         "Field separator of a CSV file: a character, tab or space. Default: detected from the first rows.",
         .reading, OptionTraits(rare: true, soughtAs: ["sep", "delimiter"]), example: ";")
 
     public let zeroBased = flag(
-        "zero-based", "Count LIBSVM features from 0 even if the file has no feature 0.",
+        .zeroBased, "Count LIBSVM features from 0 even if the file has no feature 0.",
         .problems.union([.dataInfo, .dataConvert, .predict]),
         OptionTraits(rare: true))
 
     public let format = text(
-        "format", "format",
+        .format, "format",
         "Data format: libsvm, csv, idx, npy, npz or ratings. Default: detected from the first bytes.",
         .reading, OptionTraits(rare: true), example: "libsvm")
 
     public let positive = text(
-        "positive", "labels", "Labels of the positive class, such as 2,3,4. All other labels are negative.",
+        .positive, "labels", "Labels of the positive class, such as 2,3,4. All other labels are negative.",
         .reading.subtracting([.dataConvert]), OptionTraits(rare: true), example: "1")
 
     public let cache = flag(
-        "cache", "Save the parsed rows in FILE.csr next to each file, and load those while the file is unchanged.",
+        .cache, "Save the parsed rows in FILE.csr next to each file, and load those while the file is unchanged.",
         .problems.union([.dataInfo]), OptionTraits(rare: true))
 
     public let cacheFile = file(
-        "cache-file", "Like --cache, but save the parsed rows in this file.", [.dataInfo], OptionTraits(rare: true))
+        .cacheFile, "Like --cache, but save the parsed rows in this file.", [.dataInfo], OptionTraits(rare: true))
 
     public let array = text(
-        "array", "name", "The array of an NPZ file that has the rows. Default: x.", .reading, OptionTraits(rare: true),
+        .array, "name", "The array of an NPZ file that has the rows. Default: x.", .reading, OptionTraits(rare: true),
         example: "x")
 
     public let header = choice(
-        "header", "answer", ["auto", "yes", "no"],
+        .header, "answer", ["auto", "yes", "no"],
         "Whether the first line of a CSV file has column names: auto, yes or no. Default: auto.", .reading,
         OptionTraits(rare: true))
 
     public let ignore = text(
-        "ignore", "columns", "Columns of a CSV file to leave out, by name or number, separated by commas.", .reading,
+        .ignore, "columns", "Columns of a CSV file to leave out, by name or number, separated by commas.", .reading,
         OptionTraits(rare: true, soughtAs: ["drop", "exclude"]), example: "2")
 
     public let category = text(
-        "category", "columns",
+        .category, "columns",
         """
         Columns of a CSV file whose numbers stand for categories or classes, by name or number, separated by commas.
         """, .reading, OptionTraits(rare: true, soughtAs: ["categorical"]), example: "2")
 
     public let missing = text(
-        "missing", "tokens",
+        .missing, "tokens",
         """
         Extra tokens to read as missing values, separated by commas, such as None,-,inf. Empty fields, NA, N/A, NaN, \
         null and ? are always missing values.
         """, .reading, OptionTraits(rare: true, soughtAs: ["na-values"]), example: "None")
 
     public let decimal = choice(
-        "decimal", "mark", [".", ","],
+        .decimal, "mark", [".", ","],
         "Decimal mark in a CSV file: '.' or ','. Default: detected from the first rows.", .reading,
         OptionTraits(rare: true))
 
     public let columns = text(
-        "columns", "columns",
+        .columns, "columns",
         """
         For ratings: the columns of user, item and rating, by name or number, separated by commas. Default: columns \
         with such names, otherwise 1,2,3.
         """, .reading, OptionTraits(rare: true), example: "1,2,3")
 
     public let testLabel = text(
-        "test-label", "where", "Where the labels of the --test rows are. Default for CSV and NPZ: as in --label.",
+        .testLabel, "where", "Where the labels of the --test rows are. Default for CSV and NPZ: as in --label.",
         tested,
         OptionTraits(rare: true, refusals: untested), example: "1")
 
     public let testArray = text(
-        "test-array", "name", "The array of the --test file that has the rows. Default: as in --array.", tested,
+        .testArray, "name", "The array of the --test file that has the rows. Default: as in --array.", tested,
         OptionTraits(rare: true, refusals: untested), example: "x")
 
     public let standardise = choice(
-        "standardise", "which", ["by-kind", "all", "none"],
+        .standardise, "which", ["by-kind", "all", "none"],
         """
         How to scale the columns of dense rows: by-kind (measurements to mean 0 and standard deviation 1, pixels to \
         0...1, categories not at all), all (every column to mean 0 and standard deviation 1) or none. Default: by-kind.

@@ -1,6 +1,6 @@
 // Declares an option of the command: its name, value, help and verbs. Any thread may use it.
 
-import Platform
+public import Platform
 
 /// An option of the command line. Help, errors and documents take its name from this declaration.
 public struct DeclaredOption<Value: Sendable>: Sendable, CustomStringConvertible {
@@ -44,6 +44,8 @@ public struct OptionFacts: Sendable, CustomStringConvertible {
     /// The help that `verb` shows.
     public func help(for verb: Verb) -> String { ownHelp[verb] ?? help }
 
+    /// The option's name in the library.
+    public var setting: Setting { Setting(name) }
     public var isFlag: Bool { valueName == nil }
     public var description: String { name.count == 1 ? "-\(name)" : "--\(name)" }
     /// Whether the verb accepts the option, or refuses it with a reason of its own.
@@ -65,13 +67,14 @@ struct OptionTraits {
 }
 
 private func declared<Value: Sendable>(
-    _ name: String, _ valueName: String?, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits,
+    _ name: Setting, _ valueName: String?, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits,
     choices: [String] = [], example: String = "", takesHyphens: Bool = true,
     read: @escaping @Sendable (String, String) throws(InputError) -> Value
 ) -> DeclaredOption<Value> {
     DeclaredOption(
         facts: OptionFacts(
-            name: name, valueName: valueName, help: help, ownHelp: traits.help, verbs: verbs, refusals: traits.refusals,
+            name: name.name, valueName: valueName, help: help, ownHelp: traits.help, verbs: verbs,
+            refusals: traits.refusals,
             rareVerbs: traits.rare ? verbs : traits.rareVerbs, otherNames: traits.otherNames, soughtAs: traits.soughtAs,
             choices: choices,
             example: example, separator: traits.separator, takesHyphens: takesHyphens), read: read)
@@ -79,14 +82,14 @@ private func declared<Value: Sendable>(
 
 /// An option without a value.
 func flag(
-    _ name: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
+    _ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
 ) -> DeclaredOption<Bool> {
     declared(name, nil, help, verbs, traits) { _, _ in true }
 }
 
 /// An option with any text. The code that uses the value parses it and reports errors.
 func text(
-    _ name: String, _ valueName: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits(),
+    _ name: Setting, _ valueName: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits(),
     example: String, takesHyphens: Bool = true
 ) -> DeclaredOption<String> {
     declared(name, valueName, help, verbs, traits, example: example, takesHyphens: takesHyphens) { text, _ in text }
@@ -95,14 +98,14 @@ func text(
 /// The path of a file, or - for standard input or output. Other values must not begin with a hyphen. Otherwise, if the
 /// path were missing, the next option would be taken for it.
 func file(
-    _ name: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
+    _ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
 ) -> DeclaredOption<String> {
     text(name, "file", help, verbs, traits, example: "file", takesHyphens: false)
 }
 
 /// An option whose value is one of `choices`.
 func choice(
-    _ name: String, _ valueName: String, _ choices: [String], _ help: String, _ verbs: Set<Verb>,
+    _ name: Setting, _ valueName: String, _ choices: [String], _ help: String, _ verbs: Set<Verb>,
     _ traits: OptionTraits = OptionTraits()
 ) -> DeclaredOption<String> {
     declared(name, valueName, help, verbs, traits, choices: choices, example: choices[0], takesHyphens: false) {
@@ -114,7 +117,7 @@ func choice(
 
 /// A whole number such as 64, 25M or 25e6.
 func count(
-    _ name: String, value valueName: String = "count", in range: ClosedRange<Int> = 1...1_000_000_000, _ help: String,
+    _ name: Setting, value valueName: String = "count", in range: ClosedRange<Int> = 1...1_000_000_000, _ help: String,
     _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
 ) -> DeclaredOption<Int> {
     declared(name, valueName, help, verbs, traits, example: "\(min(max(2, range.lowerBound), range.upperBound))") {
@@ -124,7 +127,7 @@ func count(
 
 /// A finite number for which `isMeant` returns true. Errors use `expected` to say which numbers are allowed.
 func number(
-    _ name: String, _ valueName: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits(),
+    _ name: Setting, _ valueName: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits(),
     expected: String = "a number", example: String = "0.5",
     where isMeant: @escaping @Sendable (Double) -> Bool = { _ in true }
 ) -> DeclaredOption<Double> {
@@ -136,7 +139,7 @@ func number(
 
 /// A duration in seconds, typed with a unit, such as 50us.
 func time(
-    _ name: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits(),
+    _ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits(),
     in range: ClosedRange<Double> = 0...Double.greatestFiniteMagnitude
 ) -> DeclaredOption<Double> {
     declared(name, "time", help, verbs, traits, example: "1ms") { (text, place) throws(InputError) in
@@ -149,7 +152,7 @@ func time(
 
 /// The seed of a random stream.
 func seed(
-    _ name: String, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
+    _ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
 ) -> DeclaredOption<UInt64> {
     declared(name, "number", help, verbs, traits, example: "7") { (text, place) throws(InputError) in
         if let value = UInt64(text) { return value }

@@ -7,12 +7,12 @@ public final class ExchangeSection: OptionSection {
     private static let verbs: Set<Verb> = [.train, .staleness, .theory]
 
     public let codec = text(
-        "codec", "codec", "Compress messages with this codec, such as sign. `relaxed codecs` lists all codecs.",
+        .codec, "codec", "Compress messages with this codec, such as sign. `relaxed codecs` lists all codecs.",
         verbs.union([.benchCodecs]), OptionTraits(soughtAs: ["compression", "compress", "quantize"], separator: ";"),
         example: "sign")
 
     public let collective = text(
-        "collective", "name",
+        .collective, "name",
         """
         How workers exchange vectors, such as ring-allreduce, multi-server or parameter-server. Default: direct, or \
         ring-allreduce on a modelled clock; multi-server with a codec and for global-replica. Some algorithms also take \
@@ -20,32 +20,32 @@ public final class ExchangeSection: OptionSection {
         """, verbs, OptionTraits(rare: true, soughtAs: ["allreduce", "exchange"]), example: "multi-server")
 
     public let errorFeedback = flag(
-        "error-feedback", "csgd: add the error of each compression to the next vector to compress, as ec-sgd does.",
+        .errorFeedback, "csgd: add the error of each compression to the next vector to compress, as ec-sgd does.",
         verbs, OptionTraits(rare: true))
 
     public let allowBias = flag(
-        "allow-bias", "Accept a biased codec in algorithms whose theory assumes an unbiased one, such as csgd.", verbs,
+        .allowBias, "Accept a biased codec in algorithms whose theory assumes an unbiased one, such as csgd.", verbs,
         OptionTraits(rare: true))
 
     public let denseMessages = flag(
-        "dense-messages", "Send sparse gradients as dense vectors, zeros included.", verbs, OptionTraits(rare: true))
+        .denseMessages, "Send sparse gradients as dense vectors, zeros included.", verbs, OptionTraits(rare: true))
 
     public let byzantine = text(
-        "byzantine", "count:attack",
+        .byzantine, "count:attack",
         """
         How many workers lie, and how, such as 2:sign-flip. Attacks: sign-flip[:FACTOR], gaussian[:DEVIATION], zero, \
         little-is-enough[:Z] or label-flip.
         """, .training, OptionTraits(rare: true, soughtAs: ["malicious", "attack"]), example: "1:sign-flip")
 
     public let aggregate = text(
-        "aggregate", "rule",
+        .aggregate, "rule",
         """
         How a server combines the workers' gradients: mean, median, trimmed-mean[:F], krum[:F], geometric-median or \
         centred-clipping[:RADIUS]. Default: mean.
         """, .training, OptionTraits(rare: true, soughtAs: ["robust", "aggregator"]), example: "median")
 
     public let start = text(
-        "start", "models",
+        .start, "models",
         "The workers' first models: equal, or spread:R for random ones at a distance R from their mean. Default: equal.",
         .training, OptionTraits(rare: true), example: "spread:1")
 

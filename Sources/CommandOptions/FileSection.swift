@@ -6,53 +6,53 @@ public final class FileSection: OptionSection {
     public let title = "Files"
 
     public let modelOut = file(
-        "model-out", "Save the model, for `relaxed predict`.", [.train],
+        .modelOut, "Save the model, for `relaxed predict`.", [.train],
         OptionTraits(soughtAs: ["save", "save-model", "output-model", "model"]))
 
     public let modelIn = file(
-        "model-in",
+        .modelIn,
         "Start from this saved model. Options that describe the model then default to its properties.", [.train],
         OptionTraits(rare: true, soughtAs: ["load", "resume", "checkpoint"]))
 
     public let gradientOut = file(
-        "gradient-out",
+        .gradientOut,
         "Write the gradient of the training objective at the final model: a little-endian float32 for each parameter.",
         [.train], OptionTraits(rare: true))
 
     public let updateLog = file(
-        "update-log",
+        .updateLog,
         "For asgd and similar algorithms: write the worker, version read and version written of each update as CSV.",
         [.train],
         OptionTraits(rare: true))
 
     public let stalenessOut = file(
-        "staleness-out",
+        .stalenessOut,
         """
         Write the staleness by worker, server and time, and which worker delayed which, to FILE.csv or FILE.json.
         """,
         .training, OptionTraits(rare: true))
 
     public let recordOrder = file(
-        "record-order", "Save the order of updates, so that --replay can repeat a run whose threads raced.", [.train],
+        .recordOrder, "Save the order of updates, so that --replay can repeat a run whose threads raced.", [.train],
         OptionTraits(rare: true))
 
     public let replay = file(
-        "replay",
+        .replay,
         "Repeat the run of a --record-order file bit for bit, on one thread. Data and options must be the same.",
         [.train], OptionTraits(rare: true))
 
     public let computeTrace = file(
-        "compute-trace",
+        .computeTrace,
         "Write the duration of each worker's computations, for --straggler trace:FILE in another run.", [.train],
         OptionTraits(rare: true))
 
     public let svg = file(
-        "svg",
+        .svg,
         "Draw the timeline as SVG; for topology, the graph. train and bench collectives draw the first 300 events.",
         [.train, .simulate, .topology, .benchCollectives], OptionTraits(rare: true, soughtAs: ["plot", "draw"]))
 
     public let trace = file(
-        "trace", "Write the timeline as a Chrome trace, for Perfetto.", [.train, .simulate, .benchCollectives],
+        .trace, "Write the timeline as a Chrome trace, for Perfetto.", [.train, .simulate, .benchCollectives],
         OptionTraits(rare: true))
 
     public var rules: [OptionRule] {

@@ -6,21 +6,21 @@ public final class ModelSection: OptionSection {
     public let title = "Model"
 
     public let objective = text(
-        "objective", "loss",
+        .objective, "loss",
         "Loss: logistic, hinge, squared or softmax. Default: chosen from the labels.", .problems,
         OptionTraits(soughtAs: ["loss"]), example: "squared")
 
     public let hidden = text(
-        "hidden", "widths", "Widths of the hidden layers, such as 256,128.", .problems,
+        .hidden, "widths", "Widths of the hidden layers, such as 256,128.", .problems,
         OptionTraits(soughtAs: ["layers", "hidden-layers"]), example: "4")
 
     public let activation = choice(
-        "activation", "function", ["relu", "tanh", "gelu"],
+        .activation, "function", ["relu", "tanh", "gelu"],
         "Activation function of the hidden layers: relu, tanh or gelu (in its tanh form). Default: relu.", .problems,
         OptionTraits(rare: true))
 
     public let l2 = number(
-        "l2", "weight",
+        .l2, "weight",
         """
         L2 regularisation: add (l2 / 2) |w|^2 to the loss. For ratings, w is the factors and biases that a rating \
         uses. Default: 0; for ratings 0.1.
@@ -29,14 +29,14 @@ public final class ModelSection: OptionSection {
     ) { $0 >= 0 && Float($0).isFinite }
 
     public let intercept = flag(
-        "intercept", "For sparse rows: learn an intercept, to which --l2 does not apply. This is the default.",
+        .intercept, "For sparse rows: learn an intercept, to which --l2 does not apply. This is the default.",
         .problems, OptionTraits(rare: true))
 
     public let noIntercept = flag(
-        "no-intercept", "For sparse rows: learn no intercept.", .problems, OptionTraits(rare: true))
+        .noIntercept, "For sparse rows: learn no intercept.", .problems, OptionTraits(rare: true))
 
     public let factors = count(
-        "factors",
+        .factors,
         """
         Read the data as ratings, and learn a matrix factorisation with this many factors, plus biases. Default: 16; \
         for data generate ratings 4.

@@ -6,26 +6,26 @@ public final class OutputSection: OptionSection {
     public let title = "Output"
 
     public let json = file(
-        "json", "Write all results as JSON; - is standard output.",
+        .json, "Write all results as JSON; - is standard output.",
         Set(Verb.allCases).subtracting([.report, .dataConvert]).subtracting(Set<Verb>.generators),
         OptionTraits(soughtAs: ["output", "out", "save-json", "log"]))
 
     public let csv = file(
-        "csv", "Write the results as CSV; - is standard output.",
+        .csv, "Write the results as CSV; - is standard output.",
         .training.union(Set<Verb>.benchmarks).union([.advise]), OptionTraits(soughtAs: ["table"]))
 
     public let quiet = flag(
-        "quiet", "Print no tables, notes or progress.",
+        .quiet, "Print no tables, notes or progress.",
         Set(Verb.allCases).subtracting([.report, .dataConvert]).subtracting(Set<Verb>.generators),
         OptionTraits(soughtAs: ["silent", "q"]))
 
     public let details = flag(
-        "details", "Print all results, not only a summary.",
+        .details, "Print all results, not only a summary.",
         .training.union([.benchCodecs, .benchCollectives, .advise, .theory, .topology, .simulate]),
         OptionTraits(soughtAs: ["verbose", "full", "v"]))
 
     public let out = file(
-        "out", "Write the result to this file; - is standard output.",
+        .out, "Write the result to this file; - is standard output.",
         Set<Verb>.generators.union([.predict, .report, .theory, .simulate]),
         OptionTraits(
             rareVerbs: [.theory, .simulate], soughtAs: ["output"],

@@ -10,7 +10,7 @@ public final class RunSection: OptionSection {
     public let title = "Run"
 
     public let algorithm = text(
-        "algorithm", "names",
+        .algorithm, "names",
         "Algorithms, separated by commas. `relaxed algorithms` lists those for training.",
         [.train, .staleness, .theory, .benchCollectives],
         OptionTraits(
@@ -24,7 +24,7 @@ public final class RunSection: OptionSection {
         example: "hogwild")
 
     public let workers = text(
-        "workers", "count",
+        .workers, "count",
         "N, the number of workers. staleness and advise take several: 1-8 means 1, 2, 4 and 8.",
         .problems.union([
             .predict, .simulate, .topology, .machine, .benchCollectives, .dataInfo, .generateQuadratic,
@@ -43,7 +43,7 @@ public final class RunSection: OptionSection {
         example: "2")
 
     public let epochs = count(
-        "epochs", "Passes over the rows. Default: 5; for ratings 20.", .problems,
+        .epochs, "Passes over the rows. Default: 5; for ratings 20.", .problems,
         OptionTraits(
             soughtAs: ["iterations", "passes"],
             help: [
@@ -52,7 +52,7 @@ public final class RunSection: OptionSection {
             ]))
 
     public let batchSize = count(
-        "batch-size", value: "rows", in: 1...Int(Int32.max),
+        .batchSize, value: "rows", in: 1...Int(Int32.max),
         "B, the rows in a worker's minibatch. Default: 64, but 1 for sgd, asgd, hogwild and the like.", .problems,
         OptionTraits(
             soughtAs: ["batch", "minibatch", "minibatch-size"],
@@ -62,7 +62,7 @@ public final class RunSection: OptionSection {
             ]))
 
     public let stepSize = text(
-        "step-size", "schedule",
+        .stepSize, "schedule",
         """
         gamma: a number, auto, theory, or a schedule such as 0.1/t. Default: auto; for single rows auto*0.3^epoch, \
         stretched beyond 5 epochs.
@@ -70,17 +70,17 @@ public final class RunSection: OptionSection {
         example: "0.1")
 
     public let seed = CommandOptions.seed(
-        "seed", "Seed of every random choice. Default: 1.",
+        .seed, "Seed of every random choice. Default: 1.",
         .problems.union([.topology, .codecs, .benchCodecs, .benchCollectives, .generateSparse, .generateRatings]),
         OptionTraits(soughtAs: ["random-seed", "random-state"]))
 
     public let seeds = text(
-        "seeds", "count or list",
+        .seeds, "count or list",
         "Repeat each run with this many seeds, or with a list of seeds such as 1,2,7.",
         .training, OptionTraits(soughtAs: ["repeats", "repeat", "runs"]), example: "2")
 
     public let targetLoss = number(
-        "target-loss", "loss",
+        .targetLoss, "loss",
         "Stop at this loss. For report: compare seconds and bytes to reach this loss.",
         [.train, .staleness, .advise, .report],
         OptionTraits(
@@ -92,15 +92,15 @@ public final class RunSection: OptionSection {
             ]))
 
     public let maxSeconds = time(
-        "max-seconds", "Stop after this much training time; evaluation does not count.", .training,
+        .maxSeconds, "Stop after this much training time; evaluation does not count.", .training,
         OptionTraits(rare: true, soughtAs: ["timeout", "time-limit"]), in: 1e-9...1e9)
 
     public let earlyStop = count(
-        "early-stop", "Stop when the test loss has not improved for N evaluations, and keep the best model.", .training,
+        .earlyStop, "Stop when the test loss has not improved for N evaluations, and keep the best model.", .training,
         OptionTraits(rare: true, soughtAs: ["patience", "early-stopping"]))
 
     public let order = choice(
-        "order", "order",
+        .order, "order",
         ["shuffle-once", "shuffled", "blocks", "with-replacement", "sequential", "flip-flop", "importance"],
         """
         Order of the rows: shuffle-once (shuffled before the first epoch; then blocks of 64 rows in a new order each \
@@ -110,69 +110,69 @@ public final class RunSection: OptionSection {
         """, .training, OptionTraits(rare: true, soughtAs: ["shuffle"]))
 
     public let partition = text(
-        "partition", "kind",
+        .partition, "kind",
         """
         Which rows each worker has: iid (random), consecutive, sorted (by label), column:NAME (sorted by a column) or \
         dirichlet:ALPHA (a small ALPHA gives each worker few classes). Default: chunks spread evenly over the data.
         """, .training.union([.theory]), OptionTraits(rare: true), example: "iid")
 
     public let optimizer = choice(
-        "optimizer", "name", ["sgd", "adam"],
+        .optimizer, "name", ["sgd", "adam"],
         "How a worker steps along a gradient: sgd, or adam, for which --step-size auto is 0.001. Default: sgd.",
         .training, OptionTraits(rare: true))
 
     public let momentum = number(
-        "momentum", "mu", "Heavy-ball momentum, at least 0 and below 1. Default: 0.", .training,
+        .momentum, "mu", "Heavy-ball momentum, at least 0 and below 1. Default: 0.", .training,
         OptionTraits(rare: true),
         expected: "at least 0 and below 1"
     ) { (0..<1).contains($0) }
 
     public let nesterov = flag(
-        "nesterov", "Use Nesterov momentum instead of heavy-ball momentum.", .training, OptionTraits(rare: true))
+        .nesterov, "Use Nesterov momentum instead of heavy-ball momentum.", .training, OptionTraits(rare: true))
 
     public let weightDecay = number(
-        "weight-decay", "weight",
+        .weightDecay, "weight",
         "L2 weight decay: add this multiple of every parameter, biases included, to its gradient.", .training,
         OptionTraits(rare: true), expected: "a number of at least 0"
     ) { $0 >= 0 && Float($0).isFinite }
 
     public let clipGradient = number(
-        "clip-gradient", "norm", "Clip each worker's minibatch gradient to this norm.", .training,
+        .clipGradient, "norm", "Clip each worker's minibatch gradient to this norm.", .training,
         OptionTraits(rare: true, soughtAs: ["clip-norm", "max-norm", "clip"]), expected: "a number above 0"
     ) { $0 > 0 }
 
     public let warmUp = number(
-        "warm-up", "epochs", "Increase the step size linearly from 0 during this many epochs.", .training,
+        .warmUp, "epochs", "Increase the step size linearly from 0 during this many epochs.", .training,
         OptionTraits(rare: true, otherNames: ["warmup"]), expected: "a number of at least 0"
     ) { $0 >= 0 }
 
     public let lineSearch = flag(
-        "line-search", "gd: halve each step until the loss falls by at least (gamma / 2) |f'(x)|^2.", .training,
+        .lineSearch, "gd: halve each step until the loss falls by at least (gamma / 2) |f'(x)|^2.", .training,
         OptionTraits(rare: true, soughtAs: ["armijo", "backtracking"]))
 
     public let evaluationsPerEpoch = count(
-        "evaluations-per-epoch", in: 0...1_000_000,
+        .evaluationsPerEpoch, in: 0...1_000_000,
         """
         Evaluations per epoch; 0 evaluates only the initial and the final model. Default: 1, or fewer if evaluation \
         would take more than a fifth of the training time.
         """, .training, OptionTraits(rare: true))
 
     public let trainLoss = choice(
-        "train-loss", "times", ["every", "ends", "end", "never"],
+        .trainLoss, "times", ["every", "ends", "end", "never"],
         """
         When to compute the training loss in addition to the test loss: every (evaluation), ends (initial and final \
         model), end (final model) or never. Default: chosen so that evaluation takes little time.
         """, .training, OptionTraits(rare: true))
 
     public let gradientNorm = choice(
-        "gradient-norm", "times", ["never", "every", "ends", "end"],
+        .gradientNorm, "times", ["never", "every", "ends", "end"],
         """
         When to compute the squared gradient norm over all training rows, which takes about as long as an epoch: \
         every, ends, end or never, as for --train-loss. Default: never.
         """, .training, OptionTraits(rare: true))
 
     public let placement = text(
-        "placement", "policy",
+        .placement, "policy",
         """
         How to pin workers: physical-first, compact, scatter, none, or CPUs such as 0-3,8. Default: physical-first; \
         with --clock mpi, none.
@@ -182,26 +182,26 @@ public final class RunSection: OptionSection {
         example: "none")
 
     public let faults = text(
-        "faults", "faults",
+        .faults, "faults",
         """
         Simulate faults. For example, with loss:0.1+stop:3:200:100 a tenth of all messages is lost, and worker 3 stops \
         for 100 rounds from round 200. trace:FILE reads such stops from lines of WORKER FROM ROUNDS.
         """, .training, OptionTraits(rare: true), example: "loss:0.1")
 
     public let staleness = choice(
-        "staleness", "how", ["sampled", "exact", "off"],
+        .staleness, "how", ["sampled", "exact", "off"],
         """
         How to record staleness: sampled, exact (records every update, which slows hogwild down) or off. Default: \
         sampled.
         """, .training, OptionTraits(rare: true))
 
     public let stalenessEvery = count(
-        "staleness-every", value: "updates", "With --staleness sampled: record one hogwild update in this many.",
+        .stalenessEvery, value: "updates", "With --staleness sampled: record one hogwild update in this many.",
         .training,
         OptionTraits(rare: true))
 
     public let measureCost = flag(
-        "measure-cost", "After the run, measure for up to 4 seconds how much recording staleness slows it down.",
+        .measureCost, "After the run, measure for up to 4 seconds how much recording staleness slows it down.",
         .training, OptionTraits(rare: true))
 
     public var rules: [OptionRule] {

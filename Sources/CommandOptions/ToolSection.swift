@@ -41,7 +41,7 @@ public final class ToolSection: OptionSection {
 
     // For `relaxed topology`.
     public let weights = choice(
-        "weights", "rule", ["standard", "uniform", "metropolis", "lazy", "fastest"],
+        .weights, "rule", ["standard", "uniform", "metropolis", "lazy", "fastest"],
         """
         Weights of the mixing matrix W: standard, uniform, metropolis, lazy or fastest. Default: standard, which means \
         uniform if all degrees are equal, otherwise metropolis.

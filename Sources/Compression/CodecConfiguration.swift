@@ -1,7 +1,6 @@
 // Parses a codec as written on the command line, such as `quantize:bits=4,bucket=512`. The result is a plain value,
 // which any thread may use.
 
-public import CommandOptions
 public import Platform
 
 /// A codec with its settings, from which every worker makes its own instance.
@@ -16,7 +15,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     /// `kinds` are the known codecs. To add your own, pass `CodecKind.builtIn + [CodecKind(MyCodec.facts) { ... }]`. Throws `InputError` for an
     /// unknown codec or setting.
     public init(
-        parsing text: String, option: String = "\(Options.exchange.codec)", of kinds: [CodecKind] = CodecKind.builtIn
+        parsing text: String, option: String = "\(Setting.codec)", of kinds: [CodecKind] = CodecKind.builtIn
     ) throws(InputError) {
         self.init(text, option: option) { count throws(InputError) in
             try Self.makeCodec(text, at: option, of: kinds, count: count)
@@ -28,7 +27,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     ///
     /// `description` names the codec in records and errors. Two configurations are equal if their `description` and `option` are.
     public init(
-        _ description: String, option: String = "\(Options.exchange.codec)",
+        _ description: String, option: String = "\(Setting.codec)",
         makeCodec: @escaping @Sendable (_ count: Int) throws(InputError) -> any Codec
     ) {
         self.description = description

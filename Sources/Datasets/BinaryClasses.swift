@@ -1,7 +1,6 @@
 // Maps the labels of a binary objective to -1 and +1, and records which labels became -1 and which +1. Any thread may
 // use it.
 
-internal import CommandOptions
 public import Platform
 
 /// Which raw labels count as positive.
@@ -19,7 +18,7 @@ public enum PositiveRule: Sendable, Equatable {
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
             guard let label = Label(parsing: part) else {
                 throw InputError(
-                    at: "\(Options.data.positive)", found: "\"\(text)\"",
+                    at: .positive, found: "\"\(text)\"",
                     expected: "labels separated by commas, such as 2,3,4")
             }
             labels.append(label)
@@ -76,7 +75,7 @@ extension SparseDataset {
         case .conventional:
             if let classes = fitting(conventions) { return classes }
             throw refusal(
-                "-1/+1 or 0/1; \(Options.data.positive) chooses the positive labels, \(Options.model.objective) squared fits real values"
+                "-1/+1 or 0/1; \(Setting.positive) chooses the positive labels, \(Setting.objective) squared fits real values"
             )
         case .model(let positive, let negative):
             let isConventional = conventions.contains { $0 == (positive, negative) }
@@ -86,7 +85,7 @@ extension SparseDataset {
         case .labels(let positive):
             guard let found else {
                 throw refusal(
-                    "at most \(LabelSummary.limit) distinct labels for \(Options.data.positive); \(Options.model.objective) squared fits real values"
+                    "at most \(LabelSummary.limit) distinct labels for \(Setting.positive); \(Setting.objective) squared fits real values"
                 )
             }
             let classes = BinaryClasses(
@@ -94,7 +93,7 @@ extension SparseDataset {
                 modelLabels: (1, -1))
             if classes.positive.isEmpty {
                 let labels = positive.map(\.text).joined(separator: ",")
-                throw refusal("at least one row with a label of \(Options.data.positive) \(labels)")
+                throw refusal("at least one row with a label of \(Setting.positive) \(labels)")
             }
             return classes
         }

@@ -1,7 +1,6 @@
 // Determines the columns of a CSV file from its first lines, and which of them are features or the label. The reading
 // thread uses it.
 
-internal import CommandOptions
 internal import Platform
 
 /// The columns of a CSV file and how each is used.
@@ -72,7 +71,7 @@ struct CSVLayout {
         let number = options.header == .automatic && head.names == nil ? head.number : nil
         let headerHint = number.flatMap { number in
             fields.contains { $0.contains(where: \.isLetter) }
-                ? "; the first line is read as data, since \"\(number)\" is a number (\(Options.data.header) yes reads it as column names)"
+                ? "; the first line is read as data, since \"\(number)\" is a number (\(Setting.header) yes reads it as column names)"
                 : nil
         }
         self.headerHint = headerHint
@@ -94,11 +93,11 @@ struct CSVLayout {
                     + (fields.contains(wanted) ? headerHint ?? "" : ""))
         }
         let label =
-            try options.label.map { wanted throws(InputError) in try index(of: wanted, by: "\(Options.data.label)") }
+            try options.label.map { wanted throws(InputError) in try index(of: wanted, by: "\(Setting.label)") }
             ?? options.usualLabel.flatMap(named)
         self.label = label
         let categoryColumns = try options.categories.map { wanted throws(InputError) in
-            try index(of: wanted, by: "\(Options.data.category)")
+            try index(of: wanted, by: "\(Setting.category)")
         }
         // With `like`, the kind of each feature is already known.
         self.named = Set(options.like == nil ? categoryColumns : categoryColumns.filter { $0 == label })
@@ -122,7 +121,7 @@ struct CSVLayout {
             }
         } else {
             let ignored = try options.ignored.map { wanted throws(InputError) in
-                try index(of: wanted, by: "\(Options.data.ignore)")
+                try index(of: wanted, by: "\(Setting.ignore)")
             }
             let emptyEnd = head.hasEmptyEnd ? [names.count - 1] : []
             let others = [label].compactMap { $0 } + ignored + emptyEnd
@@ -131,7 +130,7 @@ struct CSVLayout {
         }
         if let label, features.contains(label) {
             throw InputError(
-                at: "\(Options.data.label)", found: "\"\(names[label])\", which is a feature",
+                at: .label, found: "\"\(names[label])\", which is a feature",
                 expected: "another column")
         }
         if features.isEmpty {

@@ -1,6 +1,6 @@
 // Assigns numbers to the distinct texts of a column. Each worker thread has tables of its own.
 
-internal import CommandOptions
+import Platform
 
 /// The distinct texts of a column, numbered in the order in which they first occur.
 @safe struct CategoryTable {
@@ -57,5 +57,5 @@ internal import CommandOptions
 
     static func tooMany(in column: String) -> String { "more than \(limit) different texts in column \"\(column)\"" }
 
-    static let expected = "numbers, or at most \(limit) categories; \(Options.data.ignore) leaves a column out"
+    static let expected = "numbers, or at most \(limit) categories; \(Setting.ignore) leaves a column out"
 }

@@ -3,7 +3,6 @@
 // Layout, little-endian: `CacheHeader` (18 words of 8 bytes), 8-byte row offsets (rows + 1), 4-byte indices, float values, float labels. If floats do
 // not hold all labels, the labels follow as 8-byte floats. If these do not hold them either, their 2-byte remainders follow.
 
-internal import CommandOptions
 internal import Glibc
 internal import Platform
 
@@ -13,7 +12,7 @@ struct DatasetCache {
 
     /// Replaces the cache. Other processes read either the old one or the new one, never a part.
     func write(_ dataset: SparseDataset, textBytes: Int, stamp: SourceStamp) throws {
-        var file = try AtomicFile(replacing: path, option: "\(Options.data.cache)")
+        var file = try AtomicFile(replacing: path, option: "\(Setting.cache)")
         var header = CacheHeader(dataset, textBytes: textBytes, stamp: stamp)
         let sections = unsafe CacheSection.all(
             header, dataset.rows, dataset.labels.doubles, dataset.labels.remainders.baseAddress)
@@ -150,7 +149,7 @@ struct DatasetCache {
 
     private func refusal(_ found: String) -> InputError {
         InputError(
-            at: path, found: found, expected: "a cache written by `\(Options.data.cache)`, or no file at this path")
+            at: path, found: found, expected: "a cache written by `\(Setting.cache)`, or no file at this path")
     }
 }
 

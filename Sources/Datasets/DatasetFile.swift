@@ -1,6 +1,5 @@
 // Loads a data set from text or from its binary cache. The reading thread uses it.
 
-internal import CommandOptions
 internal import Glibc
 public import Platform
 
@@ -81,7 +80,7 @@ public struct DatasetFile: Sendable {
             return loaded(result, isFromCache: true)
         }
         // Checks a cache path from the user now, because reading the source may take a long time.
-        if self.cache != .besideSource { try AtomicFile.check(cache.path, option: "\(Options.data.cache)") }
+        if self.cache != .besideSource { try AtomicFile.check(cache.path, option: "\(Setting.cache)") }
         let result = try read()
         let seconds = Double(monotonicNanoseconds() - start) / 1e9
         do {
@@ -96,7 +95,7 @@ public struct DatasetFile: Sendable {
         if cache == .none || countsFromZero || labels != nil { return nil }
         if !isRegularFile {
             throw InputError(
-                at: "\(Options.data.cache)",
+                at: .cache,
                 found: path == "-" ? "standard input" : "\(path), which is not a regular file",
                 expected: "a regular file, so that the cache can detect changes")
         }

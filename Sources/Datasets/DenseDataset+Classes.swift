@@ -1,6 +1,5 @@
 // Converts labels to classes. One thread does this before a run.
 
-internal import CommandOptions
 public import Platform
 
 extension DenseDataset {
@@ -73,7 +72,7 @@ extension DenseDataset {
         let isRatings = RatingColumns(names).isLikely(names, rating: nil)
         return InputError(
             at: name, found: "rows without labels",
-            expected: "\(Options.data.label) to say where the labels are"
-                + (isRatings ? ", or \(Options.model.factors) 16 to learn users' ratings of items" : ""))
+            expected: "\(Setting.label) to say where the labels are"
+                + (isRatings ? ", or \(Setting.factors) 16 to learn users' ratings of items" : ""))
     }
 }

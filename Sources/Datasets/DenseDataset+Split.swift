@@ -1,6 +1,5 @@
 // Holds out rows for testing if there is no test file. One thread does this before a run.
 
-internal import CommandOptions
 internal import Kernels
 public import Platform
 
@@ -38,7 +37,7 @@ extension DenseDataset {
         else { return nil }
         func percent(_ share: Double) -> String { "\(Int((100 * share).rounded()))%" }
         return "class \(TextLines.shown(classNames[most])) is \(percent(others[most])) of the held-out rows and "
-            + "\(percent(own[most])) of the others: \(Options.data.holdOut) 20% holds out rows at random"
+            + "\(percent(own[most])) of the others: \(Setting.holdOut) 20% holds out rows at random"
     }
 
     /// Holds out rows k, 2k, 3k, … of the file, counted from 1, for testing. The others are for training. Both keep the order of the file.
@@ -72,7 +71,7 @@ func heldOut(_ share: Double, of count: Int, name: String, seed: UInt64) throws(
     let wanted = Int((share * Double(count)).rounded())
     guard wanted > 0 && wanted < count else {
         throw InputError(
-            at: "\(Options.data.holdOut)", found: "\(100 * share)% of \(count) rows of \(name)",
+            at: .holdOut, found: "\(100 * share)% of \(count) rows of \(name)",
             expected: "a share that leaves rows for training and for testing")
     }
     var stream = RandomStream(seed: seed, for: .holdOut)

@@ -1,6 +1,5 @@
 // Reads dense data of any format into memory. The reading thread calls it; all workers of a team parse CSV.
 
-internal import CommandOptions
 internal import Glibc
 public import Platform
 
@@ -185,9 +184,9 @@ public struct DenseReader: Sendable {
             return InputError(
                 at: input.name, found: "arrays \(known)", expected: "an array \(wanted) (\(option) chooses another)")
         }
-        guard let rows else { throw absent(options.array ?? "x", option: "\(CommandOptions.Options.data.array)") }
+        guard let rows else { throw absent(options.array ?? "x", option: "\(Setting.array)") }
         if let wanted = options.label, labels == nil {
-            throw absent(wanted, option: "\(CommandOptions.Options.data.label)")
+            throw absent(wanted, option: "\(Setting.label)")
         }
         return (try dataset(rows, labels: labels), textBytes, [])
     }

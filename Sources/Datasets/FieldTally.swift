@@ -1,6 +1,5 @@
 // Decides whether a text column consists of numbers in other notations. Each worker thread counts its own fields.
 
-internal import CommandOptions
 internal import Platform
 
 /// Counts how many fields of a text column are numbers in some notation, such as `1,036` or `$5`.
@@ -145,7 +144,7 @@ struct FieldTally {
                 CSVFault(
                     position: ambiguous.sample.position,
                     found: "\(quoted(ambiguous.sample.text)) in column \"\(column)\", which may be \(a) or \(b)",
-                    expected: "\(Options.data.decimal) . for \(a), or \(Options.data.decimal) , for \(b)"))
+                    expected: "\(Setting.decimal) . for \(a), or \(Setting.decimal) , for \(b)"))
         }
         if let mark = whole.first(where: { $0 == usual }) ?? whole.first {
             guard let (sample, value) = readings[mark]!.written else { return .categories }
@@ -165,7 +164,7 @@ struct FieldTally {
                 position: odd.position,
                 found: "\(quoted(odd.text)) in column \"\(column)\", where \(numbers) of \(present) fields are numbers",
                 expected:
-                    "a number (\(Options.data.missing) WORD reads a word as a missing value, \(Options.data.category) \(column) reads "
+                    "a number (\(Setting.missing) WORD reads a word as a missing value, \(Setting.category) \(column) reads "
                     + "the whole column as categories)"))
     }
 
@@ -182,8 +181,8 @@ struct FieldTally {
             position: odd.position,
             found: "\(quoted(odd.text)) in column \"\(column)\", which also has \(quoted(other.text))",
             expected:
-                "one unit (\(Options.data.missing) \(quoted(odd.text)) reads it as a missing value, "
-                + "\(Options.data.category) \(column) reads the whole column as categories)")
+                "one unit (\(Setting.missing) \(quoted(odd.text)) reads it as a missing value, "
+                + "\(Setting.category) \(column) reads the whole column as categories)")
     }
 
     /// The first field that is not a number, for a column that must be numeric.

@@ -1,6 +1,5 @@
 // Finds the columns of the user, the item and the rating by their names. Any thread may use it.
 
-internal import CommandOptions
 internal import Platform
 
 /// The columns whose names in the header suggest users, items and ratings.
@@ -83,7 +82,7 @@ struct RatingColumns {
             if !["time", "date", "year"].contains(where: { third.contains($0) }) { return Array(fields.indices) }
             if !needsRatings { return [0, 1] }
         }
-        let remedy = "\(Options.data.columns) with the columns of the user, the item and the rating"
+        let remedy = "\(Setting.columns) with the columns of the user, the item and the rating"
         guard ambiguous.isEmpty else {
             throw InputError(
                 at: "\(name):1",

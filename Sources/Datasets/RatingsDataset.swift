@@ -1,6 +1,5 @@
 // Stores ratings in memory. All worker threads read them, and none writes to them after loading.
 
-internal import CommandOptions
 internal import Kernels
 public import Platform
 
@@ -150,7 +149,7 @@ public final class RatingsDataset: Sendable {
         let heldCount = rowCount / k
         guard heldCount > 0 && heldCount < rowCount else {
             throw InputError(
-                at: "\(Options.data.holdOut)", found: "\(k) for \(rowCount) ratings",
+                at: .holdOut, found: "\(k) for \(rowCount) ratings",
                 expected: "a number from 2 to the number of ratings")
         }
         return try split(name: "\(name), one in \(k)", heldCount: heldCount) { ($0 + 1) % k == 0 }

@@ -1,6 +1,5 @@
 // Determines the separator and the columns of a file of ratings from its first lines. The reading thread uses it.
 
-internal import CommandOptions
 internal import Platform
 
 /// The form of a file of ratings.
@@ -97,7 +96,7 @@ struct RatingsLayout {
                 if let number = Int(wanted), fields.indices.contains(number - 1) { return number - 1 }
                 if let place = fields.firstIndex(of: wanted) { return place }
                 throw InputError(
-                    at: "\(Options.data.columns)", found: "\"\(wanted)\"",
+                    at: .columns, found: "\"\(wanted)\"",
                     expected: "one of the \(fields.count) columns of \(name): \(fields.joined(separator: ", "))")
             }
         } else if hasNames, fields.count > 1 {
@@ -114,7 +113,7 @@ struct RatingsLayout {
         var roles = [Role](repeating: .ignored, count: step * columns.max()! + 1)
         for (column, role) in zip(columns, [Role.user, .item, .rating]) { roles[step * column] = role }
         guard roles.count(where: { $0 != .ignored }) == columns.count else {
-            throw InputError(at: "\(Options.data.columns)", found: "one column twice", expected: "distinct columns")
+            throw InputError(at: .columns, found: "one column twice", expected: "distinct columns")
         }
         self.separator = separator
         self.roles = roles

@@ -1,7 +1,7 @@
 // Parses ratings from text straight into their array. Each worker thread fills the rows of its own chunks.
 
-internal import CommandOptions
 internal import Glibc
+import Platform
 
 /// A parser for a range of whole lines.
 @unsafe struct RatingsParser {
@@ -177,7 +177,7 @@ internal import Glibc
                     Float(value).isFinite
                 else {
                     throw unsafe fault(
-                        place, quoted(Array(field.text)), "a rating (\(Options.data.columns) chooses the columns)")
+                        place, quoted(Array(field.text)), "a rating (\(Setting.columns) chooses the columns)")
                 }
                 rating.value = Float(value)
             case .ignored: break

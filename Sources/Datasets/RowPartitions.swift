@@ -1,6 +1,5 @@
 // Assigns rows to workers whose data should differ. One thread does this before a run, and all workers read the result.
 
-public import CommandOptions
 internal import Glibc
 internal import Kernels
 public import Platform
@@ -22,7 +21,7 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
     public static let forms = "iid, consecutive, sorted, dirichlet:ALPHA or column:NAME"
 
     /// Throws if the text has none of the `forms`, or if alpha is not from 1e-6 to 1e6.
-    public init(parsing text: String, at place: String = "\(Options.run.partition)") throws(InputError) {
+    public init(parsing text: String, at place: String = "\(Setting.partition)") throws(InputError) {
         let words = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
         switch (words[0], words.count) {
         case ("iid", 1): self = .iid
@@ -96,7 +95,7 @@ public final class RowPartitions: Sendable {
         case .dirichlet(let alpha):
             if let target = values.first(where: { $0 != $0.rounded() }) {
                 throw InputError(
-                    at: "\(Options.run.partition)", found: "\(partitioning) of labels such as \(target)",
+                    at: .partition, found: "\(partitioning) of labels such as \(target)",
                     expected: "class labels")
             }
             shares = Self.dealt(order, to: workers, alpha: alpha, &stream)

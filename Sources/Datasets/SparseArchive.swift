@@ -1,6 +1,5 @@
 // Reads sparse matrices from files that `scipy.sparse.save_npz` has written. The reading thread uses it.
 
-internal import CommandOptions
 internal import Platform
 
 /// The arrays of a matrix in compressed sparse rows, in a zip file.

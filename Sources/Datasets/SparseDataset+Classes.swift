@@ -1,6 +1,5 @@
 // Converts the labels of sparse rows to classes. One thread does this before a run.
 
-internal import CommandOptions
 public import Platform
 
 extension SparseDataset {
@@ -13,7 +12,7 @@ extension SparseDataset {
         guard case .distinct(let counts) = labelSummary() else {
             throw InputError(
                 at: name, found: "labels \(labelSummary().brief)",
-                expected: "classes; \(Options.model.objective) squared fits real values")
+                expected: "classes; \(Setting.objective) squared fits real values")
         }
         let own = counts.map(\.label)
         if labels == nil && own.count < 2 { throw InputError.oneClass(own.first?.text ?? "", in: name) }
@@ -48,6 +47,6 @@ extension SparseDataset {
         guard countsFromZero && !train.countsFromZero else { return }
         throw InputError(
             at: name, found: "a feature 0",
-            expected: "features from 1, as in \(train.name) (\(Options.data.zeroBased) counts both from 0)")
+            expected: "features from 1, as in \(train.name) (\(Setting.zeroBased) counts both from 0)")
     }
 }

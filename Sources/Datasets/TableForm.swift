@@ -1,6 +1,5 @@
 // Determines the separator and the decimal mark of a table. The reading thread uses it.
 
-internal import CommandOptions
 internal import Platform
 
 /// The form of a table, from its first lines and the options.
@@ -43,12 +42,12 @@ struct TableForm {
         isDecimalKnown = options.decimal != nil || evidence.isKnown
         if options.decimal == nil && evidence.mark == .comma {
             notes.append(
-                "numbers are read with decimal commas; \(Options.data.decimal) . reads commas as thousands separators")
+                "numbers are read with decimal commas; \(Setting.decimal) . reads commas as thousands separators")
         }
         if !isDecimalKnown, separator == UInt8(ascii: ";"), let field = unsafe Self.possibleThousands(in: text, sample)
         {
             notes.append(
-                "\(field) is read with a decimal point; \(Options.data.decimal) , reads points as thousands separators")
+                "\(field) is read with a decimal point; \(Setting.decimal) , reads points as thousands separators")
         }
     }
 

@@ -1,6 +1,5 @@
 // Finds the rows of a table and the names of its columns. The reading thread uses it.
 
-internal import CommandOptions
 internal import Platform
 
 /// The lines above and below the rows of a table.
@@ -151,7 +150,7 @@ internal import Platform
 
     /// Whether `firstFields` are column names. Usually they are if none is a number. Doubtful cases get a note.
     private mutating func areNames(above lines: ArraySlice<TextSample.Line>) -> Bool {
-        let (first, option) = (firstFields, Options.data.header)
+        let (first, option) = (firstFields, Setting.header)
         func row(_ line: TextSample.Line) -> [String]? {
             (try? fields(of: line)).flatMap { $0.count == first.count && $0 != first ? $0 : nil }
         }

@@ -1,4 +1,3 @@
-internal import CommandOptions
 public import Platform
 
 /// A graph from a file with one edge per line: `rank,rank` or `rank,rank,weight` for an edge both ways, `rank>rank` for an edge from the first rank
@@ -47,7 +46,7 @@ public struct FileGraph: Graph {
                 found: "edges of \(nodes.count) workers, ranks \(nodes.lowerBound) to \(nodes.upperBound - 1)",
                 expected: workers.count > 1
                     ? "at most \(workers.upperBound) workers"
-                    : "edges of \(nodes.count < usual ? "all " : "")\(usual) workers, or \(Options.run.workers) \(nodes.count)"
+                    : "edges of \(nodes.count < usual ? "all " : "")\(usual) workers, or \(Setting.workers) \(nodes.count)"
             )
         }
         try self.init(list, name: text.name, workers: max(1, nodes.count))

@@ -1,4 +1,3 @@
-public import CommandOptions
 public import Platform
 
 /// How the weights follow from the edges.
@@ -30,7 +29,7 @@ public struct Mixing: Sendable {
 
     /// Throws if the rule does not suit the graph.
     public init(
-        _ graph: any Graph, _ rule: MixingRule = .standard, at place: String = "\(Options.tools.weights)"
+        _ graph: any Graph, _ rule: MixingRule = .standard, at place: String = "\(Setting.weights)"
     ) throws(InputError) {
         self.graph = graph
         self.rule = rule

@@ -1,4 +1,3 @@
-public import CommandOptions
 internal import Kernels
 public import Platform
 
@@ -46,7 +45,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
 
     /// Reads faults in the notation of `forms`, such as `loss:0.1+stop:3:200:100`. Throws if the text has another form or names a rank that does not
     /// exist.
-    public init(parsing text: String, ranks: Int, seed: UInt64, option: String = "\(Options.run.faults)")
+    public init(parsing text: String, ranks: Int, seed: UInt64, option: String = "\(Setting.faults)")
         throws(InputError)
     {
         let parts = text.split(separator: "+", omittingEmptySubsequences: false)

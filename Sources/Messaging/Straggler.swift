@@ -1,4 +1,3 @@
-public import CommandOptions
 internal import Glibc
 internal import Kernels
 public import Platform
@@ -86,7 +85,7 @@ extension Straggler {
     /// from 0 to 10^9, and sigma from 0 to 10. A trace is as `ComputeTrace` describes it, with lines for the first `computing` ranks.
     public init(
         parsing text: String, ranks: Int, computing: Int? = nil, seed: UInt64,
-        option: String = "\(Options.clock.straggler)"
+        option: String = "\(Setting.straggler)"
     ) throws(InputError) {
         if text.hasPrefix("trace:") {
             let path = String(text.dropFirst("trace:".count))

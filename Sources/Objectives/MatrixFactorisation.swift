@@ -9,7 +9,6 @@
 //
 //   p_u -= gamma (e q_i + l2 p_u)     q_i -= gamma (e p_u + l2 q_i)     b_u -= gamma (e + l2 b_u)     c_i -= gamma (e + l2 c_i)
 
-internal import CommandOptions
 public import Datasets
 public import Kernels
 public import Platform
@@ -36,7 +35,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
             by: factors.magnitude < 1 << 24 ? factors + 1 : .max)
         guard factors >= 1 && !overflow && count <= Int.max / 8 else {
             throw InputError(
-                at: "\(Options.model.factors)", found: "\(factors)",
+                at: .factors, found: "\(factors)",
                 expected: "at least 1, and few enough to fit into memory")
         }
         self.users = users

@@ -1,4 +1,3 @@
-public import CommandOptions
 public import Platform
 
 /// How long a message occupies the send port of its sender and the receive port of its receiver.
@@ -36,7 +35,7 @@ public struct NetworkCost: Sendable, Hashable {
         latencySeconds: Double, secondsPerMegabyte: Double, ports: PortSemantics = .occupied
     ) throws(InputError) {
         for (option, value) in [
-            ("\(Options.clock.latency)", latencySeconds), ("\(Options.clock.transferPerMb)", secondsPerMegabyte),
+            ("\(Setting.latency)", latencySeconds), ("\(Setting.transferPerMb)", secondsPerMegabyte),
         ] {
             guard value >= 0, value.isFinite else {
                 throw InputError(at: option, found: "\(value)", expected: "seconds, finite and not negative")
@@ -109,7 +108,7 @@ public struct Bandwidth: Sendable, Hashable {
     ///
     /// A small b means bits, a large B bytes. The prefixes k, M, G, T (in either case) are decimal; Ki, Mi, Gi, Ti are
     /// binary. Throws `InputError` for anything else, and for rates that are not positive and finite.
-    public init(parsing text: String, option: String = "\(Options.clock.bandwidth)") throws(InputError) {
+    public init(parsing text: String, option: String = "\(Setting.bandwidth)") throws(InputError) {
         let number = text.prefix { $0.isASCII && ($0.isNumber || $0 == "." || $0 == "-" || $0 == "+") }
         var unit = text.dropFirst(number.count).drop { $0 == " " }
         var scale = 1.0

@@ -1,5 +1,4 @@
 internal import Collectives
-internal import CommandOptions
 internal import Compression
 public import Messaging
 public import Platform
@@ -57,7 +56,7 @@ public struct Advisor {
         let model = try Straggler(parsing: straggler ?? "none", ranks: workers, seed: seed)
         if model.isTrace {
             throw InputError(
-                at: "\(Options.clock.straggler)", found: "\"\(model.text)\"",
+                at: .straggler, found: "\"\(model.text)\"",
                 expected: "factors such as constant:0:3; `relaxed train` accepts traces")
         }
         return model

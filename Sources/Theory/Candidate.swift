@@ -1,4 +1,3 @@
-internal import CommandOptions
 public import Compression
 public import Platform
 public import SwitchModel
@@ -79,8 +78,8 @@ public struct Candidate: Sendable, CustomStringConvertible {
 
     /// The options for `relaxed train`.
     public var arguments: String {
-        "\(Options.run.algorithm) \(algorithm)" + (collective.map { " \(Options.exchange.collective) \($0)" } ?? "")
-            + (codec.map { " \(Options.exchange.codec) \($0)" } ?? "")
+        "\(Setting.algorithm) \(algorithm)" + (collective.map { " \(Setting.collective) \($0)" } ?? "")
+            + (codec.map { " \(Setting.codec) \($0)" } ?? "")
     }
 
     /// The factor by which to multiply the step size of synchronous SGD with N `workers`, so that this algorithm learns

@@ -1,4 +1,3 @@
-internal import CommandOptions
 internal import Datasets
 internal import Measurement
 internal import Messaging
@@ -50,7 +49,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
     ) throws(InputError) {
         guard clock.kind.isModel, clock.computeSeconds != nil, algorithm.facts.options.contains(.clock) else {
             throw InputError(
-                at: "\(Options.run.algorithm)",
+                at: .algorithm,
                 found: "\(algorithm) without a modelled clock and a computation time",
                 expected: "both, and an algorithm that supports them")
         }
@@ -103,7 +102,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         exchange: ExchangeOptions = ExchangeOptions()
     ) throws(InputError) -> IterationCost {
         guard let cost = clock.kind.cost else {
-            throw InputError(at: "\(Options.clock.clock)", found: "native", expected: "virtual or wall")
+            throw InputError(at: .clock, found: "native", expected: "virtual or wall")
         }
         // These algorithms draw at random which workers meet, so the mean needs many rounds. Short vectors make them
         // cheap.
@@ -145,7 +144,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
             throw error
         } catch {
             throw InputError(
-                at: "\(Options.run.algorithm) \(options.algorithm)", found: "\(error)", expected: "a complete run")
+                at: "\(Setting.algorithm) \(options.algorithm)", found: "\(error)", expected: "a complete run")
         }
     }
 }

@@ -1,5 +1,4 @@
 internal import Collectives
-internal import CommandOptions
 public import Compression
 internal import Glibc
 internal import Kernels
@@ -203,7 +202,7 @@ extension CodecConfiguration {
             }
         } catch {
             throw InputError(
-                at: "\(Options.exchange.codec) \(self)", found: "\(error)",
+                at: "\(Setting.codec) \(self)", found: "\(error)",
                 expected: "a codec that can encode normally distributed numbers")
         }
         let time = EstimatedConstant(meanOf: fastest)

@@ -1,4 +1,3 @@
-internal import CommandOptions
 internal import Compression
 internal import Glibc
 internal import Graphs
@@ -155,7 +154,7 @@ extension ProblemSurvey {
     }
 
     private func refusal(_ found: String, _ expected: String) -> InputError {
-        InputError(at: "\(Options.run.stepSize) theory", found: found, expected: expected)
+        InputError(at: "\(Setting.stepSize) theory", found: found, expected: expected)
     }
 }
 

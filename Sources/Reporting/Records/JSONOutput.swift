@@ -1,6 +1,5 @@
 // Writes records as JSON to standard output or to a file. Any thread may use it.
 
-public import CommandOptions
 import FoundationEssentials
 public import Platform
 
@@ -8,15 +7,14 @@ public import Platform
 public enum JSONOutput {
     /// Checks whether `write` can write to `path`. Call it before a long run, so that the run is not wasted. `-` is
     /// standard output.
-    public static func check(_ path: String, option: String = "\(Options.output.json)") throws(InputError) {
+    public static func check(_ path: String, option: String = "\(Setting.json)") throws(InputError) {
         try AtomicFile.check(path, option: option)
     }
 
     /// Writes `value` and a newline to `path`; `-` is standard output. An existing file is only replaced when the new one is complete.
     ///
     /// Throws `InputError` like `check`, and `FileWriteError` if writing fails.
-    public static func write(_ value: some Encodable, to path: String, option: String = "\(Options.output.json)") throws
-    {
+    public static func write(_ value: some Encodable, to path: String, option: String = "\(Setting.json)") throws {
         try AtomicFile.write(text(of: value), to: path, option: option)
     }
 

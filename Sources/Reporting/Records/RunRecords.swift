@@ -1,7 +1,7 @@
 // Writes training runs as JSON: one record, or a list of records. Any thread may use it.
 
-public import CommandOptions
 public import Measurement
+public import Platform
 
 /// The records of all runs of one command.
 public struct RunRecords: Encodable, Sendable {
@@ -25,8 +25,7 @@ public struct RunRecords: Encodable, Sendable {
     }
 
     /// Writes `environment` and the records as one JSON object to `path`; `-` is standard output. Throws like `JSONOutput.write`.
-    public func write(_ environment: RunEnvironment, to path: String, option: String = "\(Options.output.json)") throws
-    {
+    public func write(_ environment: RunEnvironment, to path: String, option: String = "\(Setting.json)") throws {
         try JSONOutput.write(HeadedRecord(environment: environment, body: self), to: path, option: option)
     }
 }

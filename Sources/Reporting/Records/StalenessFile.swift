@@ -1,12 +1,11 @@
 // Writes the staleness of runs to a separate file. Any thread may use it.
 
-internal import CommandOptions
 public import Measurement
 public import Platform
 
 /// A file with nothing but staleness: as CSV, or as the JSON object that run records have.
 public enum StalenessFile {
-    private static let option = "\(Options.files.stalenessOut)"
+    private static let option = "\(Setting.stalenessOut)"
 
     /// Throws if `path` ends neither in `.csv` nor in `.json`.
     public static func check(_ path: String) throws(InputError) { _ = try isCSV(path) }

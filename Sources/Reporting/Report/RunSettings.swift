@@ -1,7 +1,7 @@
 // Lists the settings that make a run one experiment and not another. Any thread may use it.
 
-internal import CommandOptions
 import Measurement
+import Platform
 
 /// The settings of a run by the names of their options, without the algorithm, its codec, N, the seed and the network.
 struct RunSettings {
@@ -11,20 +11,14 @@ struct RunSettings {
     private let given: [String: String]
 
     /// Options that change no result, or whose effect another setting or the name of the series shows.
-    private static let ignored: Set<String> = {
-        let (run, clock, data, files) = (Options.run, Options.clock, Options.data, Options.files)
-        let others = [
-            run.algorithm.facts, run.workers.facts, run.seed.facts, run.seeds.facts, run.trainLoss.facts,
-            run.gradientNorm.facts, run.measureCost.facts, Options.exchange.codec.facts, clock.latency.facts,
-            clock.bandwidth.facts, clock.transferPerMb.facts, clock.network.facts, data.test.facts,
-            data.cache.facts, data.cacheFile.facts, Options.model.intercept.facts,
-        ]
-        let outputs = (Options.output.options + files.options).map(\.facts)
-        return Set((others + outputs).map(\.name)).subtracting([files.modelIn.facts.name, files.replay.facts.name])
-    }()
+    private static let ignored: Set<Setting> = [
+        .algorithm, .workers, .seed, .seeds, .trainLoss, .gradientNorm, .measureCost, .codec, .latency, .bandwidth,
+        .transferPerMb, .network, .test, .cache, .cacheFile, .intercept, .json, .csv, .quiet, .details, .out, .modelOut,
+        .gradientOut, .updateLog, .stalenessOut, .recordOrder, .computeTrace, .svg, .trace,
+    ]
 
     private init(_ run: RunRecord, in record: StoredRecord.Content) {
-        given = (run.settings.options ?? [:]).filter { !Self.ignored.contains($0.key) }
+        given = (run.settings.options ?? [:]).filter { !Self.ignored.contains(Setting($0.key)) }
         values = given.merging(run.settings.algorithmSettings ?? [:]) { option, _ in option }
         note(run)
         if let exchange = run.exchange { note(exchange) }
@@ -75,51 +69,50 @@ struct RunSettings {
 
     /// Records of older versions and of other programs have no options, so the record's own keys come first.
     private mutating func note(_ record: RunRecord) {
-        let (settings, run, model) = (record.settings, Options.run, Options.model)
-        set(run.stepSize, settings.stepSize)
-        set(run.batchSize, "\(settings.batchSize)")
-        set(run.epochs, "\(settings.epochs)")
-        set(run.order, settings.order)
-        set(run.placement, record.exchange?.clock == "virtual" ? nil : settings.placement)
-        set(run.targetLoss, number: settings.targetLoss)
-        set(run.maxSeconds, number: settings.maxSeconds)
-        set(run.earlyStop, settings.patience.map { "\($0)" })
-        set(run.partition, record.partition?.name)
-        set(model.l2, number: settings.l2)
-        set(model.noIntercept, settings.intercept ? nil : "")
-        set(Options.files.modelIn, record.modelIn)
+        let settings = record.settings
+        set(.stepSize, settings.stepSize)
+        set(.batchSize, "\(settings.batchSize)")
+        set(.epochs, "\(settings.epochs)")
+        set(.order, settings.order)
+        set(.placement, record.exchange?.clock == "virtual" ? nil : settings.placement)
+        set(.targetLoss, number: settings.targetLoss)
+        set(.maxSeconds, number: settings.maxSeconds)
+        set(.earlyStop, settings.patience.map { "\($0)" })
+        set(.partition, record.partition?.name)
+        set(.l2, number: settings.l2)
+        set(.noIntercept, settings.intercept ? nil : "")
+        set(.modelIn, record.modelIn)
         guard let network = record.network else { return }
-        set(model.hidden, network.hidden.isEmpty ? nil : network.hidden.map { "\($0)" }.joined(separator: ","))
-        set(model.activation, network.activation)
-        set(Options.data.standardise, network.standardise)
-        set(Options.data.label, network.label)
+        set(.hidden, network.hidden.isEmpty ? nil : network.hidden.map { "\($0)" }.joined(separator: ","))
+        set(.activation, network.activation)
+        set(.standardise, network.standardise)
+        set(.label, network.label)
     }
 
     private mutating func note(_ exchange: RunRecord.Exchange) {
-        let (run, clock) = (Options.run, Options.clock)
-        set(run.momentum, number: exchange.momentum)
-        set(run.nesterov, exchange.nesterov ? "" : nil)
-        set(run.weightDecay, number: exchange.weightDecay)
-        set(run.clipGradient, number: exchange.clipNorm)
-        set(run.warmUp, number: exchange.warmUpEpochs)
-        set(run.faults, exchange.faults?.name)
-        set(Options.exchange.collective, exchange.collective)
-        set(Options.exchange.errorFeedback, exchange.errorFeedback ? "" : nil)
-        set(clock.clock, exchange.clock)
-        set(clock.ports, exchange.ports)
-        set(clock.straggler, exchange.straggler)
-        set(clock.codecTime, exchange.codecTime)
-        set(clock.asParameters, exchange.pricedParameters.map { "\($0)" })
-        set(clock.compute, exchange.computeWasMeasured ? "measured" : exchange.computeSeconds.map { "\($0) s" })
+        set(.momentum, number: exchange.momentum)
+        set(.nesterov, exchange.nesterov ? "" : nil)
+        set(.weightDecay, number: exchange.weightDecay)
+        set(.clipGradient, number: exchange.clipNorm)
+        set(.warmUp, number: exchange.warmUpEpochs)
+        set(.faults, exchange.faults?.name)
+        set(.collective, exchange.collective)
+        set(.errorFeedback, exchange.errorFeedback ? "" : nil)
+        set(.clock, exchange.clock)
+        set(.ports, exchange.ports)
+        set(.straggler, exchange.straggler)
+        set(.codecTime, exchange.codecTime)
+        set(.asParameters, exchange.pricedParameters.map { "\($0)" })
+        set(.compute, exchange.computeWasMeasured ? "measured" : exchange.computeSeconds.map { "\($0) s" })
     }
 
     /// Without a value, the option stays as it was given.
-    private mutating func set<Value>(_ option: DeclaredOption<Value>, _ value: String?) {
-        if let value { values[option.facts.name] = value }
+    private mutating func set(_ setting: Setting, _ value: String?) {
+        if let value { values[setting.name] = value }
     }
 
     /// A number of 0 switches its setting off.
-    private mutating func set<Value>(_ option: DeclaredOption<Value>, number: Double?) {
-        if let number { values[option.facts.name] = number == 0 ? nil : JSONOutput.number(number) }
+    private mutating func set(_ setting: Setting, number: Double?) {
+        if let number { values[setting.name] = number == 0 ? nil : JSONOutput.number(number) }
     }
 }

@@ -1,6 +1,5 @@
 // Reads records from files. It reads only the parts that figures need. Any thread may use it.
 
-internal import CommandOptions
 import FoundationEssentials
 internal import Measurement
 public import Platform
@@ -102,7 +101,7 @@ public struct StoredRecord: Decodable, Sendable {
 
     /// Reads the record at `path`; `-` is standard input. Throws if it is not a record, or has another schema.
     public init(readingFrom path: String) throws(InputError) {
-        let expected = "a record that relaxed train, staleness, bench or simulate wrote with \(Options.output.json)"
+        let expected = "a record that relaxed train, staleness, bench or simulate wrote with \(Setting.json)"
         let (name, bytes) = try TextLines.contents(of: path, expected: expected, atMost: Self.mostBytes)
         do {
             self = try JSONDecoder().decode(StoredRecord.self, from: Data(bytes))

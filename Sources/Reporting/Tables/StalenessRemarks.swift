@@ -1,7 +1,7 @@
 // Explains the figures of a staleness table that a reader could misread. Any thread may use it.
 
-internal import CommandOptions
 package import Measurement
+import Platform
 
 /// The lines below a table of staleness.
 package enum StalenessRemarks {
@@ -14,7 +14,7 @@ package enum StalenessRemarks {
 
     /// The options with which a modelled server is never busy.
     private static var freePorts: String {
-        "\(Options.clock.latency) 0 \(Options.clock.bandwidth) 100000Gbps \(Options.clock.compute) 1ms"
+        "\(Setting.latency) 0 \(Setting.bandwidth) 100000Gbps \(Setting.compute) 1ms"
     }
 
     private static func turns(_ records: [RunRecord]) -> String? {

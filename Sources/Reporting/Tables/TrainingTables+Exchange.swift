@@ -1,7 +1,7 @@
 // Formats what the workers of a run exchanged and how long an iteration took. Any thread may use it.
 
-internal import CommandOptions
 public import Measurement
+import Platform
 
 extension TrainingTables {
     /// Lines on the communication of one run; nil if the record has no `exchange`.
@@ -132,7 +132,7 @@ extension TrainingTables {
         guard let limit = limits.first(where: { seconds > $0.tolerance * ($0.seconds ?? .infinity) })?.seconds
         else { return nil }
         return "this machine is too slow for the modelled time with this many workers and messages: "
-            + "\(Quantity.seconds(seconds)) instead of \(Quantity.seconds(limit)); \(Options.clock.clock) virtual is exact"
+            + "\(Quantity.seconds(seconds)) instead of \(Quantity.seconds(limit)); \(Setting.clock) virtual is exact"
     }
 }
 

@@ -1,6 +1,5 @@
 // Formats the records of training runs as tables and text. Any thread may use it.
 
-internal import CommandOptions
 public import Measurement
 internal import Platform
 
@@ -149,7 +148,7 @@ public enum TrainingTables {
         case .threads: "threads raced, so the same seed gives slightly different results each time"
         case .measuredTime:
             "computing times were measured on this machine, so the same seed may give other results; "
-                + "with \(Options.clock.compute), results are repeatable"
+                + "with \(Setting.compute), results are repeatable"
         case .signal: "the same seed gives the same results; a signal ended the run"
         case .clock: "the same seed gives the same results; a time limit ended the run"
         case nil: record.deterministic ? "the same seed gives the same results" : "the same seed may give other results"

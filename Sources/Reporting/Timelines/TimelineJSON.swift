@@ -1,6 +1,6 @@
 // Writes the messages of a timeline as JSON. Any thread may use it.
 
-public import CommandOptions
+public import Platform
 public import SwitchModel
 
 extension Timeline {
@@ -9,7 +9,7 @@ extension Timeline {
     /// `events` has the messages in the order in which they start, with the keys `from`, `to`, `megabytes`, and in
     /// seconds `at` (when it was posted), `start` and `end`. `head` must encode as an object with at least one key.
     /// Throws like `JSONOutput.write`.
-    public func writeJSON(head: some Encodable, to path: String, option: String = "\(Options.output.json)") throws {
+    public func writeJSON(head: some Encodable, to path: String, option: String = "\(Setting.json)") throws {
         let opening = try JSONOutput.text(of: head)
         precondition(opening.hasSuffix("\n}\n"), "no object: \(opening)")
         var json = try GrowingText(replacing: path, option: option)

@@ -1,7 +1,6 @@
 // Draws timelines as SVG, in the style of the book's figures. Any thread may use it.
 
-public import CommandOptions
-import Platform
+public import Platform
 public import SwitchModel
 
 extension Timeline {
@@ -16,7 +15,7 @@ extension Timeline {
 
     /// Writes the same document to a file, piece by piece.
     public func writeSVG(
-        title: String, to path: String, option: String = "\(Options.files.svg)", rank name: (Int) -> String
+        title: String, to path: String, option: String = "\(Setting.svg)", rank name: (Int) -> String
     ) throws {
         var svg = try GrowingText(replacing: path, option: option)
         draw(into: &svg, title: title, rank: name)

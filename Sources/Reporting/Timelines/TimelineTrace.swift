@@ -1,6 +1,6 @@
 // Writes timelines in Chrome's trace format, which Perfetto and chrome://tracing open. Any thread may use it.
 
-public import CommandOptions
+public import Platform
 public import SwitchModel
 
 extension Timeline {
@@ -16,7 +16,7 @@ extension Timeline {
     }
 
     /// Writes the same trace to a file, piece by piece.
-    public func writeChromeTrace(to path: String, option: String = "\(Options.files.trace)", rank name: (Int) -> String)
+    public func writeChromeTrace(to path: String, option: String = "\(Setting.trace)", rank name: (Int) -> String)
         throws
     {
         var json = try GrowingText(replacing: path, option: option)

@@ -1,0 +1,54 @@
+// Names a setting in errors, notes and records, and lets a front end spell it. Any thread may use it.
+
+/// The name of something that a user can set, such as the step size.
+///
+/// In the library's texts, a setting is its name after two hyphens: `--step-size`. A front end that spells names in
+/// another way converts these texts with `respell(_:as:)`.
+public struct Setting: Hashable, Sendable, CustomStringConvertible, ExpressibleByStringLiteral {
+    /// Words in lower case, joined by hyphens, such as `step-size`. Records use this name as a key.
+    public let name: String
+
+    public init(_ name: String) { self.name = name }
+    public init(stringLiteral name: String) { self.name = name }
+
+    public var description: String { "--\(name)" }
+
+    /// `text` with `spelling` in the place of each setting. Text in double quotes comes from the user and is unchanged.
+    public static func respell(_ text: String, as spelling: (Setting) -> String) -> String {
+        var (result, rest, isQuoted) = ("", text.unicodeScalars[...], false)
+        while let first = rest.first {
+            let beginsWord = result.unicodeScalars.last.map { " (`".unicodeScalars.contains($0) } ?? true
+            if !isQuoted, beginsWord, let setting = Setting(beginning: rest) {
+                result += spelling(setting)
+                rest = rest.dropFirst(setting.name.utf8.count + 2)
+            } else {
+                if first == "\"" { isQuoted.toggle() }
+                result.unicodeScalars.append(rest.removeFirst())
+            }
+        }
+        return result
+    }
+
+    /// The setting with which `text` begins.
+    fileprivate init?(beginning text: Substring.UnicodeScalarView) {
+        guard text.starts(with: "--".unicodeScalars) else { return nil }
+        let word = text.dropFirst(2).prefix { ("a"..."z").contains($0) || ("0"..."9").contains($0) || $0 == "-" }
+        guard let first = word.first, ("a"..."z").contains(first) else { return nil }
+        name = String(word)
+    }
+}
+
+extension InputError {
+    public init(at setting: Setting, found: String, expected: String) {
+        self.init(at: setting.description, found: found, expected: expected)
+    }
+
+    /// An error that reads as a sentence with the setting as its subject.
+    public init(at setting: Setting, _ predicate: String) { self.init(at: setting.description, predicate) }
+
+    /// The setting that has to change; nil if the place of the error is a file.
+    public var setting: Setting? { Setting(beginning: place.unicodeScalars[...]) }
+
+    /// The error as one line, with a front end's names of settings.
+    public func description(spelling: (Setting) -> String) -> String { Setting.respell(description, as: spelling) }
+}
