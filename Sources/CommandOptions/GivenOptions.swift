@@ -92,6 +92,7 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
     }
 
     public func has(_ option: OptionFacts) -> Bool { texts[option.name] != nil }
+    package func has(_ setting: Setting) -> Bool { texts[setting.name] != nil }
     public func text(of option: OptionFacts) -> String? { texts[option.name] }
 
     /// The given options with the texts of their values, in the order of the help.

@@ -106,6 +106,7 @@ extension GivenOptions {
         options.kind = try fabricClock(workers: workers)
         options.processes = processes
         options.computeSeconds = self.compute
+        (options.fetchSeconds, options.updateSeconds) = (self.fetchTime ?? 0, self.updateTime ?? 0)
         options.straggler = try stragglers(workers: workers, computing: computing, seed: seed)
         if options.straggler.isTrace && self.compute != nil {
             throw InputError(

@@ -33,10 +33,10 @@ struct TrainingPlan {
             isSweep
             ? [Algorithm(ASGD.self), Algorithm(Hogwild.self)]
             : [Algorithm(Hogwild.self), Algorithm(GradientAggregation.self)]
-        standard = all.filter { AlgorithmUse.missing([$0], given) == nil }
+        standard = all.filter { SettingUse.missing([$0], given) == nil }
         leftOut = (isSweep && given.algorithm == nil ? all : []).compactMap { algorithm in
-            AlgorithmUse.missing([algorithm], given).map {
-                "\(algorithm.name) is left out, because it cannot use \($0.facts)"
+            SettingUse.missing([algorithm], given).map {
+                "\(algorithm.name) is left out, because it cannot use \($0.setting)"
             }
         }
         data = try DataPlan(given, path: path)
@@ -45,10 +45,10 @@ struct TrainingPlan {
         }
         seeds = try Self.seeds(given)
         if let named {
-            try AlgorithmUse.check(named, given)
+            try SettingUse.check(named, given)
             try Self.checkOrder(named, given)
-        } else if standard.isEmpty, let use = AlgorithmUse.missing([all[1]], given) {
-            throw InputError(at: use.facts.description, "needs \(Options.run.algorithm) \(use.algorithmNames)")
+        } else if standard.isEmpty, let use = SettingUse.missing([all[1]], given) {
+            throw InputError(at: use.setting, "needs \(Options.run.algorithm) \(use.algorithmNames)")
         }
         if !isSweep { try Self.checkFiles(named ?? Array(standard.prefix(1)), given, seeds) }
         if given.nesterov != nil, given.momentum == 0 {
@@ -155,7 +155,7 @@ struct TrainingPlan {
                 options.clock = try given.clockOptions(
                     workers: workers, computing: algorithm.facts.isSerial ? 1 : nil, seed: seed)
                 try options.check()
-                jobs.append(TrainingJob(options: options, workers: workers, index: jobs.count))
+                jobs.append(TrainingJob(options: options, workers: workers, index: jobs.count, given: given))
             }
         }
         return jobs
@@ -193,7 +193,8 @@ struct TrainingPlan {
             throw InputError(
                 at: "\(Options.run.stepSize) theory", "cannot be used for ratings: the book has no theorem for them")
         }
-        options.given = given
+        options.searchesLine = given.lineSearch != nil
+        options.startSpread = try given.start.flatMap(TrainingOptions.startSpread(parsing:))
         options.epochs = given.epochs ?? Self.usualEpochs(on: format)
         options.batchSize = given.batchSize ?? options.batchSize
         options.order = given.order.flatMap(RowOrder.init) ?? algorithm.facts.order(on: format)
@@ -257,6 +258,9 @@ extension GivenOptions {
         options.hasErrorFeedback = self.errorFeedback != nil
         options.allowsBias = self.allowBias != nil
         options.sendsZeros = self.denseMessages != nil
+        options.attack = try self.byzantine.map(ByzantineAttack.init(parsing:))
+        options.aggregate = try self.aggregate.map(AggregationRule.init(parsing:))
+        options.layerwise = self.overlap != nil ? .overlapping : self.layerwise.map { _ in .afterGradient }
         return options
     }
 

@@ -95,6 +95,6 @@ struct TheoryCommand: VerbCommand {
                 at: "\(Options.run.partition)", found: algorithms.map(\.name).listed("and"),
                 expected: "an algorithm whose theorem has varsigma, such as dsgd")
         }
-        try AlgorithmUse.check(algorithms, given, of: Options.exchange.options.map(\.facts.name))
+        try SettingUse.check(algorithms, given, of: Options.exchange.options.map(\.facts.name))
     }
 }

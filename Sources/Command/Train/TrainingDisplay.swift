@@ -37,7 +37,7 @@ final class TrainingDisplay {
 
     /// Prints the data and the model, and the loss if it was not given.
     func begin(_ rows: any TrainingRows, _ placement: Placement, _ processes: String) {
-        let given = jobs.first?.options.given
+        let given = jobs.first?.given
         let source =
             given?.modelIn == nil
             ? "chosen from the labels; \(Options.model.objective) changes it" : "from the saved model"
@@ -57,7 +57,7 @@ final class TrainingDisplay {
                 let batch = options.algorithm.facts.options.contains(.batchSize) ? options.batchSize : 1
                 let table = EvaluationTable(
                     point, hasTest: rows.hasTest,
-                    hasTrainLoss: options.trainLoss != .never && (isDetailed || options.given.trainLoss != nil),
+                    hasTrainLoss: options.trainLoss != .never && (isDetailed || job.given.trainLoss != nil),
                     hasGradientNorm: options.gradientNorm != .never,
                     updates: Double(options.epochs) * Double(rows.rowCount) / Double(batch), isShort: !isDetailed)
                 evaluationTable = table

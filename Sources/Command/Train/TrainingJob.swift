@@ -19,6 +19,8 @@ struct TrainingJob {
     var workers: Int
     /// The place of this run among all runs with N workers.
     let index: Int
+    /// The command line that asked for the run.
+    var given = GivenOptions()
     /// The path of the saved model that the run continues.
     var model: String?
     /// The theorem that determined the step size.
@@ -49,7 +51,7 @@ struct TrainingJob {
         in session: TrainingSession, team: WorkerTeam, stop: StopRequest, after earlier: [RunRecord] = [],
         checkpoint: ((RunRecord) -> Void)? = nil, show: ((TrainingPoint) -> Void)? = nil
     ) throws -> TrainedModel {
-        let (rows, given) = (session.rows, options.given)
+        let rows = session.rows
         var job = self
         // Reuses an earlier run's measured compute time for this batch size, so that the comparison is fair.
         let alike = earlier.first {
@@ -99,7 +101,7 @@ struct TrainingJob {
         let problem = session.rows.problem
         let count = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)
         return try TrainingRun(
-            problem: problem, workers: workers, team: team, ranks: try count.flatMap(options.given.team),
+            problem: problem, workers: workers, team: team, ranks: try count.flatMap(given.team),
             options: options, stop: stop)
     }
 }

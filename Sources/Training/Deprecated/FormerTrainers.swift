@@ -102,10 +102,11 @@ public struct SynchronousOptions: Sendable {
     public init() {}
 }
 
-/// The options that only the trainers of the first release read.
+/// The options that only programs of earlier releases set.
 struct FormerOptions: Sendable {
     var objective = LinearObjective()
     var synchronous = SynchronousOptions()
+    var commandLine = FormerCommandLine()
 }
 
 extension TrainingOptions {

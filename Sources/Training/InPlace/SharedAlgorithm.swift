@@ -1,7 +1,6 @@
 // Defines the interfaces of algorithms whose workers share one vector in memory, and specialises their loops for each
 // problem's steps.
 
-internal import CommandOptions
 internal import Measurement
 internal import Messaging
 internal import Platform
@@ -98,19 +97,19 @@ extension RunPlan {
         let others = Algorithm.builtIn.filter { $0 is any MessageAlgorithm.Type }.map { $0.facts.name }
         guard let problem = problem as? any InPlaceProblem, problem.canStepInPlace || !stepsAlongRows else {
             throw InputError(
-                at: "\(Options.run.algorithm)", found: "\(facts.name) on a model with hidden layers",
+                at: .algorithm, found: "\(facts.name) on a model with hidden layers",
                 expected: others.joined(separator: ", "))
         }
         if isLinear && !(problem is LinearProblem) {
             throw InputError(
-                at: "\(Options.run.algorithm)", found: "\(facts.name) for \(problem.summary.objective)",
+                at: .algorithm, found: "\(facts.name) for \(problem.summary.objective)",
                 expected: "sparse rows and the loss logistic, hinge or squared")
         }
         if options.clock.sendsMessages {
             throw InputError(
-                at: "\(Options.clock.clock)",
+                at: .clock,
                 found: "\(options.clock.name) for \(facts.name), whose workers send no messages",
-                expected: "native, or \(Options.run.algorithm) " + others.joined(separator: ", "))
+                expected: "native, or \(Setting.algorithm) " + others.joined(separator: ", "))
         }
     }
 }

@@ -1,8 +1,8 @@
 // Names the stages of an iteration for timelines, and charges the time of fetching and updating (Figures 2.1 to 2.3).
 // The thread of each rank uses it.
 
-internal import CommandOptions
 internal import Messaging
+internal import Platform
 internal import SwitchModel
 
 /// The stages of one rank's iterations: fetch, compute, communicate and update.
@@ -11,7 +11,7 @@ internal import SwitchModel
 /// runs its body.
 struct IterationStages {
     /// The options that an algorithm with these stages has.
-    static let options = [Options.clock.fetchTime.facts, Options.clock.updateTime.facts]
+    static let settings: Set<Setting> = [.fetchTime, .updateTime]
 
     /// Nil if there is nothing to record or to charge.
     private let communicator: Communicator?
@@ -25,7 +25,7 @@ struct IterationStages {
     }
 
     private static func times(of plan: RunPlan) -> (fetch: Double, update: Double) {
-        (plan.options.given.fetchTime ?? 0, plan.options.given.updateTime ?? 0)
+        (plan.options.clock.fetchSeconds, plan.options.clock.updateSeconds)
     }
 
     /// `shape` with the times of these stages, if a rank updates `share` of the parameters.

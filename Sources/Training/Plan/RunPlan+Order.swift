@@ -1,6 +1,5 @@
 // Applies `--order flip-flop` and `--order importance` to a run. The coordinator's thread uses it.
 
-internal import CommandOptions
 internal import Datasets
 internal import Platform
 
@@ -10,10 +9,10 @@ extension RunPlan {
         guard let variant = options.orderVariant else { return self }
         let isImportance = variant == .importance
         for (isGiven, other) in [
-            (options.recordsOrder, "\(Options.files.recordOrder)"), (options.replay != nil, "\(Options.files.replay)"),
-            (isImportance && options.partitioning != nil, "\(Options.run.partition)"),
+            (options.recordsOrder, "\(Setting.recordOrder)"), (options.replay != nil, "\(Setting.replay)"),
+            (isImportance && options.partitioning != nil, "\(Setting.partition)"),
         ] where isGiven {
-            throw InputError(at: "\(Options.run.order) \(variant.rawValue)", "cannot be combined with \(other)")
+            throw InputError(at: "\(Setting.order) \(variant.rawValue)", "cannot be combined with \(other)")
         }
         var options = options
         options.order = variant.base
@@ -31,7 +30,7 @@ extension RunPlan {
     func refuseImportance() throws(InputError) {
         guard options.orderVariant == .importance else { return }
         throw InputError(
-            at: "\(Options.run.order) importance",
-            "cannot be combined with \(Options.run.algorithm) \(options.algorithm.name)")
+            at: "\(Setting.order) importance",
+            "cannot be combined with \(Setting.algorithm) \(options.algorithm.name)")
     }
 }

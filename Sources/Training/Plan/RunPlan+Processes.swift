@@ -1,6 +1,5 @@
 // Adapts the plan of a run to several processes: its checks, and the rows of each process. The coordinator's thread uses it.
 
-internal import CommandOptions
 internal import Datasets
 internal import Graphs
 internal import Measurement
@@ -15,7 +14,7 @@ extension RunPlan {
             throw InputError(
                 at: name,
                 "needs \(count) ranks for \(workers) worker\(workers == 1 ? "" : "s"), but the processes have only "
-                    + "\(layout.capacity); start more processes, or raise \(Options.clock.ranksPerProcess)")
+                    + "\(layout.capacity); start more processes, or raise \(Setting.ranksPerProcess)")
         }
         guard options.files != nil else { return }
         let readsOthers = (0..<count).contains { rank in
@@ -31,9 +30,9 @@ extension RunPlan {
     /// different automatic values. Throws if they have read different models, graphs or faults.
     func agreeing(on stepSize: StepSize) throws(InputError) -> (RunPlan, StepSize) {
         guard let group = options.clock.processes?.group else { return (self, stepSize) }
-        try requireSame(try startParameters(), "other initial parameters", "\(Options.files.modelIn)", in: group)
+        try requireSame(try startParameters(), "other initial parameters", "\(Setting.modelIn)", in: group)
         try requireSame(try graphNumbers(), "other edges or weights", "the graph", in: group)
-        try requireSame(options.faults.traceNumbers, "other absences", "the trace of \(Options.run.faults)", in: group)
+        try requireSame(options.faults.traceNumbers, "other absences", "the trace of \(Setting.faults)", in: group)
         let own = (step: stepSize.start ?? 0, epochs: options.epochsPerEvaluation)
         let all = try group.share(Letter(own)).map { $0.first(type(of: own)) }
         var (options, stepSize) = (options, stepSize)

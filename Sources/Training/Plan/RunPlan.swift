@@ -1,6 +1,5 @@
 // Defines what an algorithm knows about its run. Any thread may use it.
 
-internal import CommandOptions
 internal import Datasets
 internal import Measurement
 internal import Platform
@@ -96,7 +95,7 @@ public struct RunPlan: Sendable {
         guard let start = options.startParameters else { return problem.initialParameters(seed: options.seed) }
         guard start.count == problem.parameterCount else {
             throw InputError(
-                at: "\(Options.files.modelIn)", found: "\(start.count) parameters",
+                at: .modelIn, found: "\(start.count) parameters",
                 expected: "\(problem.parameterCount), to match the data")
         }
         return start

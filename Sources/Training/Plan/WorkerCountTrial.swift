@@ -1,6 +1,5 @@
 // Finds the number of workers with which an algorithm in shared memory is fastest. The coordinator's thread uses it.
 
-internal import CommandOptions
 internal import Datasets
 public import Measurement
 package import Platform
@@ -29,7 +28,7 @@ extension RunRecord {
             for (index, speed) in trial.enumerated() {
                 text += "\(index == 0 ? "" : ", ")\(.rate(speed.rowsPerSecond)) with \(speed.workers)"
             }
-            text += "); \("\(Options.run.workers)") sets their number"
+            text += "); \(Setting.workers.description) sets their number"
             return AlgorithmFigure("workerChoice", self, text: text, isRemark: true)
         }
     }

@@ -1,7 +1,6 @@
 // Defines the problem of fitting linear models and multi-layer perceptrons to dense rows, and the steps of models
 // without hidden layers in shared memory. All workers share one instance of the problem. Each worker has its own step.
 
-internal import CommandOptions
 public import Datasets
 internal import Kernels
 internal import Measurement
@@ -73,7 +72,7 @@ public final class DenseProblem: MinibatchProblem {
         }
         guard !categories.isEmpty else {
             let names = train.columns.count > 40 ? ["1 of \(train.columns.count)"] : train.columns.map(\.name)
-            throw InputError(at: "\(Options.run.partition)", unknown: column, expected: names, as: "a column: ")
+            throw InputError(at: "\(Setting.partition)", unknown: column, expected: names, as: "a column: ")
         }
         // Only the indicator of the row's own category is above 0, however the indicators are scaled.
         return (0..<rowCount).map { row in

@@ -1,6 +1,5 @@
 // Weights the gradients of a linear model whose rows are drawn by importance. All workers share one instance.
 
-internal import CommandOptions
 internal import Datasets
 internal import Kernels
 internal import Measurement
@@ -23,14 +22,14 @@ final class ImportanceProblem: InPlaceProblem {
     let share: Double
 
     init(_ problem: any MinibatchProblem) throws(InputError) {
-        let rows = try LinearRows.of(problem, for: "importance", at: "\(Options.run.order)")
+        let rows = try LinearRows.of(problem, for: "importance", at: "\(Setting.order)")
         guard let inPlace = problem as? any InPlaceProblem else { preconditionFailure("\(problem) is not ours") }
         var norms: [Double] = []
         try rows.forEachRow { _, row in norms.append(row.normSquared.squareRoot()) }
         let mean = norms.reduce(0, +) / Double(norms.count)
         guard mean > 0 else {
             throw InputError(
-                at: "\(Options.run.order)", found: "importance on rows that are all zero", expected: "another order")
+                at: .order, found: "importance on rows that are all zero", expected: "another order")
         }
         self.problem = inPlace
         self.rows = rows

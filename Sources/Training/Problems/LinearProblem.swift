@@ -1,7 +1,6 @@
 // Defines the problem of fitting linear models to sparse rows, and its steps in shared memory. All workers share one
 // instance of the problem. Each worker has its own step.
 
-internal import CommandOptions
 public import Datasets
 internal import Kernels
 internal import Measurement
@@ -269,7 +268,7 @@ extension SparseDataset {
         guard ends.count <= 2, 1 <= ends[0], ends[0] <= ends[ends.count - 1], ends[ends.count - 1] <= featureCount
         else {
             throw InputError(
-                at: "\(Options.run.partition)", found: "column \"\(column)\"",
+                at: .partition, found: "column \"\(column)\"",
                 expected: "a feature from 1 to \(featureCount), or several such as 2-5")
         }
         let (first, last) = (UInt32(ends[0]), UInt32(ends[ends.count - 1]))

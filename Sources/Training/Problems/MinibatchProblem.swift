@@ -1,7 +1,6 @@
 // Defines the interface of an optimisation problem: minibatch gradients at a flat vector of parameters, and
 // evaluations. All workers share one instance of a problem.
 
-internal import CommandOptions
 internal import Kernels
 public import Measurement
 public import Objectives
@@ -73,7 +72,7 @@ extension MinibatchProblem {
 
     public func values(ofColumn column: String?) throws(InputError) -> [Float] {
         throw InputError(
-            at: "\(Options.run.partition)", found: "rows of \(summary.train.name) without labels or columns",
+            at: .partition, found: "rows of \(summary.train.name) without labels or columns",
             expected: "iid, or data with labels or columns")
     }
 

@@ -1,6 +1,5 @@
 // Counts the memory that a run allocates only after it has begun. The coordinator's thread runs this code.
 
-internal import CommandOptions
 internal import Measurement
 internal import Messaging
 internal import Platform
@@ -77,10 +76,10 @@ extension FabricRunner {
         }
         if logs.bytes == 0 { return }
         let keeping = [
-            ("\(Options.files.recordOrder)", options.recordsOrder),
-            ("\(Options.files.updateLog)", options.keepsUpdateLog),
-            ("\(Options.files.computeTrace)", options.keepsComputeTrace),
-            ("\(Options.files.replay)", options.replay != nil),
+            ("\(Setting.recordOrder)", options.recordsOrder),
+            ("\(Setting.updateLog)", options.keepsUpdateLog),
+            ("\(Setting.computeTrace)", options.keepsComputeTrace),
+            ("\(Setting.replay)", options.replay != nil),
         ]
         try logs.requireFit(
             at: keeping.filter(\.1).map(\.0).joined(separator: " and "),

@@ -1,7 +1,6 @@
 // Records the order of a run's updates together with the run's data and options, and checks that a replay has the same
 // data and options. The coordinator's thread uses it.
 
-internal import CommandOptions
 public import Datasets
 internal import Messaging
 internal import Objectives
@@ -88,7 +87,7 @@ extension RecordedOrder {
             let recorded = index < facts.count && facts[index].key == fact.key ? facts[index].value : "nothing"
             if recorded != fact.value {
                 throw InputError(
-                    at: "\(Options.files.replay)", found: "a run with \(fact.key) \(fact.value)",
+                    at: .replay, found: "a run with \(fact.key) \(fact.value)",
                     expected: "\(fact.key) \(recorded), as in the file")
             }
         }

@@ -1,7 +1,6 @@
 // Defines the order of a run's updates, and reads and writes the file that stores it. A replay needs only this file and
 // the data. Any thread may use it.
 
-public import CommandOptions
 internal import Datasets
 public import Platform
 
@@ -81,7 +80,7 @@ public struct RecordedOrder: Sendable, Equatable {
         return bytes
     }
 
-    public func write(to path: String, option: String = "\(Options.files.recordOrder)") throws {
+    public func write(to path: String, option: String = "\(Setting.recordOrder)") throws {
         var file = try AtomicFile(replacing: path, option: option)
         try unsafe file.write(bytes.span.bytes)
         try file.commit()
@@ -94,8 +93,8 @@ public struct RecordedOrder: Sendable, Equatable {
     // MARK: Reading
 
     /// Reads a file that `write` has written. Refuses files that were changed or truncated, and updates that no run can have made.
-    public init(reading path: String, option: String = "\(Options.files.replay)") throws(InputError) {
-        let expected = "an unchanged file from \(Options.files.recordOrder)"
+    public init(reading path: String, option: String = "\(Setting.replay)") throws(InputError) {
+        let expected = "an unchanged file from \(Setting.recordOrder)"
         let place = "\(option) \(path)"
         let all = try TextLines.contents(
             of: path, expected: expected, atMost: Self.mostBytes, beginning: Array(Self.magic.utf8)

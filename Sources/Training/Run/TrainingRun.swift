@@ -1,7 +1,6 @@
 // Controls a training run: its epochs, evaluations and stop rules, the kept model and the record. The coordinator's
 // thread runs it; worker threads run the algorithm.
 
-internal import CommandOptions
 internal import Datasets
 public import Measurement
 internal import Messaging
@@ -112,7 +111,7 @@ public final class TrainingRun {
     public static func check(penalty l2: Double) throws(InputError) {
         guard l2 >= 0, Float(l2).isFinite else {
             throw InputError(
-                at: "\(Options.model.l2)", found: "\(l2)", expected: "a number that is not negative, finite as a float")
+                at: .l2, found: "\(l2)", expected: "a number that is not negative, finite as a float")
         }
     }
 
@@ -214,7 +213,7 @@ extension RunPlan {
         try options.check()
         try TrainingRun.check(penalty: problem.summary.l2)
         guard workers >= 1 else {
-            throw InputError(at: "\(Options.run.workers)", found: "\(workers)", expected: "at least 1")
+            throw InputError(at: .workers, found: "\(workers)", expected: "at least 1")
         }
         var options = options
         if options.limitsEvaluation {
@@ -309,7 +308,7 @@ extension RunPlan {
         let isOfWindow = options.algorithm.facts.evaluates == .window && problem is LinearProblem
         guard options.keepsComputeTrace, inSharedMemory || isOfWindow else { return }
         throw InputError(
-            at: "\(Options.files.computeTrace)",
+            at: .computeTrace,
             found: "\(options.algorithm.name) on " + (inSharedMemory ? "a model in shared memory" : "sparse rows"),
             expected: (problem is LinearProblem ? "dense rows, or " : "")
                 + Algorithm.namesThatTimeAnyRows.joined(separator: ", "))

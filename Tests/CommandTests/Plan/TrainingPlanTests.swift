@@ -18,7 +18,7 @@ struct TrainingPlanTests {
     @Test func `an option that an algorithm cannot use is refused with both names`() {
         var refusals = 0
         for use in AlgorithmOption.allCases where use != .faults {
-            let option = use.facts
+            let option = Options.named(use.setting.name)!
             #expect(AlgorithmOption(rawValue: option.name) == use)
             for facts in Algorithm.builtIn.map({ $0.facts }) where !facts.options.contains(use) {
                 var texts = [option.name: option.example, "algorithm": facts.name]

@@ -1,6 +1,5 @@
 // asgd: asynchronous SGD with a parameter server and atomic updates (section 4.1). The thread of each worker runs it.
 
-internal import CommandOptions
 public import Messaging
 public import Platform
 internal import SwitchModel
@@ -36,7 +35,7 @@ public struct ASGD: ReplayableAlgorithm {
         if !layout.hasFairLock && run.options.clock.sendsMessages {
             throw InputError(
                 at: settings.place, found: "lock=mutex",
-                expected: "\(Options.clock.clock) native: on the other clocks, the network decides the order")
+                expected: "\(Setting.clock) native: on the other clocks, the network decides the order")
         }
         enum Moment: String, CaseIterable { case sent, asked }
         copiesWhenAsked = try settings.choice("read", Moment.self) == .asked

@@ -1,7 +1,6 @@
 // coordinate-descent: asynchronous stochastic coordinate descent (section 6.3; Liu et al. 2014). All workers run it on
 // one shared model, without a lock.
 
-internal import CommandOptions
 internal import Datasets
 internal import Kernels
 internal import Measurement
@@ -25,11 +24,11 @@ public struct CoordinateDescent: SharedAlgorithm, AutomaticStepChooser {
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.refuseImportance()
         workers = run.workers
-        rows = try LinearRows.of(run.problem, for: Self.facts.name, at: "\(Options.run.algorithm)")
+        rows = try LinearRows.of(run.problem, for: Self.facts.name, at: "\(Setting.algorithm)")
         try run.requireSharedMemory(for: Self.facts)
         if rows.loss == .hinge {
             throw InputError(
-                at: "\(Options.run.algorithm)", found: "\(Self.facts.name) for hinge, whose kinks can stop it",
+                at: .algorithm, found: "\(Self.facts.name) for hinge, whose kinks can stop it",
                 expected: "the loss logistic, squared or softmax")
         }
     }

@@ -24,7 +24,7 @@ public struct DSGD: MessageAlgorithm {
             SettingFacts("period", default: "1", "H, steps between two exchanges with the neighbours"),
             SettingFacts("exchange", default: "models", "`models`, or `gradients`, with which models need not agree"),
         ],
-        options: Set<AlgorithmOption>.steps.union([.clock, .faults]), ownOptions: [StartSpread.option],
+        options: Set<AlgorithmOption>.steps.union([.clock, .faults]), ownSettings: [.start],
         evaluates: .mean,
         underFaults: "a worker's own model replaces one that does not arrive, which changes the mean of all models"
     ).with(rule: "x_n = sum_j W_nj (x_j - gamma g_j(x_j))")

@@ -1,7 +1,6 @@
 // moniqua: gossip of models modulo a number (Lu, De Sa 2020). The thread of each rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 internal import Compression
 internal import Graphs
 public import Messaging
@@ -34,7 +33,7 @@ public struct Moniqua: MessageAlgorithm {
         let codec = try compressed.codec.makeCodec(count: run.problem.parameterCount)
         guard let delta = codec.largestError(within: 0.5), delta < 0.5 else {
             throw InputError(
-                at: "\(Options.exchange.codec)", found: "\(compressed.codec) for \(Self.facts.name)",
+                at: .codec, found: "\(compressed.codec) for \(Self.facts.name)",
                 expected: "a codec with a small error in every element, such as quantize:bits=4, fp16 or bf16")
         }
         period = 2 * theta / Float(1 - 2 * delta)

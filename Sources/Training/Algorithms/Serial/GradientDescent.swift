@@ -1,6 +1,5 @@
 // gd: gradient descent, x_(t+1) = x_t - gamma f'(x_t) (section 1.1, equation 1.2). The coordinator runs it; all workers compute the gradient.
 
-internal import CommandOptions
 internal import Datasets
 internal import Kernels
 internal import Measurement
@@ -12,7 +11,7 @@ public struct GradientDescent: SharedAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gd", summary: "gradient descent: all workers sum the full gradient", section: "1.1, eq. 1.2",
         theorem: .gradientDescent,
-        ownOptions: [Options.run.lineSearch.facts], isSerial: true, batchSize: 1, order: .sequential
+        ownSettings: [.lineSearch], isSerial: true, batchSize: 1, order: .sequential
     ).with(rule: "x -= gamma f'(x), the gradient over all rows")
 
     /// Whether to halve each step until the loss decreases enough.
@@ -20,7 +19,7 @@ public struct GradientDescent: SharedAlgorithm {
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         try run.requireSharedMemory(for: Self.facts, stepsAlongRows: false)
-        searches = run.options.given.lineSearch != nil
+        searches = run.options.searchesLine
     }
 
     static var usesRowOrder: Bool { false }

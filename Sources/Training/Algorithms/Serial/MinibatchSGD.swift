@@ -1,6 +1,5 @@
 // minibatch-sgd: x_(t+1) = x_t - gamma (1/B) sum of F'_m(x_t) over B rows (section 1.2.3). One worker runs it.
 
-internal import CommandOptions
 internal import Datasets
 public import Messaging
 public import Platform
@@ -11,11 +10,11 @@ public import Platform
 /// On dense rows, and with options such as momentum, it runs as a single rank with its own vectors. All batches then have B rows.
 public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
     public static let facts = AlgorithmFacts(
-        name: "minibatch-sgd", summary: "serial SGD along mean gradients of `\(Options.run.batchSize)` rows",
+        name: "minibatch-sgd", summary: "serial SGD along mean gradients of `\(Setting.batchSize)` rows",
         section: "1.2.3",
         theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.subtracting([.partition]).union([.clock]),
-        ownOptions: IterationStages.options, isSerial: true,
+        ownSettings: IterationStages.settings, isSerial: true,
         automaticStep: .forRows, order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x), with g the mean over B rows")

@@ -1,7 +1,6 @@
 // csgd: SGD with compressed gradients (section 3.1.2). The thread of each rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 internal import Compression
 public import Measurement
 public import Messaging
@@ -28,8 +27,8 @@ public struct CSGD: MessageAlgorithm {
         if options.hasErrorFeedback || options.allowsBias { return }
         if try !compressed.codec.makeCodec(count: run.problem.parameterCount).isUnbiased {
             throw InputError(
-                at: "\(Options.exchange.codec)", found: "\(compressed.codec), which is biased, for csgd",
-                expected: "an unbiased one, ec-sgd, \(Options.exchange.errorFeedback) or \(Options.exchange.allowBias)")
+                at: .codec, found: "\(compressed.codec), which is biased, for csgd",
+                expected: "an unbiased one, ec-sgd, \(Setting.errorFeedback) or \(Setting.allowBias)")
         }
     }
 

@@ -1,7 +1,6 @@
 // ec-sgd: error-compensated SGD (section 3.3). The thread of each rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 public import Measurement
 public import Messaging
 public import Platform
@@ -21,7 +20,7 @@ public struct ECSGD: MessageAlgorithm {
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedExchange(
             run, codec: "sign", collectives: [.multiServer, .parameterServer, .natural],
-            insteadOfOthers: "; csgd with \(Options.exchange.errorFeedback) supports every collective",
+            insteadOfOthers: "; csgd with \(Setting.errorFeedback) supports every collective",
             hasFeedback: true)
     }
 

@@ -1,7 +1,6 @@
 // ef21: error feedback by compressed differences (section 6.1; Richtárik et al. 2021). The thread of each rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 internal import Compression
 public import Messaging
 public import Platform
@@ -30,7 +29,7 @@ public struct EF21: MessageAlgorithm {
         if let codec = options.exchange.codec {
             guard case .gathered = try codec.makeCodec(count: run.problem.parameterCount).aggregation else {
                 throw InputError(
-                    at: "\(Options.exchange.codec)", found: "\(codec) for ef21",
+                    at: .codec, found: "\(codec) for ef21",
                     expected: "a codec whose messages go to all workers, such as top-k or threshold")
             }
         }

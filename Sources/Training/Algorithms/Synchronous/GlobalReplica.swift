@@ -15,7 +15,7 @@ public struct GlobalReplica: MessageAlgorithm {
         summary: "servers apply the summed gradient and return the model",
         section: "2.1.2, third", theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock]),
-        ownOptions: RobustExchange.options + IterationStages.options
+        ownSettings: RobustExchange.settings.union(IterationStages.settings)
     ).with(rule: "x -= gamma (1/N) sum_n g_n(x), on the servers")
 
     private let collective: AllReduceAlgorithm

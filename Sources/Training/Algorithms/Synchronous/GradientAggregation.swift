@@ -10,7 +10,7 @@ public struct GradientAggregation: MessageAlgorithm {
         name: "gradient-aggregation", summary: "data-parallel SGD: every worker applies the same gradient",
         section: "2.1.2, first", theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.union([.collective, .denseMessages, .clock]),
-        ownOptions: RobustExchange.options + LayerwiseSum.options + IterationStages.options
+        ownSettings: RobustExchange.settings.union(LayerwiseSum.settings).union(IterationStages.settings)
     ).with(rule: "x -= gamma (1/N) sum_n g_n(x)")
 
     private let collective: Summation

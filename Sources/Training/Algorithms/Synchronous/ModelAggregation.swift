@@ -1,7 +1,6 @@
 // model-aggregation: workers step alone, then average their models (section 2.1.2, second implementation). The thread of each rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 internal import Compression
 public import Messaging
 public import Platform
@@ -19,7 +18,7 @@ public struct ModelAggregation: MessageAlgorithm {
         name: "model-aggregation", summary: "every worker makes its own step, then models are averaged",
         section: "2.1.2, second", theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .clock]),
-        ownOptions: RobustExchange.options + IterationStages.options
+        ownSettings: RobustExchange.settings.union(IterationStages.settings)
     ).with(rule: "x = (1/N) sum_n (x - gamma g_n(x))")
 
     private let collective: Summation
@@ -34,8 +33,8 @@ public struct ModelAggregation: MessageAlgorithm {
             try CompressedExchange(
                 run, codec: codec.description, collectives: CompressedCollective.allCases, hasFeedback: false)
         }
-        if compressed != nil, let other = RobustExchange.options.first(where: run.options.given.has) {
-            throw InputError(at: "\(Options.exchange.codec)", "cannot be combined with \(other)")
+        if compressed != nil, let other = run.options.exchange.robustSetting {
+            throw InputError(at: .codec, "cannot be combined with \(other)")
         }
         collective = robust == nil && compressed == nil ? try Summation(for: run) : .flat(.parameterServer)
     }

@@ -2,7 +2,6 @@
 // prepares the messages, and the thread of each rank uses them.
 
 public import Collectives
-internal import CommandOptions
 public import Compression
 internal import Graphs
 internal import Messaging
@@ -34,8 +33,8 @@ public struct CompressedNeighbours: Sendable {
         let made = try codec.makeCodec(count: run.problem.parameterCount)
         if let algorithm, !made.isUnbiased, !run.options.exchange.allowsBias {
             throw InputError(
-                at: "\(Options.exchange.codec)", found: "\(codec), which is biased, for \(algorithm)",
-                expected: "an unbiased one, choco-sgd, deep-squeeze or \(Options.exchange.allowBias)")
+                at: .codec, found: "\(codec), which is biased, for \(algorithm)",
+                expected: "an unbiased one, choco-sgd, deep-squeeze or \(Setting.allowBias)")
         }
     }
 

@@ -2,7 +2,6 @@
 // plain values.
 
 public import Collectives
-internal import CommandOptions
 public import Compression
 public import Graphs
 public import Messaging
@@ -63,7 +62,7 @@ public struct GraphSettings: Sendable {
         let graph = try choice.make(workers: run.workers, seed: run.options.seed, at: settings.place)
         for (a, b) in run.options.faults.cutLinks where !graph.links(a, b) && !graph.links(b, a) {
             throw InputError(
-                at: "\(Options.run.faults)", found: "a cut of the link \(a)-\(b)",
+                at: .faults, found: "a cut of the link \(a)-\(b)",
                 expected: "a link of the graph \(choice.description)")
         }
         return (graph, choice)

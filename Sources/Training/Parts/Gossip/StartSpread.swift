@@ -1,29 +1,18 @@
 // Gives each worker a first model of its own (`--start spread:R`). The coordinator's thread uses it before the run.
 
-internal import CommandOptions
 internal import Kernels
 internal import Messaging
 internal import Platform
 
 /// Random first models, which Assumption 8 excludes. Their mean is x_0, and (1/N) sum_n norm(x_n - x_0)^2 is R^2.
 struct StartSpread {
-    static let option = Options.exchange.start.facts
-
     private let radius: Double
     private let seed: UInt64
 
     /// Nil if all workers start from x_0, or if the algorithm does not have the option.
     init?(_ plan: RunPlan) throws(InputError) {
-        guard let text = plan.options.given.start, text != "equal",
-            plan.options.algorithm.facts.ownOptions.contains(where: { $0.name == Self.option.name })
-        else { return nil }
-        guard text.hasPrefix("spread:"), let radius = Double(text.dropFirst(7)), radius > 0, radius <= 1e9 else {
-            throw InputError(
-                at: "\(Self.option)", found: "\"\(text)\"",
-                expected: "equal, or spread:R with R above 0 and at most 1e9"
-            )
-        }
-        guard plan.workers > 1 else { throw InputError(at: "\(Self.option) \(text)", "needs at least 2 workers") }
+        guard let radius = plan.options.startSpread, plan.options.algorithm.facts.canUse(.start) else { return nil }
+        guard plan.workers > 1 else { throw InputError(at: "\(Setting.start) spread", "needs at least 2 workers") }
         self.radius = radius
         seed = plan.options.seed
     }

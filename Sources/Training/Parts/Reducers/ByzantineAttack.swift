@@ -1,62 +1,85 @@
 // Defines what malicious workers send instead of their gradients (`--byzantine`). The server's thread forges the
 // vectors.
 
-internal import CommandOptions
 internal import Datasets
 internal import Glibc
 internal import Kernels
 internal import Messaging
 internal import Objectives
-internal import Platform
+public import Platform
 
 /// The last `liars` of N workers send wrong gradients.
 ///
 /// A forged vector is as long as an honest one, so the server replaces it on arrival without changing any time. Only
 /// there are the honest gradients known, which `little-is-enough` needs.
-struct ByzantineAttack: Sendable, Equatable {
-    enum Kind: Equatable {
+public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
+    /// What a liar sends. Numbers must be above 0 and at most 1e9.
+    public enum Kind: Sendable, Equatable {
         /// -factor g.
-        case signFlip(factor: Double)
+        case signFlip(factor: Double = 1)
         /// Independent normal numbers with mean 0.
-        case gaussian(deviation: Double)
+        case gaussian(deviation: Double = 1)
         case zero
-        /// In each coordinate, the honest mean minus z honest standard deviations (Baruch et al. 2019).
-        case littleIsEnough(z: Double)
+        /// In each coordinate, the honest mean minus z honest standard deviations (Baruch et al. 2019). Default: the z
+        /// of the paper for this many workers and liars.
+        case littleIsEnough(z: Double? = nil)
         /// True gradients for wrong labels: class K - 1 - y instead of y, or -y if labels are numbers or signs.
         case labelFlip
+
+        fileprivate var words: (name: String, number: Double?) {
+            switch self {
+            case .signFlip(let factor): ("sign-flip", factor)
+            case .gaussian(let deviation): ("gaussian", deviation)
+            case .zero: ("zero", nil)
+            case .littleIsEnough(let z): ("little-is-enough", z)
+            case .labelFlip: ("label-flip", nil)
+            }
+        }
     }
 
-    let liars: Int
-    let kind: Kind
+    public let liars: Int
+    public let kind: Kind
+    /// `COUNT:ATTACK` or `COUNT:ATTACK:NUMBER`.
+    public let description: String
 
-    private static let names = ["sign-flip", "gaussian", "zero", "little-is-enough", "label-flip"]
-    private static let place = "\(Options.exchange.byzantine)"
+    public init(liars: Int, _ kind: Kind) {
+        (self.liars, self.kind) = (liars, kind)
+        description = "\(liars):\(kind.words.name)" + (kind.words.number.map { ":\($0)" } ?? "")
+    }
 
-    /// Reads `COUNT:ATTACK` or `COUNT:ATTACK:NUMBER`.
-    init(parsing text: String, workers: Int) throws(InputError) {
+    /// Reads `COUNT:ATTACK` or `COUNT:ATTACK:NUMBER`. The run checks the numbers.
+    public init(parsing text: String) throws(InputError) {
         let words = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
-        func refusal(_ expected: String) -> InputError {
-            InputError(at: Self.place, found: "\"\(text)\"", expected: expected)
-        }
         guard (2...3).contains(words.count), let liars = Int(words[0]) else {
-            throw refusal("COUNT:ATTACK, such as 2:sign-flip or 2:gaussian:10")
+            throw Self.refusal(of: text, "COUNT:ATTACK, such as 2:sign-flip or 2:gaussian:10")
         }
-        guard (0..<workers).contains(liars) else { throw refusal("0 to \(workers - 1) liars of \(workers) workers") }
         let number = words.count == 3 ? Double(words[2]) ?? .nan : nil
-        if let number, !(number > 0 && number <= 1e9) { throw refusal("a number above 0 and at most 1e9 at the end") }
-        self.liars = liars
-        switch words[1] {
-        case "sign-flip": kind = .signFlip(factor: number ?? 1)
-        case "gaussian": kind = .gaussian(deviation: number ?? 1)
-        case "little-is-enough":
-            guard let z = number ?? Self.largestHiddenShift(workers: workers, liars: liars) else {
-                throw refusal("little-is-enough:Z, because Z has no default for \(liars) of \(workers) workers")
-            }
-            kind = .littleIsEnough(z: z)
-        case "zero", "label-flip":
-            if number != nil { throw refusal("\(words[1]) without a number") }
-            kind = words[1] == "zero" ? .zero : .labelFlip
-        default: throw InputError(at: Self.place, unknown: words[1], expected: Self.names)
+        let kinds: [Kind] = [
+            .signFlip(factor: number ?? 1), .gaussian(deviation: number ?? 1), .zero, .littleIsEnough(z: number),
+            .labelFlip,
+        ]
+        guard let kind = kinds.first(where: { $0.words.name == words[1] }) else {
+            throw InputError(at: Setting.byzantine.description, unknown: words[1], expected: kinds.map(\.words.name))
+        }
+        if number != nil && kind.words.number == nil { throw Self.refusal(of: text, "\(words[1]) without a number") }
+        (self.liars, self.kind, description) = (liars, kind, text)
+    }
+
+    private static func refusal(of text: String, _ expected: String) -> InputError {
+        InputError(at: .byzantine, found: "\"\(text)\"", expected: expected)
+    }
+
+    /// Throws unless the attack is possible among N workers.
+    func check(workers: Int) throws(InputError) {
+        guard (0..<workers).contains(liars) else {
+            throw Self.refusal(of: description, "0 to \(workers - 1) liars of \(workers) workers")
+        }
+        if let number = kind.words.number, !(number > 0 && number <= 1e9) {
+            throw Self.refusal(of: description, "a number above 0 and at most 1e9 at the end")
+        }
+        if kind == .littleIsEnough() && Self.largestHiddenShift(workers: workers, liars: liars) == nil {
+            throw Self.refusal(
+                of: description, "little-is-enough:Z, because Z has no default for \(liars) of \(workers) workers")
         }
     }
 
@@ -87,7 +110,8 @@ struct ByzantineAttack: Sendable, Equatable {
                 for j in 0..<forged.count { forged[j] = Float(deviation * stream.nextNormal()) }
             case .zero: forged.fill(with: 0)
             case .littleIsEnough where rank > first: forged.copy(from: gradients[first])
-            case .littleIsEnough(let z):
+            case .littleIsEnough(let given):
+                let z = given ?? Self.largestHiddenShift(workers: gradients.count, liars: liars) ?? 0
                 let honest = gradients[..<first]
                 for j in 0..<forged.count {
                     let mean = honest.reduce(0.0) { $0 + Double($1[j]) } / Double(first)
@@ -116,10 +140,11 @@ struct ByzantineAttack: Sendable, Equatable {
             let last = dense.network.loss == .softmax ? Float(dense.network.outputs - 1) : 0
             return try DenseProblem(network: dense.network, train: dense.train.relabelled { last - $0 })
         case is ImportanceProblem:
-            throw InputError(at: "\(Self.place) label-flip", "cannot be combined with \(Options.run.order) importance")
+            throw InputError(
+                at: "\(Setting.byzantine) label-flip", "cannot be combined with \(Setting.order) importance")
         default:
             throw InputError(
-                at: Self.place, found: "label-flip for \(problem.summary.objective)",
+                at: .byzantine, found: "label-flip for \(problem.summary.objective)",
                 expected: "sparse or dense rows with labels, or another attack")
         }
     }

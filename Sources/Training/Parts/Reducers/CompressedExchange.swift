@@ -2,7 +2,6 @@
 // exchange, and the thread of each rank runs it.
 
 public import Collectives
-internal import CommandOptions
 internal import Compression
 internal import Measurement
 internal import Messaging
@@ -115,7 +114,7 @@ extension RunPlan {
         guard let name else { return standard }
         guard let choice = choices.first(where: { $0.rawValue == name }) else {
             let error = InputError(
-                at: "\(Options.exchange.collective)", unknown: name, expected: choices.map(\.rawValue))
+                at: "\(Setting.collective)", unknown: name, expected: choices.map(\.rawValue))
             throw InputError(
                 at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + or)
         }
@@ -138,7 +137,7 @@ extension RunPlan {
         let found = try collective(of: AllReduceAlgorithm.allCases, default: isModel ? .ring : .direct)
         if found == .direct && isModel {
             throw InputError(
-                at: "\(Options.exchange.collective)", found: "direct, which sends no messages, on a modelled clock",
+                at: .collective, found: "direct, which sends no messages, on a modelled clock",
                 expected: "another collective, such as ring-allreduce")
         }
         return found

@@ -1,7 +1,6 @@
 // Sums the gradient of a perceptron layer by layer, for `--overlap` and `--layerwise` (sections 2.3 and 6.5). The
 // thread of each rank uses it.
 
-internal import CommandOptions
 internal import Measurement
 internal import Messaging
 internal import Platform
@@ -13,7 +12,7 @@ internal import SwitchModel
 /// exchange begin when its layer would have been ready: see `LayerSizes`.
 struct LayerwiseSum: Sendable {
     /// The options that an algorithm with this exchange has.
-    static let options = [Options.clock.overlap.facts, Options.clock.layerwise.facts]
+    static let settings: Set<Setting> = [.overlap, .layerwise]
 
     private let ranges: [Range<Int>]
     private let shares: [Double]
@@ -23,14 +22,14 @@ struct LayerwiseSum: Sendable {
 
     /// Nil if the run has none of `options`. Throws if the model has only one layer.
     init?(_ summation: Summation, for plan: RunPlan) throws(InputError) {
-        guard let option = Self.options.first(where: plan.options.given.has) else { return nil }
-        if let other = RobustExchange.options.first(where: plan.options.given.has) {
+        guard let option = plan.options.exchange.layerwise?.setting else { return nil }
+        if let other = plan.options.exchange.robustSetting {
             throw InputError(at: option.description, "cannot be combined with \(other)")
         }
         guard let layers = plan.problem.layerSizes, layers.parameters.count > 1 else {
-            throw InputError(at: option.description, "needs a model with several layers: \(Options.model.hidden)")
+            throw InputError(at: option.description, "needs a model with several layers: \(Setting.hidden)")
         }
-        overlaps = plan.options.given.overlap != nil
+        overlaps = plan.options.exchange.layerwise == .overlapping
         (self.summation, self.plan) = (summation, plan)
         (ranges, shares) = (layers.ranges, layers.shares(overlaps: overlaps))
     }

@@ -2,7 +2,6 @@
 // rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 internal import Messaging
 internal import Platform
 
@@ -11,27 +10,26 @@ internal import Platform
 ///
 /// The rule itself takes no modelled time.
 struct RobustExchange: Sendable {
-    /// The `ownOptions` of algorithms that use this exchange.
-    static let options = [Options.exchange.byzantine.facts, Options.exchange.aggregate.facts]
+    /// The `ownSettings` of algorithms that use this exchange.
+    static let settings: Set<Setting> = [.byzantine, .aggregate]
 
     private let attack: ByzantineAttack?
-    private let rule: AggregationRule
+    private let rule: any RobustRule
     private let poisoned: (any MinibatchProblem)?
     private let plan: RunPlan
 
     /// Nil if neither option is given.
     init?(_ plan: RunPlan) throws(InputError) {
-        let given = plan.options.given
-        guard let option = Self.options.first(where: given.has) else { return nil }
+        let exchange = plan.options.exchange
+        guard let option = exchange.robustSetting else { return nil }
         if let other = plan.options.exchange.collective, other != AllReduceAlgorithm.parameterServer.rawValue {
             throw InputError(
-                at: "\(Options.exchange.collective)", found: "\(other) with \(option)",
+                at: .collective, found: "\(other) with \(option)",
                 expected: "parameter-server, where one rank sees each worker's vector")
         }
-        let attack = try given.byzantine.map { text throws(InputError) in
-            try ByzantineAttack(parsing: text, workers: plan.workers)
-        }
-        rule = try AggregationRule(parsing: given.aggregate ?? "mean", workers: plan.workers, liars: attack?.liars ?? 0)
+        let attack = exchange.attack
+        try attack?.check(workers: plan.workers)
+        rule = try (exchange.aggregate ?? .mean).make(workers: plan.workers, liars: attack?.liars ?? 0)
         poisoned = try attack?.poisoned(plan.problem)
         self.attack = attack
         self.plan = plan
@@ -39,11 +37,11 @@ struct RobustExchange: Sendable {
 
     /// The messages of a parameter server, with a note for the tables on the rule and the liars.
     var shape: ExchangeShape {
-        let given = plan.options.given
+        let exchange = plan.options.exchange
         var shape = plan.shape(of: .parameterServer)
         shape.note =
-            "the server aggregates by \(given.aggregate ?? "mean")"
-            + (given.byzantine.map { "; lying workers: \($0)" } ?? "")
+            "the server aggregates by \(exchange.aggregate ?? .mean)"
+            + (attack.map { "; lying workers: \($0)" } ?? "")
         return shape
     }
 

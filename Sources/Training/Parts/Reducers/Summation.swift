@@ -1,7 +1,6 @@
 // Sums a vector of all workers by the collective that `--collective` names. The thread of each rank uses it.
 
 internal import Collectives
-internal import CommandOptions
 internal import Messaging
 internal import Platform
 internal import SwitchModel
@@ -15,7 +14,7 @@ enum Summation: Sendable {
     init(for plan: RunPlan) throws(InputError) {
         let hierarchy = try Hierarchy(
             parsing: plan.options.exchange.collective ?? "", workers: plan.workers,
-            links: plan.options.clock.kind.cost?.links, at: "\(Options.exchange.collective)")
+            links: plan.options.clock.kind.cost?.links, at: "\(Setting.collective)")
         if let hierarchy { self = .hierarchical(hierarchy) } else { self = .flat(try plan.allReduce()) }
     }
 

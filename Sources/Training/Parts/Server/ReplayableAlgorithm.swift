@@ -1,6 +1,5 @@
 // Defines what the algorithms of this package do on their server. The worker that holds the lock calls it.
 
-internal import CommandOptions
 internal import Messaging
 internal import Platform
 
@@ -89,8 +88,8 @@ extension MessageAlgorithm {
         // one after it.
         if let algorithm = self as? any ReplayableAlgorithm, algorithm.layout.windowCount == 1 { return }
         throw InputError(
-            at: options.replay == nil ? "\(Options.files.recordOrder)" : "\(Options.files.replay)",
-            found: "\(Options.run.algorithm) \(options.algorithm)",
+            at: options.replay == nil ? "\(Setting.recordOrder)" : "\(Setting.replay)",
+            found: "\(Setting.algorithm) \(options.algorithm)",
             expected: "an algorithm with one server whose updates are atomic")
     }
 }

@@ -1,7 +1,6 @@
 // Takes the steps of linear models on sparse rows. A step reads and changes only the coordinates of its rows, in a
 // vector that a lock protects. The worker's thread uses it.
 
-internal import CommandOptions
 internal import Datasets
 internal import Kernels
 internal import Messaging
@@ -262,7 +261,7 @@ extension SparseDataset {
         }
         guard most < 1 << 40 else {
             throw InputError(
-                at: "\(Options.run.batchSize)", found: "\(batch) rows of up to \(longest) features",
+                at: .batchSize, found: "\(batch) rows of up to \(longest) features",
                 expected: "smaller batches")
         }
         return most

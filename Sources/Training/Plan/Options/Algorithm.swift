@@ -1,6 +1,5 @@
 // Lists the built-in algorithms, and parses `--algorithm`. Any thread may use these plain values.
 
-public import CommandOptions
 public import Platform
 
 /// An algorithm's facts, and its initialiser, which refuses unsupported runs. `SharedAlgorithm` and `MessageAlgorithm` add the training loop.
@@ -87,7 +86,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
     ///
     /// Throws if no algorithm in `known` has this name.
     public init(
-        parsing text: some StringProtocol, at place: String = "\(Options.run.algorithm)",
+        parsing text: some StringProtocol, at place: String = "\(Setting.algorithm)",
         among known: [any TrainingAlgorithm.Type] = builtIn
     ) throws(InputError) {
         let halves = String(text).split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
@@ -111,7 +110,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
 
     /// Reads a comma-separated list. In `a:k=1,j=2,b`, the setting `j=2` belongs to `a`.
     public static func list(
-        parsing text: String, at place: String = "\(Options.run.algorithm)",
+        parsing text: String, at place: String = "\(Setting.algorithm)",
         among known: [any TrainingAlgorithm.Type] = builtIn
     ) throws(InputError) -> [Algorithm] {
         var names: [String] = []
@@ -133,7 +132,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
 
     /// The value of each setting: as given, otherwise its default. Settings without either are left out.
     var values: [String: String] {
-        let given = try? NamedSettings(name: name, settings: settings, at: "\(Options.run.algorithm)")
+        let given = try? NamedSettings(name: name, settings: settings, at: "\(Setting.algorithm)")
         return facts.settings.reduce(into: [:]) { values, setting in
             var given = given
             values[setting.key] = given?.take(setting.key) ?? setting.standard
@@ -142,7 +141,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
 
     /// Creates the algorithm for one run; throws if it does not support the run.
     func make(for plan: RunPlan) throws(InputError) -> any TrainingAlgorithm {
-        var settings = try NamedSettings(name: name, settings: settings, at: "\(Options.run.algorithm)")
+        var settings = try NamedSettings(name: name, settings: settings, at: "\(Setting.algorithm)")
         let made = try type.init(&settings, for: plan)
         try settings.finish()
         return made

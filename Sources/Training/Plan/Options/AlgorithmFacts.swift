@@ -1,7 +1,6 @@
 // Defines the facts that describe an algorithm. Each algorithm declares them once, in its own file. Any thread may use
 // these plain values.
 
-public import CommandOptions
 public import Datasets
 public import Platform
 
@@ -21,8 +20,8 @@ public struct AlgorithmFacts: Sendable {
     public let settings: [SettingFacts]
     /// The options that the algorithm supports, in addition to those of every run.
     public let options: Set<AlgorithmOption>
-    /// Options that only this algorithm has, such as `Options.run.lineSearch.facts`. Their values are in `TrainingOptions.given`.
-    public let ownOptions: [OptionFacts]
+    /// Further settings of a run that the algorithm uses, such as `Setting.lineSearch`.
+    public let ownSettings: Set<Setting>
     /// Which parameters are evaluated and kept. Use `.mean` if each worker has its own model.
     public let evaluates: EvaluatedParameters
     /// Whether one worker makes all updates, whatever `--workers` says.
@@ -52,7 +51,7 @@ public struct AlgorithmFacts: Sendable {
 
     public init(
         name: String, summary: String, section: String, theorem: RateTheorem? = nil, settings: [SettingFacts] = [],
-        options: Set<AlgorithmOption> = [], ownOptions: [OptionFacts] = [], evaluates: EvaluatedParameters = .rank0,
+        options: Set<AlgorithmOption> = [], ownSettings: Set<Setting> = [], evaluates: EvaluatedParameters = .rank0,
         isSerial: Bool = false,
         isRacing: Bool = false, automaticStep: AutomaticStep = .forGradients, batchSize: Int = 64,
         order: RowOrder = .shuffled, stepSize: StepSize = StepSize(nil),
@@ -64,7 +63,7 @@ public struct AlgorithmFacts: Sendable {
         self.theorem = theorem
         self.settings = settings
         self.options = options
-        self.ownOptions = ownOptions
+        self.ownSettings = ownSettings
         self.evaluates = evaluates
         self.isSerial = isSerial
         self.isRacing = isRacing
@@ -100,66 +99,4 @@ public enum AutomaticStep: Sendable {
     case forGradients
     /// Steps along single rows: see `MinibatchProblem.automaticRowStepSize`.
     case forRows
-}
-
-/// Command-line options that only some algorithms support.
-public enum AlgorithmOption: Sendable, CaseIterable {
-    case collective, codec, errorFeedback, allowBias, denseMessages
-    case momentum, nesterov, weightDecay, clipGradient, warmUp
-    case batchSize
-    /// Each worker has its own rows, which `--partition` selects.
-    case partition
-    /// How often staleness is sampled.
-    case stalenessEvery
-    /// Gradients can be older than the model, and the run records by how much.
-    case stalenessOut
-    case updateLog
-    /// The order of updates can be recorded and replayed.
-    case recordOrder
-    case computeTrace
-    /// The clock, and all options that belong to it.
-    case clock
-    /// The algorithm continues when messages are lost or workers stop: see `AlgorithmFacts.underFaults`.
-    case faults
-
-    /// The option's declaration on the command line.
-    public var facts: OptionFacts {
-        let (run, files, exchange) = (Options.run, Options.files, Options.exchange)
-        return switch self {
-        case .collective: exchange.collective.facts
-        case .codec: exchange.codec.facts
-        case .errorFeedback: exchange.errorFeedback.facts
-        case .allowBias: exchange.allowBias.facts
-        case .denseMessages: exchange.denseMessages.facts
-        case .momentum: run.momentum.facts
-        case .nesterov: run.nesterov.facts
-        case .weightDecay: run.weightDecay.facts
-        case .clipGradient: run.clipGradient.facts
-        case .warmUp: run.warmUp.facts
-        case .batchSize: run.batchSize.facts
-        case .partition: run.partition.facts
-        case .stalenessEvery: run.stalenessEvery.facts
-        case .stalenessOut: files.stalenessOut.facts
-        case .updateLog: files.updateLog.facts
-        case .recordOrder: files.recordOrder.facts
-        case .computeTrace: files.computeTrace.facts
-        case .clock: Options.clock.clock.facts
-        case .faults: run.faults.facts
-        }
-    }
-
-    /// The option's name on the command line, such as `error-feedback`.
-    public var rawValue: String { facts.name }
-
-    public init?(rawValue: String) {
-        guard let found = Self.allCases.first(where: { $0.rawValue == rawValue }) else { return nil }
-        self = found
-    }
-}
-
-extension Set<AlgorithmOption> {
-    /// The options that `RankWorker.computeGradient` and `RankWorker.descend` implement.
-    public static let steps: Self = [
-        .momentum, .nesterov, .weightDecay, .clipGradient, .warmUp, .batchSize, .partition, .computeTrace,
-    ]
 }

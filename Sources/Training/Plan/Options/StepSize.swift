@@ -1,7 +1,6 @@
 // Defines step-size schedules, which give gamma as a function of the update t and the epoch. Any thread may use these
 // plain values.
 
-internal import CommandOptions
 internal import Glibc
 public import Platform
 
@@ -43,7 +42,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
             throw InputError(
                 at: name,
                 found: (isLarge ? "values so small" : "values or a penalty so large")
-                    + " that \(Options.run.stepSize) auto, \(value), is \(isLarge ? "infinite" : "0") in single precision",
+                    + " that \(Setting.stepSize) auto, \(value), is \(isLarge ? "infinite" : "0") in single precision",
                 expected: "values that are scaled to about 1")
         }
         var copy = self
@@ -82,7 +81,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     public init(parsing text: String) throws(InputError) {
         func refuse() -> InputError {
             InputError(
-                at: "\(Options.run.stepSize)", found: "\"\(text)\"",
+                at: .stepSize, found: "\"\(text)\"",
                 expected:
                     "a positive number or auto, alone or followed by *D^epoch, /t, /(1+Kt), /sqrt(t) or /sqrt(1+Kt)")
         }

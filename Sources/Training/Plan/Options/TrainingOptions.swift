@@ -1,6 +1,5 @@
 // Defines the options of a training run. Any thread may use these plain values.
 
-public import CommandOptions
 public import Datasets
 internal import Measurement
 public import Messaging
@@ -42,8 +41,6 @@ public enum EvaluationTimes: String, CaseIterable, Sendable {
 /// All options of a run except its data and its placement.
 public struct TrainingOptions: Sendable {
     public var algorithm = Algorithm(Hogwild.self)
-    /// The options given on the command line. An algorithm that has options of its own reads them here.
-    public var given = GivenOptions()
     public var epochs = 5
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1
@@ -55,6 +52,10 @@ public struct TrainingOptions: Sendable {
     public var stepSize = StepSize(nil)
     /// The initial parameters, with the intercept of a linear model last; nil for the problem's own.
     public var startParameters: [Float]?
+    /// dsgd: gives each worker a random first model, at this distance from their mean; nil for equal models. Above 0.
+    public var startSpread: Double?
+    /// gd: whether to halve each step until the loss decreases enough.
+    public var searchesLine = false
     public var seed: UInt64 = 1
     /// Evaluations per epoch. With 0, only the initial and the final model are evaluated, and no rule stops the run by its loss.
     public var evaluationsPerEpoch = 1
@@ -119,7 +120,7 @@ public struct TrainingOptions: Sendable {
     package var files: [ProblemSummary.Rows]?
     /// Whether nothing but this run reads the rows. A process may then free the rows of other processes.
     package var isOnlyRun = false
-    /// See `FormerTrainers.swift`.
+    /// See the folder `Deprecated`.
     var former = FormerOptions()
 
     public init() {}
@@ -132,49 +133,61 @@ public struct TrainingOptions: Sendable {
         stepSize = algorithm.facts.stepSize
     }
 
-    /// Throws if a value is out of range, with the name of its option.
+    /// Reads `startSpread` from `equal` or `spread:R`.
+    package static func startSpread(parsing text: String) throws(InputError) -> Double? {
+        if text == "equal" { return nil }
+        guard text.hasPrefix("spread:"), let radius = Double(text.dropFirst(7)), radius > 0, radius <= 1e9 else {
+            throw InputError(
+                at: .start, found: "\"\(text)\"", expected: "equal, or spread:R with R above 0 and at most 1e9")
+        }
+        return radius
+    }
+
+    /// Throws if a value is out of range, with the name of its setting.
     public func check() throws(InputError) {
         func require(
-            _ condition: Bool, _ option: String, _ found: some CustomStringConvertible, _ expected: String
+            _ condition: Bool, _ setting: Setting, _ found: some CustomStringConvertible, _ expected: String
         ) throws(InputError) {
-            if !condition { throw InputError(at: option, found: "\(found)", expected: expected) }
+            if !condition { throw InputError(at: setting, found: "\(found)", expected: expected) }
         }
+        if let refusal = former.commandLine.refusal { throw refusal }
         // The total number of evaluations or of visited rows must fit an Int, too.
-        try require((1...1_000_000_000).contains(epochs), "\(Options.run.epochs)", epochs, "1 to 1000000000")
+        try require((1...1_000_000_000).contains(epochs), .epochs, epochs, "1 to 1000000000")
         try require(
-            (1...Int(Int32.max)).contains(batchSize), "\(Options.run.batchSize)", batchSize, "1 to \(Int32.max)")
+            (1...Int(Int32.max)).contains(batchSize), .batchSize, batchSize, "1 to \(Int32.max)")
         try require(
-            (0...1_000_000).contains(evaluationsPerEpoch), "\(Options.run.evaluationsPerEpoch)", evaluationsPerEpoch,
+            (0...1_000_000).contains(evaluationsPerEpoch), .evaluationsPerEpoch, evaluationsPerEpoch,
             "0 to 1000000")
         try require(
-            evaluationsPerEpoch > 0 || targetLoss == nil && patience == nil, "\(Options.run.evaluationsPerEpoch)",
-            "0 with \(Options.run.targetLoss) or \(Options.run.earlyStop)", "at least 1")
+            evaluationsPerEpoch > 0 || targetLoss == nil && patience == nil, .evaluationsPerEpoch,
+            "0 with \(Setting.targetLoss) or \(Setting.earlyStop)", "at least 1")
         precondition(epochsPerEvaluation >= 1, "epochsPerEvaluation is \(epochsPerEvaluation)")
-        try require(targetLoss?.isFinite ?? true, "\(Options.run.targetLoss)", targetLoss ?? 0, "a number")
+        try require(targetLoss?.isFinite ?? true, .targetLoss, targetLoss ?? 0, "a number")
         try require(
-            maxSeconds.map { $0 > 0 && $0.isFinite } ?? true, "\(Options.run.maxSeconds)", maxSeconds ?? 0,
+            maxSeconds.map { $0 > 0 && $0.isFinite } ?? true, .maxSeconds, maxSeconds ?? 0,
             "a positive number")
-        try require((patience ?? 1) >= 1, "\(Options.run.earlyStop)", patience ?? 1, "at least 1")
+        try require((patience ?? 1) >= 1, .earlyStop, patience ?? 1, "at least 1")
         if case .sampled(let every?) = staleness {
-            try require((1...1_000_000_000).contains(every), "\(Options.run.stalenessEvery)", every, "1 to 1000000000")
+            try require((1...1_000_000_000).contains(every), .stalenessEvery, every, "1 to 1000000000")
         }
         let own = stepRule
-        try require((0..<1).contains(own.momentum), "\(Options.run.momentum)", own.momentum, "at least 0 and below 1")
-        try require(!own.usesAdam || own.momentum == 0, "\(Options.run.momentum)", own.momentum, "0 with adam")
+        try require((0..<1).contains(own.momentum), .momentum, own.momentum, "at least 0 and below 1")
+        try require(!own.usesAdam || own.momentum == 0, .momentum, own.momentum, "0 with adam")
         let decay = own.weightDecay
         try require(
-            decay >= 0 && Float(decay).isFinite, "\(Options.run.weightDecay)", decay, "at least 0, finite as a float")
+            decay >= 0 && Float(decay).isFinite, .weightDecay, decay, "at least 0, finite as a float")
         try require(
-            own.clipNorm.map { $0 > 0 && $0.isFinite } ?? true, "\(Options.run.clipGradient)", own.clipNorm ?? 0,
+            own.clipNorm.map { $0 > 0 && $0.isFinite } ?? true, .clipGradient, own.clipNorm ?? 0,
             "above 0")
         let warmUp = own.warmUpEpochs
-        try require(warmUp >= 0 && warmUp.isFinite, "\(Options.run.warmUp)", warmUp, "at least 0 epochs")
+        try require(warmUp >= 0 && warmUp.isFinite, .warmUp, warmUp, "at least 0 epochs")
+        try require(startSpread.map { $0 > 0 && $0 <= 1e9 } ?? true, .start, startSpread ?? 0, "above 0, at most 1e9")
         try clock.checkTimes()
         let facts = algorithm.facts
         if !faults.isNone && !facts.options.contains(.faults) {
             let others = Algorithm.builtIn.map { $0.facts }.filter { $0.options.contains(.faults) }
             throw InputError(
-                at: "\(Options.run.faults)", found: "\(faults) with \(algorithm.name), \(facts.underFaults)",
+                at: .faults, found: "\(faults) with \(algorithm.name), \(facts.underFaults)",
                 expected: others.map(\.name).joined(separator: ", "))
         }
     }

@@ -1,6 +1,5 @@
 // Chooses the rows of each minibatch for a worker of data-parallel SGD. Only one thread at a time may use a sampler.
 
-internal import CommandOptions
 public import Datasets
 internal import Kernels
 public import Platform
@@ -40,7 +39,7 @@ public final class RowSampler: @unchecked Sendable {
             throw InputError(
                 at: name, found: "\(rowCount) rows, of which worker \(rank) of \(workers) gets none",
                 expected: order.rowsPerBlock > 1
-                    ? "\(workers * order.rowsPerBlock) rows or more, fewer workers, or \(Options.run.order) shuffled"
+                    ? "\(workers * order.rowsPerBlock) rows or more, fewer workers, or \(Setting.order) shuffled"
                     : "\(workers) rows or more, or fewer workers")
         }
         own = nil

@@ -1,4 +1,3 @@
-import CommandOptions
 import Graphs
 import Measurement
 import Messaging
@@ -48,8 +47,7 @@ import Testing
     }
 
     @Test func `spread models have the mean and the distance that were asked for, and dsgd forgets them`() throws {
-        let given = try GivenOptions(["start": "spread:3"], for: .train)
-        let (spread, models) = try run("dsgd", workers: 5, steps: 80) { $0.given = given }
+        let (spread, models) = try run("dsgd", workers: 5, steps: 80) { $0.startSpread = 3 }
         let (equal, expected) = try run("dsgd", workers: 5, steps: 80)
         let (first, plain) = (spread.record.points[0], equal.record.points[0])
         #expect(abs(first.consensusDistance! - 9) < 1e-4 && plain.consensusDistance == 0)

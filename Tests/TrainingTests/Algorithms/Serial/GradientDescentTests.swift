@@ -1,4 +1,3 @@
-import CommandOptions
 import Measurement
 import Objectives
 import Testing
@@ -19,15 +18,14 @@ import Testing
 
     @Test func `a line search halves steps until the loss falls enough`() throws {
         let rows = try classificationRows(200)
-        func losses(_ texts: [String: String]) throws -> [Double] {
-            let given = try GivenOptions(texts, for: .train)
-            return try train(rows) {
-                ($0.algorithm, $0.epochs, $0.stepSize, $0.given) = (.gd, 8, StepSize(1_000), given)
+        func losses(searches: Bool) throws -> [Double] {
+            try train(rows) {
+                ($0.algorithm, $0.epochs, $0.stepSize, $0.searchesLine) = (.gd, 8, StepSize(1_000), searches)
             }.record.points.map(\.loss)
         }
-        let found = try losses([Options.run.lineSearch.facts.name: ""])
+        let found = try losses(searches: true)
         #expect(found.count == 9 && zip(found, found.dropFirst()).allSatisfy { $1 < $0 }, "\(found)")
         // Without a line search, such a long step increases the loss.
-        #expect(try losses([:])[1] > found[0])
+        #expect(try losses(searches: false)[1] > found[0])
     }
 }

@@ -1,4 +1,3 @@
-import CommandOptions
 import Datasets
 import Foundation
 import Kernels
@@ -32,7 +31,7 @@ import Testing
 
     private func aggregate(_ rule: String, _ rows: Models, previous: [Double]? = nil) throws -> [Float] {
         let own = try vectors([previous ?? rows[0], rows[0]])
-        try AggregationRule(parsing: rule, workers: rows.count, liars: 2)
+        _ = try AggregationRule(parsing: rule).make(workers: rows.count, liars: 2)
             .apply(to: vectors(rows), updating: own[0], scratch: own[1])
         return own[0].elements
     }
@@ -88,7 +87,7 @@ import Testing
         let g = sample(11)
         func forged(_ attack: String, _ rows: Models, step: UInt64 = 0) throws -> [[Float]] {
             let own = try vectors(rows)
-            try ByzantineAttack(parsing: attack, workers: 11).forge(own, step: step, seed: 1)
+            try ByzantineAttack(parsing: attack).forge(own, step: step, seed: 1)
             #expect(own[..<9].map { $0.elements.map(Double.init) } == Array(rows[..<9]))
             return own[9...].map(\.elements)
         }
@@ -120,9 +119,9 @@ import Testing
             let sent = Array(g[..<3]) + g[3...].map { $0.map { -3 * $0 } }
             x = sum(x, -Self.gamma, Models(repeating: median(sent), count: 5))
         }
-        let given = try GivenOptions(["byzantine": "2:sign-flip:3", "aggregate": "median"], for: .train)
+        let attack = try ByzantineAttack(parsing: "2:sign-flip:3")
         let (result, models) = try run(algorithm, workers: 5, steps: 12) {
-            $0.given = given
+            ($0.exchange.attack, $0.exchange.aggregate) = (attack, .median)
             $0.clock = clockOptions(clock)
         }
         expect(models.dropLast(), x, algorithm)  // the last rank is the server
@@ -154,9 +153,9 @@ import Testing
         for (honest, wrong) in pairs {
             /// The gradients that the server receives in a run of one step.
             func received(_ problem: any MinibatchProblem, _ attack: String) throws -> [[Float]] {
-                let given = try GivenOptions(["byzantine": attack], for: .train)
+                let attack = try ByzantineAttack(parsing: attack)
                 let training = try dataParallelRun(problem, .gradientAggregation, workers: 3) {
-                    ($0.given, $0.batchSize, $0.exchange.collective) = (given, 4, nil)
+                    ($0.exchange.attack, $0.batchSize, $0.exchange.collective) = (attack, 4, nil)
                 }
                 _ = try training.run()
                 return training.ranks[3].buffers[..<3].map(\.elements)
@@ -174,7 +173,7 @@ import Testing
         ("krum", 2, 0, false), ("mean", 4, 3, true),
     ])
     func `a rule refuses N and f for which it promises nothing`(rule: String, workers: Int, liars: Int, holds: Bool) {
-        #expect(((try? AggregationRule(parsing: rule, workers: workers, liars: liars)) != nil) == holds)
+        #expect(((try? AggregationRule(parsing: rule).make(workers: workers, liars: liars)) != nil) == holds)
     }
 
     @Test func `any text is refused or gives finite numbers`() throws {
@@ -187,12 +186,13 @@ import Testing
         for _ in 0..<3_000 {
             let text = (0...stream.next(upperBound: 3)).map { _ in words.randomElement(using: &stream)! }.joined(
                 separator: ":")
-            let attack = try? ByzantineAttack(parsing: text, workers: 7)
-            let rule = try? AggregationRule(parsing: text, workers: 7, liars: 0)
+            let attack = (try? ByzantineAttack(parsing: text)).flatMap { (try? $0.check(workers: 7)) == nil ? nil : $0 }
+            let rule = try? AggregationRule(parsing: text).make(workers: 7, liars: 0)
             if attack == nil && rule == nil { continue }
             let own = try vectors(sample(9))
             attack?.forge(Array(own[..<7]), step: 0, seed: 1)
-            (rule ?? .mean).apply(to: Array(own[..<7]), updating: own[7], scratch: own[8])
+            _ = try (rule ?? AggregationRule.mean.make(workers: 7, liars: 0)).apply(
+                to: Array(own[..<7]), updating: own[7], scratch: own[8])
             #expect(own[7].sumOfSquares.isFinite, "\(text)")
             accepted += 1
         }
@@ -215,9 +215,8 @@ import Testing
     }
 
     @Test func `a record says in how many steps the aggregate had not converged`() throws {
-        let given = try GivenOptions(["aggregate": "geometric-median"], for: .train)
         let training = try dataParallelRun(TargetProblem(rows: 30, width: 2), .gradientAggregation, workers: 3) {
-            ($0.given, $0.exchange.collective) = (given, nil)
+            ($0.exchange.aggregate, $0.exchange.collective) = (.geometricMedian, nil)
         }
         training.ranks[3].unconvergedSteps = 2
         #expect(try training.run().record.exchange?.note?.hasSuffix("had not converged in 2 of 5 steps") == true)

@@ -1,6 +1,5 @@
 // cyclades: parallel SGD with the result of serial SGD, in batches without conflicts between workers (Pan et al. 2016). Every worker runs its loop.
 
-internal import CommandOptions
 internal import Datasets
 internal import Kernels
 public import Measurement
@@ -24,7 +23,7 @@ public struct Cyclades: SharedAlgorithm {
         try run.requireSharedMemory(for: Self.facts, isLinear: true)
         if let variant = run.options.orderVariant {
             throw InputError(
-                at: "\(Options.run.order)", found: "\(variant.rawValue) for cyclades",
+                at: .order, found: "\(variant.rawValue) for cyclades",
                 expected: "another order, because cyclades repeats the order of its first epoch")
         }
     }
@@ -186,7 +185,7 @@ extension RunRecord.Batches {
         if workers == 1 && team > 1 {
             text =
                 intercept
-                ? "one worker processed all rows, because all rows share the intercept (\("\(Options.model.noIntercept)") removes it)"
+                ? "one worker processed all rows, because all rows share the intercept (\(Setting.noIntercept.description) removes it)"
                 : """
                 one worker processed all rows, because one group of rows that share features has \
                 \(.share(heaviestComponent)) of the work in a batch

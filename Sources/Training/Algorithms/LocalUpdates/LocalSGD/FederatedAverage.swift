@@ -2,7 +2,6 @@
 // rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 internal import Kernels
 internal import Messaging
 internal import Platform
@@ -23,13 +22,13 @@ struct FederatedAverage: Sendable {
         if share == 1 && run.options.faults.isNone { return nil }
         if let other = run.options.exchange.collective, other != AllReduceAlgorithm.parameterServer.rawValue {
             throw InputError(
-                at: "\(Options.exchange.collective)",
-                found: "\(other) with \(share < 1 ? "participants" : "\(Options.run.faults)")",
+                at: .collective,
+                found: "\(other) with \(share < 1 ? "participants" : "\(Setting.faults)")",
                 expected: "parameter-server, which can average without some workers")
         }
         if let (a, b) = run.options.faults.cutLinks.first {
             throw InputError(
-                at: "\(Options.run.faults)", found: "a cut of the link \(a)-\(b)",
+                at: .faults, found: "a cut of the link \(a)-\(b)",
                 expected: "loss, stop or trace, because workers have links to the server only")
         }
         participants = max(1, Int((share * Double(run.workers)).rounded()))

@@ -1,7 +1,6 @@
 // local-sgd: workers make H steps alone, then average their models (section 6.4). The thread of each rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 public import Measurement
 public import Messaging
 public import Platform
@@ -36,7 +35,7 @@ public struct LocalSGD: MessageAlgorithm {
         isAdaptive = settings.word("period", "adaptive")
         // Workers that miss a mean would choose different periods.
         if isAdaptive && !run.options.faults.isNone {
-            throw InputError(at: "\(Options.run.faults)", "cannot be combined with local-sgd:period=adaptive")
+            throw InputError(at: .faults, "cannot be combined with local-sgd:period=adaptive")
         }
         let period = try settings.integer(
             isAdaptive ? "first" : "period", default: isAdaptive ? 32 : 8, in: 1...1_000_000)

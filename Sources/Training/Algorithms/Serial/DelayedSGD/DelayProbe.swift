@@ -1,7 +1,6 @@
 // Measures both sides of Lemma 4.2.1 in a run of delayed-sgd. The rank's thread keeps models during the run, and the
 // coordinator computes full gradients at them afterwards.
 
-internal import CommandOptions
 internal import Kernels
 internal import Measurement
 internal import Messaging
@@ -44,7 +43,7 @@ final class DelayProbe: @unchecked Sendable {
                 needed.formUnion([s, read(s)])
                 guard needed.count <= Self.mostModels else {
                     throw InputError(
-                        at: "\(Options.run.algorithm)",
+                        at: .algorithm,
                         found: "probes that need more than \(Self.mostModels) past models",
                         expected: "fewer probes or shorter delays")
                 }

@@ -1,7 +1,6 @@
 // Trains a linear model with variance-reduced steps, without a lock. The coordinator plans stretches of steps, and all
 // workers make them.
 
-internal import CommandOptions
 internal import Kernels
 internal import Measurement
 internal import Platform
@@ -59,7 +58,7 @@ final class LazyTrainer: SharedTrainer, @unchecked Sendable {
         let gamma = Double(run.stepSize.during(epoch: 0).value(0))
         guard gamma * rows.l2 < 1 else {
             throw InputError(
-                at: "\(Options.run.stepSize)", found: "\(run.stepSize) with \(Options.model.l2) \(rows.l2)",
+                at: .stepSize, found: "\(run.stepSize) with \(Setting.l2) \(rows.l2)",
                 expected: "a step size below 1 / l2")
         }
         self.run = run

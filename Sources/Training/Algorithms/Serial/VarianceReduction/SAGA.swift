@@ -2,7 +2,6 @@
 // or the thread of each rank runs it.
 
 internal import Collectives
-internal import CommandOptions
 internal import Datasets
 public import Messaging
 public import Platform
@@ -24,7 +23,7 @@ public struct SAGA: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, Sta
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         common = try VarianceReduction(run)
-        rows = try LinearRows.of(run.problem, for: Self.facts.name, at: "\(Options.run.algorithm)")
+        rows = try LinearRows.of(run.problem, for: Self.facts.name, at: "\(Setting.algorithm)")
     }
 
     func automaticStepSize() throws(InputError) -> Double? { try common.automaticStepSize() }

@@ -1,6 +1,7 @@
 // Finds the point with the smallest sum of distances to some vectors. The server's thread uses it.
 
 internal import Messaging
+internal import Platform
 
 /// Weiszfeld's iteration, with the step of Vardi and Zhang (2000) for a point that is one of the vectors. It computes in
 /// double precision, because float32 cannot resolve the last steps.
@@ -67,5 +68,21 @@ struct GeometricMedian {
         pull.length = pull.sum.reduce(0) { $0 + $1 * $1 }.squareRoot()
         pull.excess = pull.length - equal
         return pull
+    }
+}
+
+/// The rule `geometric-median` (Pillutla et al. 2022).
+struct GeometricMedianRule: RobustRule {
+    static let name = "geometric-median"
+
+    init(_ request: RuleRequest) throws(InputError) {
+        try request.requireNoNumber()
+        try request.requireHonestMajority()
+    }
+
+    func apply(to vectors: [Vector], updating result: Vector, scratch: Vector) -> Bool {
+        // Liars could move the mean arbitrarily far from the result, but not the median of each coordinate.
+        result.takeMedian(of: vectors)
+        return GeometricMedian(vectors: vectors).improve(result)
     }
 }

@@ -1,0 +1,58 @@
+// The settings of a run as a command line, as earlier versions took them. Programs written against those use it.
+
+public import CommandOptions
+public import Datasets
+public import Platform
+
+extension TrainingOptions {
+    /// Setting this overwrites the settings that had no property of their own: `exchange.aggregate`, `exchange.attack`,
+    /// `exchange.layerwise`, `startSpread`, `searchesLine`, `clock.fetchSeconds` and `clock.updateSeconds`. `check`
+    /// throws if one of their texts is invalid.
+    @available(*, deprecated, message: "Set the properties, such as exchange.aggregate.")
+    public var given: GivenOptions {
+        get { former.commandLine.given }
+        set {
+            former.commandLine = FormerCommandLine(given: newValue)
+            exchange.layerwise = newValue.overlap != nil ? .overlapping : newValue.layerwise.map { _ in .afterGradient }
+            searchesLine = newValue.lineSearch != nil
+            (clock.fetchSeconds, clock.updateSeconds) = (newValue.fetchTime ?? 0, newValue.updateTime ?? 0)
+            do throws(InputError) {
+                exchange.attack = try newValue.byzantine.map(ByzantineAttack.init(parsing:))
+                exchange.aggregate = try newValue.aggregate.map(AggregationRule.init(parsing:))
+                startSpread = try newValue.start.flatMap(TrainingOptions.startSpread(parsing:))
+            } catch { former.commandLine.refusal = error }
+        }
+    }
+}
+
+/// The value of `TrainingOptions.given`.
+struct FormerCommandLine: Sendable {
+    var given = GivenOptions()
+    /// Why one of its texts is invalid.
+    var refusal: InputError?
+}
+
+extension AlgorithmFacts {
+    @available(*, deprecated, renamed: "ownSettings") public var ownOptions: [OptionFacts] {
+        Options.all.map(\.facts).filter { ownSettings.contains($0.setting) }
+    }
+
+    @available(*, deprecated, message: "Use ownSettings.") @_disfavoredOverload
+    public init(
+        name: String, summary: String, section: String, theorem: RateTheorem? = nil, settings: [SettingFacts] = [],
+        options: Set<AlgorithmOption> = [], ownOptions: [OptionFacts] = [], evaluates: EvaluatedParameters = .rank0,
+        isSerial: Bool = false, isRacing: Bool = false, automaticStep: AutomaticStep = .forGradients,
+        batchSize: Int = 64, order: RowOrder = .shuffled, stepSize: StepSize = StepSize(nil),
+        underFaults: String = "whose workers would wait indefinitely for lost messages"
+    ) {
+        self.init(
+            name: name, summary: summary, section: section, theorem: theorem, settings: settings, options: options,
+            ownSettings: Set(ownOptions.map(\.setting)), evaluates: evaluates, isSerial: isSerial, isRacing: isRacing,
+            automaticStep: automaticStep, batchSize: batchSize, order: order, stepSize: stepSize,
+            underFaults: underFaults)
+    }
+}
+
+extension AlgorithmOption {
+    @available(*, deprecated, renamed: "setting") public var facts: OptionFacts { Options.named(setting.name)! }
+}

@@ -1,0 +1,18 @@
+// The rule `mean`. The server's thread applies it.
+
+internal import Messaging
+internal import Platform
+
+/// The mean of all vectors. It promises nothing against liars, and is always accepted for comparison.
+struct ArithmeticMean: RobustRule {
+    static let name = "mean"
+
+    init(_ request: RuleRequest) throws(InputError) { try request.requireNoNumber() }
+
+    func apply(to vectors: [Vector], updating result: Vector, scratch: Vector) -> Bool {
+        result.fill(with: 0)
+        for vector in vectors { result.add(times: vector) }
+        result.scale(by: 1 / Float(vectors.count))
+        return true
+    }
+}

@@ -1,0 +1,26 @@
+// The rule `krum` (Blanchard et al. 2017). The server's thread applies it.
+
+internal import Messaging
+internal import Platform
+
+/// The vector with the smallest sum of squared distances to its N - f - 2 nearest others.
+struct Krum: RobustRule {
+    static let name = "krum"
+    private let f: Int
+
+    init(_ request: RuleRequest) throws(InputError) { f = try request.tolerated(spare: 2) }
+
+    func apply(to vectors: [Vector], updating result: Vector, scratch: Vector) -> Bool {
+        var squares = [[Double]](repeating: [], count: vectors.count)
+        for i in vectors.indices {
+            for j in 0..<i {
+                let length = vectors[i].distance(from: vectors[j], scratch: scratch)
+                squares[i].append(length * length)
+                squares[j].append(length * length)
+            }
+        }
+        let scores = squares.map { $0.sorted().prefix(vectors.count - f - 2).reduce(0, +) }
+        result.copy(from: vectors[scores.indices.min { scores[$0] < scores[$1] }!])
+        return true
+    }
+}

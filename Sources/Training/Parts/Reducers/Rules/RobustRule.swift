@@ -1,0 +1,57 @@
+// Defines the interface of the rules that `AggregationRule` lists. The server's thread applies them.
+
+internal import Messaging
+internal import Platform
+
+/// A way to combine N vectors, of which some may be wrong.
+protocol RobustRule: Sendable {
+    static var name: String { get }
+
+    /// Throws if the rule promises nothing for these workers and liars.
+    init(_ request: RuleRequest) throws(InputError)
+
+    /// Replaces `result` by the aggregate of `vectors`. It holds the previous aggregate, or zeros at first. Returns
+    /// false if the rule's iteration has not converged.
+    func apply(to vectors: [Vector], updating result: Vector, scratch: Vector) -> Bool
+}
+
+/// A rule as the user wrote it, and the run for which it is meant.
+struct RuleRequest {
+    let text: String
+    let workers: Int
+    let liars: Int
+
+    private var name: Substring { text.prefix { $0 != ":" } }
+    /// The text after the colon; nil without one.
+    var number: Substring? { text.firstIndex(of: ":").map { text[$0...].dropFirst() } }
+
+    func refusal(_ expected: String) -> InputError {
+        InputError(at: .aggregate, found: "\"\(text)\" with \(liars) of \(workers) workers lying", expected: expected)
+    }
+
+    func requireNoNumber() throws(InputError) { if number != nil { throw refusal("\(name) without a number") } }
+
+    func requireHonestMajority() throws(InputError) {
+        if 2 * liars >= workers { throw refusal("more honest workers than liars") }
+    }
+
+    /// The number f of liars to tolerate, by default as many as there are. Throws unless N > 2 f + `spare`.
+    func tolerated(spare: Int) throws(InputError) -> Int {
+        guard let f = number.map({ Int($0) }) ?? liars, f >= liars else {
+            throw refusal("\(name):F, where F is a whole number and at least the number of liars")
+        }
+        guard f < workers, workers > 2 * f + spare else {
+            throw refusal("more than 2 F\(spare == 0 ? "" : " + \(spare)") workers, where F is \(f)")
+        }
+        return f
+    }
+}
+
+extension Vector {
+    /// The Euclidean distance from `other`. Overwrites `scratch`.
+    func distance(from other: Vector, scratch: Vector) -> Double {
+        scratch.copy(from: self)
+        scratch.add(-1, times: other)
+        return scratch.sumOfSquares.squareRoot()
+    }
+}

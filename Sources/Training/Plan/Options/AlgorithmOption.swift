@@ -1,0 +1,64 @@
+// Lists the settings that many algorithms support, but not all. Any thread may use these plain values.
+
+public import Platform
+
+/// Settings of a run that only some algorithms support.
+public enum AlgorithmOption: Sendable, CaseIterable {
+    case collective, codec, errorFeedback, allowBias, denseMessages
+    case momentum, nesterov, weightDecay, clipGradient, warmUp
+    case batchSize
+    /// Each worker has its own rows, which `--partition` selects.
+    case partition
+    /// How often staleness is sampled.
+    case stalenessEvery
+    /// Gradients can be older than the model, and the run records by how much.
+    case stalenessOut
+    case updateLog
+    /// The order of updates can be recorded and replayed.
+    case recordOrder
+    case computeTrace
+    /// The clock, and all options that belong to it.
+    case clock
+    /// The algorithm continues when messages are lost or workers stop: see `AlgorithmFacts.underFaults`.
+    case faults
+
+    /// The setting that this stands for.
+    public var setting: Setting {
+        switch self {
+        case .collective: .collective
+        case .codec: .codec
+        case .errorFeedback: .errorFeedback
+        case .allowBias: .allowBias
+        case .denseMessages: .denseMessages
+        case .momentum: .momentum
+        case .nesterov: .nesterov
+        case .weightDecay: .weightDecay
+        case .clipGradient: .clipGradient
+        case .warmUp: .warmUp
+        case .batchSize: .batchSize
+        case .partition: .partition
+        case .stalenessEvery: .stalenessEvery
+        case .stalenessOut: .stalenessOut
+        case .updateLog: .updateLog
+        case .recordOrder: .recordOrder
+        case .computeTrace: .computeTrace
+        case .clock: .clock
+        case .faults: .faults
+        }
+    }
+
+    /// The setting's name, such as `error-feedback`.
+    public var rawValue: String { setting.name }
+
+    public init?(rawValue: String) {
+        guard let found = Self.allCases.first(where: { $0.rawValue == rawValue }) else { return nil }
+        self = found
+    }
+}
+
+extension Set<AlgorithmOption> {
+    /// The options that `RankWorker.computeGradient` and `RankWorker.descend` implement.
+    public static let steps: Self = [
+        .momentum, .nesterov, .weightDecay, .clipGradient, .warmUp, .batchSize, .partition, .computeTrace,
+    ]
+}

@@ -1,0 +1,117 @@
+// Defines the options of the clock of a run. Any thread may use these plain values.
+
+public import Collectives
+public import Messaging
+public import Platform
+internal import SwitchModel
+
+/// The clock of a run, and the times that a modelled clock charges.
+public struct ClockOptions: Sendable {
+    public var kind: FabricClock = .native
+    /// Seconds that a worker takes for one minibatch on a modelled clock; nil to measure them on this machine before the run.
+    public var computeSeconds: Double?
+    /// Whether `computeSeconds` was measured by an earlier run.
+    public var computeWasMeasured = false
+    public var straggler: Straggler = .none
+    /// The time that coding takes on a modelled clock.
+    public var codecTime: CodecTime = .none
+    /// The seconds that a modelled clock charges for fetching the model and a minibatch (Figures 2.1 to 2.3).
+    public var fetchSeconds = 0.0
+    /// The seconds that it charges for updating all parameters.
+    public var updateSeconds = 0.0
+    /// The clock charges messages and their coding as if the model had this many parameters; nil for the actual number.
+    public private(set) var pricedParameters: Int?
+    /// The factor on the time that a byte takes on the network; `price` changes it.
+    private(set) var messageScale = 1.0
+    /// The processes among which the ranks are divided; nil for this process alone. `kind` must then be native.
+    package var processes: RankLayout?
+
+    /// Whether ranks share no memory: on a modelled clock, and across processes.
+    var sendsMessages: Bool { kind.isModel || processes != nil }
+    /// Whether this process evaluates the model. Of several processes, only process 0 does.
+    var evaluatesHere: Bool { processes?.group.isLeader ?? true }
+    /// The value of `--clock`.
+    var name: String { processes == nil ? kind.name : "mpi" }
+
+    public init() {}
+
+    /// Makes the clock charge messages and their coding as if the model had `priced` floats instead of `parameters`.
+    /// The time for message headers is scaled, too.
+    ///
+    /// Can be called once, and only with a modelled clock.
+    public mutating func price(_ parameters: Int, as priced: Int) throws(InputError) {
+        guard let cost = kind.cost, pricedParameters == nil, (1...1_000_000_000_000).contains(priced) else {
+            throw InputError(
+                at: .asParameters, found: "\(priced) with \(Setting.clock) \(kind.name)",
+                expected: "1 to 1e12, with \(Setting.clock) virtual or wall")
+        }
+        messageScale = Double(priced) / Double(parameters)
+        pricedParameters = priced
+        let scaled = try cost.scalingTransfers(by: messageScale)
+        kind = kind.isVirtual ? .virtual(scaled) : .wall(scaled)
+        if case .perMegabyte(let seconds) = codecTime { codecTime = .perMegabyte(seconds: seconds * messageScale) }
+    }
+
+    /// The longest allowed time of a computation or a latency, and of transferring or coding a megabyte. With longer
+    /// times, sums would lose precision.
+    public static let longestSeconds = 1e9
+
+    /// Throws if a time is longer than `longestSeconds`.
+    func checkTimes() throws(InputError) {
+        let cost = kind.cost?.slowest
+        let coding: Double = if case .perMegabyte(let seconds) = codecTime { seconds } else { 0 }
+        let times: [(Setting, Double)] = [
+            (.compute, computeSeconds ?? 0), (.latency, cost?.latencySeconds ?? 0),
+            (.transferPerMb, cost?.secondsPerMegabyte ?? 0), (.codecTime, coding), (.fetchTime, fetchSeconds),
+            (.updateTime, updateSeconds),
+        ]
+        for (setting, seconds) in times where !(0...Self.longestSeconds).contains(seconds) {
+            throw InputError(at: setting, found: "\(seconds)", expected: "seconds, 0 to 1e9")
+        }
+    }
+
+    private static let longestWaitSeconds = 3_600.0
+
+    /// Throws if an iteration of N workers would take more than an hour on the wall clock on average, which is surely a
+    /// mistake. Messages of varying length only count with their latency, and exchanges without a pattern do not count.
+    ///
+    /// Workers compute at the same time, but if there are fewer `ranks`, each of them computes for several workers.
+    func checkWait(_ shape: ExchangeShape, workers: Int, ranks: Int) throws(InputError) {
+        guard case .wall(let network) = kind else { return }
+        let cost = network.slowest
+        let turns = Double((workers + min(ranks, workers) - 1) / min(ranks, workers))
+        let compute = (straggler.isTrace ? 1 : computeSeconds ?? 0) * straggler.meanFactor * turns
+        let exchange =
+            workers == 1
+            ? 0
+            : (shape.pattern?.closedForm(
+                workers: workers, megabytes: shape.varies ? 0 : Double(shape.bytes) / 1e6, over: cost
+            ).seconds ?? 0) / Double(shape.period)
+        let (place, seconds, what) =
+            exchange > compute
+            ? (
+                network.links?.name
+                    ?? "\(cost.latencySeconds > 0 ? Setting.latency : Setting.bandwidth)",
+                exchange, "messages"
+            )
+            : (
+                straggler.meanFactor > 1 || straggler.isTrace
+                    ? "\(Setting.straggler)" : "\(Setting.compute)", compute, "computation"
+            )
+        guard seconds > Self.longestWaitSeconds else { return }
+        throw InputError(
+            at: place, found: "\(seconds) seconds of \(what) per iteration on the wall clock, for \(workers) workers",
+            expected: "at most an hour in all, or \(Setting.clock) virtual")
+    }
+}
+
+extension FabricClock {
+    /// `native`, `wall` or `virtual`.
+    var name: String {
+        switch self {
+        case .native: "native"
+        case .wall: "wall"
+        case .virtual: "virtual"
+        }
+    }
+}

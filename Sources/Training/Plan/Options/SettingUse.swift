@@ -1,0 +1,54 @@
+// Says which algorithm can use which setting. Any thread may use this table.
+
+public import Platform
+
+/// A setting that only some algorithms can use. A run ignores it for the others, so a front end should refuse it.
+package struct SettingUse: Sendable {
+    package let setting: Setting
+    /// An algorithm with one of these options can use the setting. So can an algorithm that has it in `ownSettings`.
+    private let options: Set<AlgorithmOption>
+    /// Whether all compared algorithms must be able to use the setting. Otherwise one of them is enough.
+    package let isForAll: Bool
+
+    private init(_ setting: Setting, with options: Set<AlgorithmOption> = [], isForAll: Bool) {
+        (self.setting, self.options, self.isForAll) = (setting, options, isForAll)
+    }
+
+    package static let all: [SettingUse] = {
+        let forSome: Set<AlgorithmOption> = [
+            .collective, .codec, .errorFeedback, .allowBias, .denseMessages, .batchSize, .stalenessEvery,
+        ]
+        return AlgorithmOption.allCases.map { SettingUse($0.setting, with: [$0], isForAll: !forSome.contains($0)) } + [
+            // Algorithms with Nesterov momentum leave their steps to the worker's optimizer.
+            SettingUse(.optimizer, with: [.nesterov], isForAll: true),
+            SettingUse(.replay, with: [.recordOrder], isForAll: true),
+            SettingUse(.measureCost, with: [.stalenessEvery], isForAll: false),
+            SettingUse(.codecTime, with: [.codec, .denseMessages], isForAll: false),
+            // A comparison would be unfair if only some algorithms paid for these stages, had liars or started apart.
+            SettingUse(.fetchTime, isForAll: true),
+            SettingUse(.updateTime, isForAll: true),
+            SettingUse(.byzantine, isForAll: true),
+            SettingUse(.start, isForAll: true),
+            SettingUse(.lineSearch, isForAll: false),
+            SettingUse(.aggregate, isForAll: false),
+            SettingUse(.overlap, isForAll: false),
+            SettingUse(.layerwise, isForAll: false),
+        ]
+    }()
+
+    package func suits(_ facts: AlgorithmFacts) -> Bool {
+        !facts.options.isDisjoint(with: options) || facts.ownSettings.contains(setting)
+    }
+
+    /// Whether a comparison of `algorithms` can use the setting.
+    package func suits(_ algorithms: [Algorithm]) -> Bool {
+        isForAll ? algorithms.allSatisfy { suits($0.facts) } : algorithms.contains { suits($0.facts) }
+    }
+}
+
+extension AlgorithmFacts {
+    /// Whether the algorithm can use `setting`. True for the settings of every run, such as the step size.
+    public func canUse(_ setting: Setting) -> Bool {
+        SettingUse.all.first { $0.setting == setting }?.suits(self) ?? true
+    }
+}
