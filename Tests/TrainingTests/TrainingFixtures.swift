@@ -65,7 +65,7 @@ struct LinearRun {
     let options: TrainingOptions
 
     /// The state that workers on shared parameters have in common.
-    var engine: Engine { (run.runner as! SharedRunner).trainer as! Engine }
+    var engine: InPlaceWorkers { (run.runner as! InPlaceRunner).trainer as! InPlaceWorkers }
 
     func train() throws -> LinearResult {
         let result = try run.run()

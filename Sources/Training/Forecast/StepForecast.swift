@@ -49,7 +49,7 @@ extension TrainingRun {
         let plan = try RunPlan.checked(problem, workers: workers, options)
         let made = try options.algorithm.make(for: plan)
         var forecast = StepForecast()
-        guard plan.inSharedMemory(made) == nil, let algorithm = made as? any MessageAlgorithm else { return forecast }
+        guard case .byMessages(let algorithm) = plan.meeting(of: made) else { return forecast }
         forecast.gradients =
             options.algorithm.facts.evaluates.countsUpdates ? algorithm.gradientsPerUpdate : plan.workers
         forecast.servers = max(0, algorithm.ranks(workers: plan.workers) - plan.workers)

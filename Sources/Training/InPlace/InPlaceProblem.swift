@@ -37,5 +37,5 @@ extension InPlaceProblem {
     var canStepInPlace: Bool { true }
     var automaticInPlaceStepSize: Double { automaticRowStepSize }
     var hasSparseSteps: Bool { true }
-    func largestCurvature() throws(InputError) -> Double? { try LinearRows(self)?.largestCurvature() }
+    func largestCurvature() throws(InputError) -> Double? { try capabilities.linearRows?.largestCurvature() }
 }

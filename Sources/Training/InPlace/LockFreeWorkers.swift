@@ -17,7 +17,7 @@ final class LockFreeWorkers: Sendable {
     private let recorders: [StalenessRecorder]
     private let records: Bool
 
-    init(_ run: SharedRun) throws(InputError) {
+    init(_ run: InPlaceSetup) throws(InputError) {
         team = run.team
         records = run.team.count > 1 && run.plan.options.staleness != .off
         try MemoryCount.add(StalenessRecorder.memoryBytes, times: run.team.count)

@@ -2,7 +2,6 @@
 // problem's steps.
 
 internal import Measurement
-internal import Messaging
 internal import Platform
 
 /// An algorithm on one model in shared memory.
@@ -17,7 +16,7 @@ protocol SharedAlgorithm: TrainingAlgorithm {
     /// Whether a trial may choose the number of workers, because more of them can be slower. Default: false.
     var triesWorkerCounts: Bool { get }
     /// Creates the trainer for the model of `run`.
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer
 }
 
 extension SharedAlgorithm {
@@ -68,7 +67,7 @@ protocol InPlaceAlgorithm: SharedAlgorithm {
 extension InPlaceAlgorithm {
     var spreadsPenalty: Bool { true }
 
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try Engine(self, run) }
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try InPlaceWorkers(self, run) }
 
     // The compiler specialises a loop only where the types of both the algorithm and the step are known. Inlining makes this function such a place
     // in each algorithm. Without specialisation, a loop takes 20 to 40 times as long.
@@ -80,36 +79,6 @@ extension InPlaceAlgorithm {
         case .dense(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .rating(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
         case .weighted(let step): run(worker, blocks: blocks, stepSize: stepSize, with: step)
-        }
-    }
-}
-
-extension RunPlan {
-    /// Throws if the problem has no steps in place, or if the clock is modelled. Both cases require an algorithm that
-    /// exchanges messages.
-    ///
-    /// With `isLinear`, also throws unless the problem is a linear model with one output on sparse rows. Without
-    /// `stepsAlongRows`, hidden layers are accepted.
-    func requireSharedMemory(
-        for facts: AlgorithmFacts, isLinear: Bool = false, stepsAlongRows: Bool = true
-    ) throws(InputError) {
-        if isLinear { try refuseImportance() }
-        let others = Algorithm.builtIn.filter { $0 is any MessageAlgorithm.Type }.map { $0.facts.name }
-        guard let problem = problem as? any InPlaceProblem, problem.canStepInPlace || !stepsAlongRows else {
-            throw InputError(
-                at: .algorithm, found: "\(facts.name) on a model with hidden layers",
-                expected: others.joined(separator: ", "))
-        }
-        if isLinear && !(problem is LinearProblem) {
-            throw InputError(
-                at: .algorithm, found: "\(facts.name) for \(problem.summary.objective)",
-                expected: "sparse rows and the loss logistic, hinge or squared")
-        }
-        if options.clock.sendsMessages {
-            throw InputError(
-                at: .clock,
-                found: "\(options.clock.name) for \(facts.name), whose workers send no messages",
-                expected: "native, or \(Setting.algorithm) " + others.joined(separator: ", "))
         }
     }
 }

@@ -44,7 +44,7 @@ extension RunPlan {
         let tau = staleness ?? (algorithm as? any StaleAlgorithm)?.expectedStaleness(workers: workers) ?? 0
         // `automaticStepSize` is at most 1 / L, so small delays need no estimate of L.
         guard automatic * tau > problem.automaticStepSize else { return ResolvedStepSize(size: size) }
-        let curvature = try (problem as? any InPlaceProblem)?.largestCurvature() ?? 1 / problem.automaticStepSize
+        let curvature = try capabilities.inPlace?.largestCurvature() ?? 1 / problem.automaticStepSize
         guard automatic * curvature * tau > 1 else { return ResolvedStepSize(size: size) }
         return ResolvedStepSize(
             size: try resolved(1 / (curvature * tau)),
@@ -58,7 +58,7 @@ extension RunPlan {
         if let own = try (algorithm as? any AutomaticStepChooser)?.automaticStepSize() { return own }
         if options.stepRule.usesAdam { return AdamMoments.usualStepSize }
         if facts.automaticStep != .forRows { return problem.automaticStepSize }
-        if facts.stepsAlongRows, let problem = problem as? any InPlaceProblem, problem.canStepInPlace {
+        if facts.stepsAlongRows, let problem = capabilities.inPlace, problem.canStepInPlace {
             return problem.automaticInPlaceStepSize
         }
         return problem.automaticRowStepSize

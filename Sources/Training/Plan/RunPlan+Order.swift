@@ -23,7 +23,7 @@ extension RunPlan {
     /// Makes a new schedule follow the run's `orderVariant`.
     func vary(_ schedule: RowSchedule) {
         schedule.reversesOddEpochs = options.orderVariant == .flipFlop
-        schedule.distribution = (problem as? ImportanceProblem)?.distribution
+        schedule.distribution = capabilities.rowDistribution
     }
 
     /// Throws if rows are drawn by importance. For algorithms that cannot weight their gradients.

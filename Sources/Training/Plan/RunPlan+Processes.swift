@@ -38,7 +38,7 @@ extension RunPlan {
         var (options, stepSize) = (options, stepSize)
         stepSize.start = all.map(\.step).min()
         options.epochsPerEvaluation = all[0].epochs
-        return (RunPlan(problem: problem, workers: workers, options: options), stepSize)
+        return (with(options), stepSize)
     }
 
     /// Throws on all processes unless `values` have the same checksum in all of them. They were read from `file`.
@@ -118,23 +118,13 @@ extension RunPlan {
 
     /// Frees the memory pages that hold no row of `samplers`. Their rows must never be read again.
     func releaseRows(except samplers: [RowSampler]) {
-        guard let rows = problem as? any ReleasableRows, !samplers.contains(where: \.drawsFromAllRows) else { return }
+        guard let release = capabilities.releaseRows, !samplers.contains(where: \.drawsFromAllRows) else { return }
         var isKept = [Bool](repeating: false, count: problem.rowCount)
         for sampler in samplers { for row in sampler.ownRows { isKept[row] = true } }
         var next = 0
         while let first = isKept[next...].firstIndex(of: false) {
             next = isKept[first...].firstIndex(of: true) ?? isKept.count
-            rows.release(rows: first..<next)
+            release(first..<next)
         }
     }
 }
-
-/// A problem that can free the memory of training rows.
-private protocol ReleasableRows {
-    func release(rows: Range<Int>)
-}
-
-extension LinearProblem: ReleasableRows { fileprivate func release(rows: Range<Int>) { train.release(rows: rows) } }
-extension SoftmaxProblem: ReleasableRows { fileprivate func release(rows: Range<Int>) { train.release(rows: rows) } }
-extension DenseProblem: ReleasableRows { fileprivate func release(rows: Range<Int>) { train.release(rows: rows) } }
-extension RatingsProblem: ReleasableRows { fileprivate func release(rows: Range<Int>) { train.release(rows: rows) } }

@@ -10,6 +10,7 @@ public struct RunPlan: Sendable {
     /// destroys them in each of these types would be a quarter of this module.
     private final class Contents: Sendable {
         let problem: any MinibatchProblem
+        let capabilities: ProblemCapabilities
         let workers: Int
         let options: TrainingOptions
         let order: RowOrder
@@ -21,6 +22,7 @@ public struct RunPlan: Sendable {
             _ originalChecksum: UInt64?
         ) {
             self.problem = problem
+            capabilities = problem.capabilities
             self.workers = workers
             self.options = options
             self.order = order
@@ -31,6 +33,7 @@ public struct RunPlan: Sendable {
     private let contents: Contents
 
     public var problem: any MinibatchProblem { contents.problem }
+    var capabilities: ProblemCapabilities { _read { yield contents.capabilities } }
     /// N, the number of workers.
     public var workers: Int { contents.workers }
     public var options: TrainingOptions { _read { yield contents.options } }
@@ -47,6 +50,11 @@ public struct RunPlan: Sendable {
         originalChecksum: UInt64?
     ) {
         contents = Contents(problem, workers, options, order, originalChecksum)
+    }
+
+    /// The same run on the same rows, with other options.
+    func with(_ options: TrainingOptions) -> RunPlan {
+        RunPlan(problem, workers, options, order: order, originalChecksum: contents.originalChecksum)
     }
 
     /// A checksum of the training rows, which a replay compares with the recorded one.

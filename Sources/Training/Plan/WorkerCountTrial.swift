@@ -46,8 +46,8 @@ package enum WorkerCountTrial {
     ) throws(InputError) -> RunRecord.WorkerChoice? {
         guard cores > 1, options.algorithm.type is any SharedAlgorithm.Type else { return nil }
         let plan = try RunPlan.checked(problem, workers: 1, options)
-        guard plan.inSharedMemory(try plan.makeAlgorithm())?.triesWorkerCounts == true,
-            let problem = problem as? any InPlaceProblem
+        guard case .inPlace(let algorithm, let problem) = plan.meeting(of: try plan.makeAlgorithm().made),
+            algorithm.triesWorkerCounts
         else { return nil }
         let work = Double(options.epochs) * Double(problem.rowCount) * LayoutChoice.rowSeconds(problem)
         if work < LayoutChoice.shortestSeconds {
@@ -61,7 +61,8 @@ package enum WorkerCountTrial {
         let (workers, trial) = try climb(counts(cores: cores, rows: problem.rowCount)) { count throws(InputError) in
             let team = try WorkerTeam(placement: place(count))
             return try rowsPerSecond(
-                RunPlan.checked(problem, workers: count, options), team, seconds: min(0.02, max(0.001, work / 200)))
+                ResolvedPlan.resolve(problem, workers: count, options), team, seconds: min(0.02, max(0.001, work / 200))
+            )
         }
         return RunRecord.WorkerChoice(
             workers: workers, cores: cores, trial: trial, trialSeconds: Double(monotonicNanoseconds() - start) / 1e9)
@@ -89,17 +90,18 @@ package enum WorkerCountTrial {
     }
 
     /// The best speed in three passes of at most an epoch and about `seconds`. Other programs and cold caches can only slow a pass down.
-    private static func rowsPerSecond(_ plan: RunPlan, _ team: WorkerTeam, seconds: Double) throws(InputError) -> Double
+    private static func rowsPerSecond(_ plan: ResolvedPlan, _ team: WorkerTeam, seconds: Double) throws(InputError)
+        -> Double
     {
-        let (stepSize, stop) = (try plan.checkAlgorithm().size, StopRequest())
-        guard let runner = try plan.layOut(stepSize, team: team, ranks: nil, stop: stop).runner as? SharedRunner else {
-            preconditionFailure("\(plan.options.algorithm) does not share memory")
+        let (stepSize, stop) = (plan.step.size, StopRequest())
+        guard let runner = try plan.layOut(team: team, ranks: nil, stop: stop).runner as? InPlaceRunner else {
+            preconditionFailure("\(plan.run.options.algorithm) does not share memory")
         }
         try runner.fill()
         runner.keep()
         let trainer = runner.trainer
         // A few replicas merge often while steps are long, so the first epoch is slower than most.
-        let middle = plan.options.epochs / 2
+        let middle = plan.run.options.epochs / 2
         var best = 0.0
         for epoch in 0..<3 {
             _ = try trainer.prepare(epoch: epoch, stepSize: stepSize.during(epoch: 0))

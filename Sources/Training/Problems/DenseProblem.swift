@@ -118,7 +118,7 @@ extension DenseProblem: InPlaceProblem {
         try MergePeriod(
             train, outputs: network.outputs,
             curvature: network.loss == .softmax ? meanClassCurvature(classes: network.outputs) : 1,
-            l2: Float(network.l2), largestEigenvalue: RowSample(LinearRows(self)!).largestEigenvalue,
+            l2: Float(network.l2), largestEigenvalue: RowSample(capabilities.linearRows!).largestEigenvalue,
             replicas: replicas, rows: rows)
     }
 

@@ -9,7 +9,7 @@ internal import Platform
 /// A linear problem whose row i is drawn with a probability p_i proportional to its norm, and has the weight
 /// 1 / (M p_i). The norm includes the 1 of the intercept.
 ///
-/// Loops that are specialised for `LinearProblem` know no weights. They do not recognise this type, and so the run takes
+/// Loops that are specialised for `LinearProblem` know no weights. This problem does not offer them, and so the run takes
 /// the general path.
 final class ImportanceProblem: InPlaceProblem {
     private let problem: any InPlaceProblem
@@ -23,7 +23,7 @@ final class ImportanceProblem: InPlaceProblem {
 
     init(_ problem: any MinibatchProblem) throws(InputError) {
         let rows = try LinearRows.of(problem, for: "importance", at: "\(Setting.order)")
-        guard let inPlace = problem as? any InPlaceProblem else { preconditionFailure("\(problem) is not ours") }
+        guard let inPlace = problem.capabilities.inPlace else { preconditionFailure("\(problem) is not ours") }
         var norms: [Double] = []
         try rows.forEachRow { _, row in norms.append(row.normSquared.squareRoot()) }
         let mean = norms.reduce(0, +) / Double(norms.count)
@@ -38,7 +38,16 @@ final class ImportanceProblem: InPlaceProblem {
         share = mean * mean * Double(norms.count) / norms.reduce(0) { $0 + $1 * $1 }
     }
 
-    var figure: AlgorithmFigure {
+    var capabilities: ProblemCapabilities {
+        ProblemCapabilities(
+            inPlace: self,
+            flippingLabels: { () throws(InputError) in
+                throw InputError(
+                    at: "\(Setting.byzantine) label-flip", "cannot be combined with \(Setting.order) importance")
+            }, rowDistribution: distribution, figures: [figure])
+    }
+
+    private var figure: AlgorithmFigure {
         AlgorithmFigure(
             "importanceShare", share,
             text: "importance sampling: (mean norm)^2 / mean(norm^2) of the rows is \(.number(share, digits: 3))")

@@ -23,26 +23,20 @@ struct LinearRows: Sendable {
     let loss: LossKind?
     private let isDense: Bool
 
-    /// Nil for ratings, for hidden layers, and for problems of other packages.
-    init?(_ problem: any MinibatchProblem) {
-        if let problem = problem as? LinearProblem {
-            (sparse, dense, outputs, loss) = (problem.train, nil, 1, problem.objective.loss)
-        } else if let problem = problem as? SoftmaxProblem {
-            (sparse, dense, outputs, loss) = (problem.train, nil, problem.objective.classes, nil)
-        } else if let problem = problem as? DenseProblem, problem.network.hidden.isEmpty {
-            (sparse, dense, outputs) = (nil, problem.train, problem.network.outputs)
-            loss = problem.network.loss == .softmax ? nil : .squared
-        } else {
-            return nil
-        }
+    /// The rows of `problem`, which are either `sparse` or `dense`.
+    init(
+        _ problem: any MinibatchProblem, sparse: SparseDataset? = nil, dense: DenseDataset? = nil, outputs: Int,
+        loss: LossKind?
+    ) {
+        (self.sparse, self.dense, self.outputs, self.loss) = (sparse, dense, outputs, loss)
         let summary = problem.summary
         (count, features, hasIntercept, l2) = (problem.rowCount, summary.train.features, summary.intercept, summary.l2)
-        isDense = problem is DenseProblem
+        isDense = dense != nil
     }
 
-    /// The same, but throws an error at the option `place` if the model is not linear. `user` is what needs one.
+    /// The rows of `problem`. Throws an error at the option `place` if the model is not linear. `user` is what needs one.
     static func of(_ problem: any MinibatchProblem, for user: String, at place: String) throws(InputError) -> Self {
-        if let rows = LinearRows(problem) { return rows }
+        if let rows = problem.capabilities.linearRows { return rows }
         throw InputError(
             at: place, found: "\(user) for \(problem.summary.objective)",
             expected: "a linear model: no hidden layers, and no ratings")

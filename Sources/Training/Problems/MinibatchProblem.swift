@@ -52,6 +52,8 @@ public protocol MinibatchProblem: Sendable {
     var summary: ProblemSummary { get }
     /// A checksum of the training rows, which a replay compares with the recorded one. Default: 0.
     var dataChecksum: UInt64 { get }
+    /// The faster paths of the library's own problems. Keep the default, which has none.
+    var capabilities: ProblemCapabilities { get }
 }
 
 extension MinibatchProblem {

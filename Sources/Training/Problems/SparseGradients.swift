@@ -43,22 +43,6 @@ protocol SparseRowProblem: InPlaceProblem {
     /// The buffer capacity per minibatch.
     private let most: (runs: Int, parameters: Int)
 
-    /// The problem of a run if this class can compute its gradients and takes less memory than vectors; otherwise nil.
-    ///
-    /// Clipping needs the norm of a whole vector, and computations are timed with whole vectors. Modelled clocks charge
-    /// for whole vectors.
-    static func problem(_ plan: RunPlan) -> (any SparseRowProblem)? {
-        let options = plan.options
-        guard let problem = plan.problem as? any SparseRowProblem, problem.hasSparseGradients,
-            options.stepRule.clipNorm == nil, !options.keepsComputeTrace, !options.clock.sendsMessages,
-            !FabricRunner.keepsLost(plan),
-            // Larger minibatches are summed in double precision.
-            options.batchSize <= 1_024,
-            options.batchSize * problem.largestRow.parameters <= problem.parameterCount
-        else { return nil }
-        return problem
-    }
-
     /// `slots` is the number of minibatches whose gradients can wait at the same time.
     init(_ problem: any SparseRowProblem, _ plan: RunPlan, _ sampler: RowSampler, slots: Int = 1) throws(InputError) {
         self.problem = problem

@@ -103,7 +103,7 @@ final class ProcessRunner: FabricRunner {
     // MARK: The other processes
 
     /// Carries out the commands of process 0 until the run is over.
-    func follow() throws {
+    override func follow() throws {
         while true {
             var letter = try group.receive(from: 0)
             switch letter.take(Command.self) {

@@ -7,7 +7,7 @@ internal import Platform
 final class RemoteLink: ServerLink {
     private let communicator: Communicator
 
-    override init(_ algorithm: any ReplayableAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
+    override init(_ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
         self.communicator = communicator
         super.init(algorithm, worker, over: communicator)
     }
@@ -23,15 +23,15 @@ final class RemoteLink: ServerLink {
 
 /// The server's part of an update, as in `ServerLink.push`.
 struct ServerRule: WindowRule {
-    private let algorithm: any ReplayableAlgorithm
+    private let algorithm: any GradientServerAlgorithm
     private let schedule: RankSchedule
     /// The model that each worker has read last; empty if the algorithm does not look at it.
     private let reads: [Vector]
 
-    init(_ algorithm: any ReplayableAlgorithm, _ schedule: RankSchedule) throws(InputError) {
+    init(_ algorithm: any GradientServerAlgorithm, _ schedule: RankSchedule) throws(InputError) {
         self.algorithm = algorithm
         self.schedule = schedule
-        let count = algorithm.needsVectors && algorithm.gradientsPerUpdate == 1 ? schedule.workers : 0
+        let count = algorithm.needsReadModel ? schedule.workers : 0
         reads = try (0..<count).map { _ throws(InputError) in try Vector(count: algorithm.plan.problem.parameterCount) }
     }
 

@@ -43,7 +43,8 @@ extension FabricRunner {
             let worker = try RankWorker(
                 rank: rank, server: server, isServer: samplers.isEmpty, samplers: samplers,
                 source: samplers.isEmpty ? nil : try makeGradients(plan, batchSize: options.batchSize),
-                parameters: algorithm.hasVectors ? parameters : 0, keepsLost: keepsLost(plan), chunks: chunks,
+                parameters: plan.hasVectors(algorithm) ? parameters : 0, keepsLost: plan.keepsRoundingErrors,
+                chunks: chunks,
                 traceCapacity: traceCapacity(algorithm, plan), memoryNode: node, plan: plan)
             if !isOurs { worker.x.begin(at: start) }
             // The algorithm may also state what its program allocates later.
@@ -86,11 +87,5 @@ extension FabricRunner {
         return WindowObserver.capacity(
             steps: min(1 << 40, updates.multiplied(by: algorithm.gradientsPerUpdate)), workers: plan.workers,
             windows: algorithm.chunks(parameters: plan.problem.parameterCount).count)
-    }
-
-    /// Whether steps contain a multiple of x, from a penalty or weight decay, so that workers keep rounding errors.
-    static func keepsLost(_ plan: RunPlan) -> Bool {
-        !plan.options.algorithm.facts.evaluates.countsUpdates
-            && (plan.problem.hasPenalty || plan.options.stepRule.weightDecay > 0)
     }
 }

@@ -99,7 +99,7 @@ class FabricRunner: Runner {
                     .parameters(chunk: index), on: workers[0].owner(of: chunk), count: chunk.range.count,
                     serverState: index == 0 ? algorithm.serverStateCount : 0, isCounted: index == chunks.count - 1,
                     lastVersion: UInt64(options.epochs.multiplied(by: stepsPerEpoch)),
-                    isFair: (algorithm as? any ReplayableAlgorithm)?.layout.hasFairLock ?? true)
+                    isFair: (algorithm as? any GradientServerAlgorithm)?.layout.hasFairLock ?? true)
                 // All workers read and write this window equally often.
                 vector.place(onNodes: placement?.replicaNodes ?? [])
                 windows.append((chunk, vector))
@@ -297,7 +297,7 @@ class FabricRunner: Runner {
             evaluates: plan.options.algorithm.facts.evaluates, stop: stop,
             ownStepsPerEpoch: algorithm.countsOwnSteps
                 ? max(1, stepsPerEpoch * algorithm.gradientsPerUpdate / plan.workers) : nil)
-        if plan.options.clock.processes != nil, let algorithm = algorithm as? any ReplayableAlgorithm {
+        if plan.options.clock.processes != nil, let algorithm = algorithm as? any GradientServerAlgorithm {
             for (index, window) in windows.enumerated() {
                 let owner = workers[0].owner(of: window.chunk)
                 guard fabric.localRanks.contains(owner) else { continue }
@@ -428,6 +428,9 @@ class FabricRunner: Runner {
         return result
     }
 
+    func checkpoint(_ state: TrainingState) -> RunnerResult? { plan.options.clock.processes.map { _ in result(state) } }
+    func follow() throws {}
+
     /// The part of the result that is known in every pause.
     func result(_ state: TrainingState) -> RunnerResult {
         let options = plan.options
@@ -449,7 +452,7 @@ class FabricRunner: Runner {
 
     /// The order of updates, if the run was asked to record it.
     private func recordedOrder() throws(InputError) -> RecordedOrder? {
-        guard plan.options.recordsOrder, let algorithm = algorithm as? any ReplayableAlgorithm else { return nil }
+        guard plan.options.recordsOrder, let algorithm = algorithm as? any GradientServerAlgorithm else { return nil }
         return try RecordedOrder(workers.flatMap(\.log), algorithm, plan, stepSize, evaluations: evaluations)
     }
 

@@ -9,7 +9,7 @@ internal import Platform
 extension RecordedOrder {
     /// Takes the order from the log of a run, which has an entry for each gradient.
     init(
-        _ log: [UpdateLogEntry], _ algorithm: any ReplayableAlgorithm, _ plan: RunPlan, _ stepSize: StepSize,
+        _ log: [UpdateLogEntry], _ algorithm: any GradientServerAlgorithm, _ plan: RunPlan, _ stepSize: StepSize,
         evaluations: [UInt64]
     ) throws(InputError) {
         let group = algorithm.gradientsPerUpdate
@@ -32,10 +32,10 @@ extension RecordedOrder {
 
     /// Everything that determines the model, and how often it was evaluated.
     private static func facts(
-        of plan: RunPlan, _ algorithm: any ReplayableAlgorithm, _ stepSize: StepSize
+        of plan: RunPlan, _ algorithm: any GradientServerAlgorithm, _ stepSize: StepSize
     ) throws(InputError) -> [Fact] {
         let (options, summary) = (plan.options, plan.problem.summary)
-        let isSparse = plan.problem is LinearProblem && !options.clock.sendsMessages
+        let isSparse = plan.capabilities.linear != nil && plan.hasLockedWindows
         let start = try plan.startParameters()
         let startSum = unsafe start.withUnsafeBytes { unsafe Checksum.of($0) }
         let table = algorithm.delayed.tableChecksum
@@ -78,11 +78,8 @@ extension RecordedOrder {
     private static let free: Set = ["evaluationsPerEpoch"]
 
     /// Throws if the run differs from the recorded one.
-    func check(_ plan: RunPlan, _ stepSize: StepSize) throws(InputError) {
-        guard let algorithm = try plan.options.algorithm.make(for: plan) as? any ReplayableAlgorithm else {
-            preconditionFailure("\(plan.options.algorithm) cannot be replayed")
-        }
-        let own = try Self.facts(of: plan, algorithm, stepSize)
+    func check(_ algorithm: any GradientServerAlgorithm, _ stepSize: StepSize) throws(InputError) {
+        let own = try Self.facts(of: algorithm.plan, algorithm, stepSize)
         for (index, fact) in own.enumerated() where !Self.free.contains(fact.key) {
             let recorded = index < facts.count && facts[index].key == fact.key ? facts[index].value : "nothing"
             if recorded != fact.value {

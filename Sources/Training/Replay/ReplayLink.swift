@@ -16,7 +16,7 @@ final class ReplayLink: ServerLink {
     private var (chosen, computed, applied) = (UInt64(0), 0, 0)
 
     init(
-        _ algorithm: any ReplayableAlgorithm, _ worker: RankWorker, _ order: RecordedOrder,
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ order: RecordedOrder,
         over communicator: Communicator
     ) {
         self.communicator = communicator

@@ -12,10 +12,10 @@ final class ReplayRunner: FabricRunner {
     private let order: RecordedOrder
 
     init(
-        _ algorithm: any MessageAlgorithm, _ plan: RunPlan, _ order: RecordedOrder, _ stepSize: StepSize,
+        _ algorithm: any GradientServerAlgorithm, _ plan: RunPlan, _ order: RecordedOrder, _ stepSize: StepSize,
         evaluators: WorkerTeam, stop: StopRequest
     ) throws(InputError) {
-        try order.check(plan, stepSize)
+        try order.check(algorithm, stepSize)
         self.order = order
         // The algorithm keeps the original plan, so it computes its gradients as in the recorded run.
         var options = plan.options
@@ -25,7 +25,7 @@ final class ReplayRunner: FabricRunner {
         options.maxSeconds = nil
         options.keptEvents = 0
         try super.init(
-            algorithm, RunPlan(problem: plan.problem, workers: plan.workers, options: options), stepSize, ranks: nil,
+            algorithm, plan.with(options), stepSize, ranks: nil,
             evaluators: evaluators, stop: stop)
     }
 

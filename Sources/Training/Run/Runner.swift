@@ -36,6 +36,17 @@ protocol Runner: AnyObject {
 
     /// Ends the workers and restores the model that was kept last.
     func finish(_ state: TrainingState, _ status: RunStatus) throws -> RunnerResult
+
+    /// The result so far, in a pause of a run that another process can make fail. Default: nil.
+    func checkpoint(_ state: TrainingState) -> RunnerResult?
+
+    /// Takes part in the run of process 0. Only for the other processes.
+    func follow() throws
+}
+
+extension Runner {
+    func checkpoint(_ state: TrainingState) -> RunnerResult? { nil }
+    func follow() throws { preconditionFailure("the run has only one process") }
 }
 
 /// How a segment ended.

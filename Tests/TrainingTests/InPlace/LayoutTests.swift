@@ -63,7 +63,7 @@ import Testing
             $0.epochs = 60
             $0.startParameters = (0..<41).map { Float($0) / 100 }
         }
-        let runner = training.run.runner as! SharedRunner
+        let runner = training.run.runner as! InPlaceRunner
         let engine = training.engine as! HogwildTrainer
         let model = runner.run.model
         runner.keep()

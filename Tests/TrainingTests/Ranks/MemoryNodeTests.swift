@@ -51,7 +51,7 @@ import Testing
                 shared = runner.fabric.vector(of: .parameters, on: runner.workers[0].owner(of: chunk)).pagesByNode
             }
         } else {
-            shared = try #require(run.runner as? SharedRunner).run.model.pagesByNode
+            shared = try #require(run.runner as? InPlaceRunner).run.model.pagesByNode
         }
         let all = shared.values.reduce(0, +)
         #expect(Self.nodes.allSatisfy { 10 * Self.nodes.count * (shared[$0] ?? 0) >= 9 * all }, "\(name): \(shared)")

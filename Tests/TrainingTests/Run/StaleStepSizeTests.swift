@@ -28,7 +28,7 @@ import Testing
         _ algorithm: String, workers: Int, _ problem: any MinibatchProblem
     ) throws -> ResolvedStepSize {
         let options = TrainingOptions(try Algorithm(parsing: algorithm))
-        return try RunPlan.checked(problem, workers: workers, options).checkAlgorithm()
+        return try ResolvedPlan.resolve(problem, workers: workers, options).step
     }
 
     @Test func `the largest eigenvalue is found in centred rows, where the mean row is another eigenvector`() throws {
@@ -38,7 +38,7 @@ import Testing
                 let sign = Float(row % 2 * 2 - 1)
                 return (sign, [(0, sign), (5, 2 * sign), (99_999, 2 * sign)])
             })
-        let rows = try #require(LinearRows(LinearProblem(objective: LinearObjective(l2: 0.5), train: data)))
+        let rows = try #require(LinearProblem(objective: LinearObjective(l2: 0.5), train: data).capabilities.linearRows)
         var sample = try RowSample(rows)
         #expect(abs(sample.largestEigenvalue - 9) < 1e-6)
         #expect(abs(try rows.largestCurvature() - (9.0 / 4 + 0.5)) < 1e-6)

@@ -9,7 +9,7 @@ internal import SwitchModel
 /// Under the native clock the server is a window in shared memory, protected by a lock. On a modelled clock it is a
 /// rank of its own, which is passive. Each read sees a single version and no update is lost, so tau = t - D(t) is
 /// exact. With N busy workers it is about N - 1.
-public struct ASGD: ReplayableAlgorithm {
+public struct ASGD: GradientServerAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "asgd", summary: "workers send gradients to a server without waiting",
         section: "4.1", theorem: .asynchrony,
@@ -26,20 +26,22 @@ public struct ASGD: ReplayableAlgorithm {
     let delayed: DelayedStep
     public let plan: RunPlan
     let layout: ModelServers
+    let store: GradientStore
     private let copiesWhenAsked: Bool
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         delayed = try DelayedStep(&settings, workers: run.workers)
         plan = run
         layout = try ModelServers(&settings)
-        if !layout.hasFairLock && run.options.clock.sendsMessages {
+        store = run.gradientStore(for: layout)
+        if !layout.hasFairLock && !run.hasLockedWindows {
             throw InputError(
                 at: settings.place, found: "lock=mutex",
                 expected: "\(Setting.clock) native: on the other clocks, the network decides the order")
         }
         enum Moment: String, CaseIterable { case sent, asked }
         copiesWhenAsked = try settings.choice("read", Moment.self) == .asked
-        if copiesWhenAsked && !(layout.isPlain && run.options.clock.kind.isModel) {
+        if copiesWhenAsked && !(layout.isPlain && run.hasPorts) {
             throw InputError(
                 at: settings.place, found: "read=asked",
                 expected:
@@ -48,7 +50,7 @@ public struct ASGD: ReplayableAlgorithm {
         }
     }
 
-    public func ranks(workers: Int) -> Int { isNative ? workers : workers + layout.servers }
+    public func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + layout.servers }
     public func chunks(parameters: Int) -> [ModelChunk] { layout.chunks(parameters: parameters) }
 
     public var exchange: ExchangeShape {

@@ -46,7 +46,7 @@ public struct CoordinateDescent: SharedAlgorithm, AutomaticStepChooser {
         return min(1, Double(rows.columns) / (sample.largestEigenvalue * Double(tau)))
     }
 
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try ColumnTrainer(run, rows) }
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try ColumnTrainer(run, rows) }
 }
 
 /// The data by columns, and the scores of all rows. A step reads and changes only the scores of its column's rows.
@@ -58,7 +58,7 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
         var value: Float
     }
 
-    private let run: SharedRun
+    private let run: InPlaceSetup
     private let rows: LinearRows
     private let workers: LockFreeWorkers
     private let readers: [RowReader]
@@ -70,7 +70,7 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
     private let x: AtomicDoubles
     private let scores: AtomicDoubles
 
-    init(_ run: SharedRun, _ rows: LinearRows) throws(InputError) {
+    init(_ run: InPlaceSetup, _ rows: LinearRows) throws(InputError) {
         let (options, data, isShared) = (run.plan.options, run.problem.summary.train, run.team.count > 1)
         self.run = run
         self.rows = rows

@@ -10,7 +10,7 @@ internal import SwitchModel
 /// With `adaptive=yes`, lambda is divided in each element by sqrt(m + 1e-7), where m is a moving mean of g g (decay
 /// 0.95) that the server keeps. Workers send only g: the server remembers which model each worker has read. Gradients
 /// are sent as whole vectors, also for sparse rows.
-public struct DelayCompensatedASGD: ReplayableAlgorithm {
+public struct DelayCompensatedASGD: GradientServerAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "dc-asgd", summary: "asgd that corrects each gradient for its delay",
         section: "4; Zheng et al. 2017", theorem: .asynchrony,
@@ -40,7 +40,8 @@ public struct DelayCompensatedASGD: ReplayableAlgorithm {
     public var exchange: ExchangeShape { shape(.asgd) }
     /// The moving mean of g g.
     public var serverStateCount: Int { isAdaptive ? plan.problem.parameterCount : 0 }
-    var needsVectors: Bool { true }
+    var store: GradientStore { .vectors }
+    var needsReadModel: Bool { true }
 
     public func run(_ worker: RankWorker, over communicator: Communicator) throws {
         let server = try connect(worker, over: communicator)

@@ -9,7 +9,7 @@ public import Platform
 /// An update takes B gradients, and an epoch has enough updates to use all rows. Gradients that are dropped, or were
 /// collected for an update that the run does not reach, belong to no update and no sample, and are counted as dropped.
 /// Gradients are sent and summed as whole vectors, also for sparse rows.
-public struct RennalaSGD: ReplayableAlgorithm {
+public struct RennalaSGD: GradientServerAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "rennala-sgd",
         summary: "each step averages the first B gradients that are fresh",
@@ -31,7 +31,7 @@ public struct RennalaSGD: ReplayableAlgorithm {
     public var gradientsPerUpdate: Int { batch }
     /// The sum of the collected gradients, and their number.
     public var serverStateCount: Int { plan.problem.parameterCount + 1 }
-    var needsVectors: Bool { true }
+    var store: GradientStore { .vectors }
     func expectedStaleness(workers: Int) -> Double { 0 }
 
     public func run(_ worker: RankWorker, over communicator: Communicator) throws {

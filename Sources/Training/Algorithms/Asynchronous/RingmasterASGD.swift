@@ -8,7 +8,7 @@ public import Platform
 ///
 /// A dropped gradient is neither an update nor a sample; the record counts dropped gradients separately. Epochs count
 /// only rows whose gradients were applied.
-public struct RingmasterASGD: ReplayableAlgorithm {
+public struct RingmasterASGD: GradientServerAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "ringmaster-asgd", summary: "asgd that drops gradients which are too stale",
         section: "4; Maranjyan et al. 2025", theorem: .asynchrony,
@@ -20,6 +20,7 @@ public struct RingmasterASGD: ReplayableAlgorithm {
 
     private let bound: UInt64
     let delayed: DelayedStep
+    let store: GradientStore
     public let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
@@ -27,6 +28,7 @@ public struct RingmasterASGD: ReplayableAlgorithm {
             try settings.integer(
                 "bound", default: run.workers, in: 1...1_000_000_000, orWord: "N", meaning: run.workers))
         delayed = try DelayedStep(&settings, workers: run.workers)
+        store = run.gradientStore(for: ModelServers())
         plan = run
     }
 

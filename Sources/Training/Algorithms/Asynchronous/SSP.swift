@@ -8,7 +8,7 @@ public import Platform
 /// Between a worker's read and its update, each other worker makes at most 2 s + 1 updates, so tau is at most (2 s +
 /// 1)(N - 1), whichever workers are slow. With s = 0 the workers proceed in rounds, as in bulk-synchronous SGD: a read
 /// contains all updates of earlier rounds, and perhaps some of the current one. No worker waits for one that has ended.
-public struct SSP: ReplayableAlgorithm {
+public struct SSP: GradientServerAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "ssp", summary: "asgd, but workers wait if they are too far ahead",
         section: "4; Ho et al. 2013", theorem: .asynchrony,
@@ -18,11 +18,13 @@ public struct SSP: ReplayableAlgorithm {
 
     private let bound: UInt64
     let delayed: DelayedStep
+    let store: GradientStore
     public let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         bound = UInt64(try settings.integer("bound", default: 4, in: 0...1_000_000_000))
         delayed = try DelayedStep(&settings, workers: run.workers)
+        store = run.gradientStore(for: ModelServers())
         plan = run
     }
 

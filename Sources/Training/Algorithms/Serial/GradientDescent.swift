@@ -24,7 +24,7 @@ public struct GradientDescent: SharedAlgorithm {
 
     static var usesRowOrder: Bool { false }
 
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer {
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
         try Descent(run, searches: searches)
     }
 }
@@ -34,14 +34,14 @@ private final class Descent: SharedTrainer {
     /// The relative rounding error of a loss that is computed in 32-bit floats.
     private static let rounding = 1e-6
 
-    private let run: SharedRun
+    private let run: InPlaceSetup
     private let searches: Bool
     private var gradient: [Double] = []
     /// The rounding error of each parameter, which is added in the next step. Otherwise, small steps would be rounded away each time.
     private var lost: [Float] = []
     private(set) var updates: UInt64 = 0
 
-    init(_ run: SharedRun, searches: Bool) throws(InputError) {
+    init(_ run: InPlaceSetup, searches: Bool) throws(InputError) {
         self.run = run
         self.searches = searches
         try run.evaluator.layOutGradient()

@@ -4,8 +4,8 @@
 internal import Collectives
 internal import Kernels
 public import Messaging
-internal import Objectives
 public import Platform
+internal import SwitchModel
 
 /// Data-parallel SGD in which the step of each layer is proportional to the norm of that layer, however large its
 /// gradient is. A layer is a matrix with its biases; a linear model is one layer. With weight decay wd, the step is
@@ -36,16 +36,7 @@ public struct LARS: MessageAlgorithm, AutomaticStepChooser {
         trust = (try settings.positiveNumber("trust", upTo: 1) ?? 0.001) * Double(batch) / Double(rows)
         collective = try run.allReduce()
         plan = run
-        guard let network = (run.problem as? DenseProblem)?.network else {
-            layers = [0..<run.problem.parameterCount]
-            return
-        }
-        var end = 0
-        layers = zip([network.inputs] + network.hidden, network.hidden + [network.outputs]).map { inputs, outputs in
-            let start = end
-            end += (inputs + 1) * outputs
-            return start..<end
-        }
+        layers = run.capabilities.layers?.ranges ?? [0..<run.problem.parameterCount]
     }
 
     func automaticStepSize() -> Double? { 1 }

@@ -75,7 +75,7 @@ public struct SignedMomentum: SharedAlgorithm, MessageAlgorithm {
 
     // MARK: In shared memory
 
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try SignedTrainer(self, run) }
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try SignedTrainer(self, run) }
 }
 
 /// The single worker on the shared model. It cannot use `RowStep`, which applies gradients without returning them.
@@ -83,7 +83,7 @@ private final class SignedTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: during a segment, only the worker's thread uses the state. The coordinator then reads only `counters`.
 
     private let algorithm: SignedMomentum
-    private let run: SharedRun
+    private let run: InPlaceSetup
     private let sampler: RowSampler
     private let source: any MinibatchGradients
     private let gradient: Vector
@@ -92,7 +92,7 @@ private final class SignedTrainer: SharedTrainer, @unchecked Sendable {
     private let counters = WorkerCounters(workers: 1)
     private var isFinite = true
 
-    init(_ algorithm: SignedMomentum, _ run: SharedRun) throws(InputError) {
+    init(_ algorithm: SignedMomentum, _ run: InPlaceSetup) throws(InputError) {
         let options = run.plan.options
         self.algorithm = algorithm
         self.run = run

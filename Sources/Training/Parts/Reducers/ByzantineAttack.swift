@@ -1,11 +1,9 @@
 // Defines what malicious workers send instead of their gradients (`--byzantine`). The server's thread forges the
 // vectors.
 
-internal import Datasets
 internal import Glibc
 internal import Kernels
 internal import Messaging
-internal import Objectives
 public import Platform
 
 /// The last `liars` of N workers send wrong gradients.
@@ -129,23 +127,9 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
     /// The problem whose gradients the liars compute; nil if it is the honest one.
     func poisoned(_ problem: any MinibatchProblem) throws(InputError) -> (any MinibatchProblem)? {
         guard kind == .labelFlip else { return nil }
-        switch problem {
-        case let linear as LinearProblem:
-            return LinearProblem(objective: linear.objective, train: try linear.train.relabelled { -$0 })
-        case let softmax as SoftmaxProblem:
-            let (objective, last) = (softmax.objective, Float(softmax.objective.classes - 1))
-            return try SoftmaxProblem(
-                l2: objective.l2, intercept: objective.intercept, train: softmax.train.relabelled { last - $0 })
-        case let dense as DenseProblem:
-            let last = dense.network.loss == .softmax ? Float(dense.network.outputs - 1) : 0
-            return try DenseProblem(network: dense.network, train: dense.train.relabelled { last - $0 })
-        case is ImportanceProblem:
-            throw InputError(
-                at: "\(Setting.byzantine) label-flip", "cannot be combined with \(Setting.order) importance")
-        default:
-            throw InputError(
-                at: .byzantine, found: "label-flip for \(problem.summary.objective)",
-                expected: "sparse or dense rows with labels, or another attack")
-        }
+        if let flip = problem.capabilities.flippingLabels { return try flip() }
+        throw InputError(
+            at: .byzantine, found: "label-flip for \(problem.summary.objective)",
+            expected: "sparse or dense rows with labels, or another attack")
     }
 }

@@ -26,7 +26,7 @@ struct LayerwiseSum: Sendable {
         if let other = plan.options.exchange.robustSetting {
             throw InputError(at: option.description, "cannot be combined with \(other)")
         }
-        guard let layers = plan.problem.layerSizes, layers.parameters.count > 1 else {
+        guard let layers = plan.capabilities.layers, layers.parameters.count > 1 else {
             throw InputError(at: option.description, "needs a model with several layers: \(Setting.hidden)")
         }
         overlaps = plan.options.exchange.layerwise == .overlapping

@@ -31,9 +31,8 @@ extension AlgorithmFacts {
 }
 
 extension ServerAlgorithm {
-    var isNative: Bool { !plan.options.clock.sendsMessages }
 
-    public func ranks(workers: Int) -> Int { isNative ? workers : workers + 1 }
+    public func ranks(workers: Int) -> Int { plan.hasLockedWindows ? workers : workers + 1 }
     /// Workers do not wait for each other. `stopLatency` calls this, unless an algorithm implements that.
     public var lead: UInt64? { nil }
     public var exchange: ExchangeShape { shape() }
@@ -48,6 +47,6 @@ extension ServerAlgorithm {
     }
 
     public func prepare(_ worker: RankWorker) throws(InputError) {
-        try (self as? any ReplayableAlgorithm)?.allocateLink(of: worker)
+        try (self as? any GradientServerAlgorithm)?.allocateLink(of: worker)
     }
 }

@@ -6,11 +6,11 @@ internal import Messaging
 ///
 /// The algorithm's loop is the same whether whole vectors are sent or only the coordinates of some rows, and whether
 /// the model is on one server or split over several. This class is for a model in a single window; the subclasses are
-/// for the other cases. `ReplayableAlgorithm.connect` chooses. Linear models on sparse rows use `SparseLink` and
+/// for the other cases. `GradientServerAlgorithm.connect` chooses. Linear models on sparse rows use `SparseLink` and
 /// `SparseSteps`. Other models on sparse rows use this class with `SparseGradients`.
 class ServerLink {
     final let worker: RankWorker
-    final let algorithm: any ReplayableAlgorithm
+    final let algorithm: any GradientServerAlgorithm
     final let delayed: DelayedStep
     final let server: Window
     /// The number of gradients in an update.
@@ -22,7 +22,7 @@ class ServerLink {
     /// The number of floats of a message.
     private var count: Int
 
-    init(_ algorithm: any ReplayableAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
+    init(_ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
         self.worker = worker
         self.algorithm = algorithm
         delayed = algorithm.delayed
@@ -96,7 +96,7 @@ final class StreamLink: ServerLink {
     private var readSeconds: [Double]
     private var minibatch: UInt64 = 0
 
-    override init(_ algorithm: any ReplayableAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
+    override init(_ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
         self.communicator = communicator
         pipelined = algorithm.layout.pipelined
         reads = Array(repeating: 0, count: worker.chunks.count)
@@ -190,7 +190,7 @@ final class SparseLink: ServerLink {
     private var computed = 0
 
     init(
-        _ algorithm: any ReplayableAlgorithm, _ worker: RankWorker, _ steps: SparseSteps,
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ steps: SparseSteps,
         over communicator: Communicator
     ) {
         self.steps = steps

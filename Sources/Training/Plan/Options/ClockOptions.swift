@@ -30,6 +30,8 @@ public struct ClockOptions: Sendable {
     var sendsMessages: Bool { kind.isModel || processes != nil }
     /// Whether this process evaluates the model. Of several processes, only process 0 does.
     var evaluatesHere: Bool { processes?.group.isLeader ?? true }
+    /// The threads of a run that starts its own; nil for one on each core, as virtual workers need none.
+    func evaluators(workers: Int) -> Int? { kind.isVirtual ? nil : workers }
     /// The value of `--clock`.
     var name: String { processes == nil ? kind.name : "mpi" }
 

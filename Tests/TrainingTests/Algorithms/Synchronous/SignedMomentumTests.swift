@@ -63,7 +63,7 @@ import Testing
         let data = try regressionRows(48)
         for beta in [0, 0.75] {
             let run = try makeRun(data, workers: workers, clock: clock, beta: beta)
-            let isInPlace = run.runner is SharedRunner
+            let isInPlace = run.runner is InPlaceRunner
             #expect(isInPlace == (workers == 1 && clock == "native"))
             let result = try run.run()
             let (x, m) = try plainLoop(data, workers: workers, beta: beta)

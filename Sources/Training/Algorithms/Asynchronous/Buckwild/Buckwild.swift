@@ -37,7 +37,7 @@ public struct Buckwild: SharedAlgorithm, StaleAlgorithm {
     var triesWorkerCounts: Bool { true }
 
     /// Runs the loop of hogwild on low-precision parameters.
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer {
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
         try LowPrecisionTrainer(loop, bits: bits, rounding, run)
     }
 }

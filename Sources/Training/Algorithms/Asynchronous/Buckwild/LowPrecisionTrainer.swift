@@ -22,7 +22,7 @@ enum LowPrecisionRounding: String, CaseIterable {
 /// the updates from a small first part of the rows, whatever their signs. Each further part of the first segment is as
 /// long as everything before it, and after each the unit is chosen anew, with room for the parameters to grow in
 /// proportion to the rows. Later the unit is adjusted after each segment.
-final class LowPrecisionTrainer: Engine, @unchecked Sendable {
+final class LowPrecisionTrainer: InPlaceWorkers, @unchecked Sendable {
     // Sendable: only the coordinator changes what this class adds, while no worker runs. Each worker has its own state.
 
     /// The parameters in either width.
@@ -45,8 +45,8 @@ final class LowPrecisionTrainer: Engine, @unchecked Sendable {
     private var segmentsDone = 0
     private var states: [WorkerState] = []
 
-    init(_ loop: Hogwild, bits: Int, _ rounding: LowPrecisionRounding, _ run: SharedRun) throws(InputError) {
-        guard let problem = run.problem as? LinearProblem else { preconditionFailure("\(run.problem) is not linear") }
+    init(_ loop: Hogwild, bits: Int, _ rounding: LowPrecisionRounding, _ run: InPlaceSetup) throws(InputError) {
+        guard let problem = run.plan.capabilities.linear else { preconditionFailure("\(run.problem) is not linear") }
         self.loop = loop
         self.bits = bits
         self.rounding = rounding

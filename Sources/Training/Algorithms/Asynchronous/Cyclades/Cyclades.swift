@@ -28,12 +28,12 @@ public struct Cyclades: SharedAlgorithm {
         }
     }
 
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try CycladesTrainer(run) }
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try CycladesTrainer(run) }
 }
 
 /// The state of a run between segments. Only the coordinator uses it.
 private final class CycladesTrainer: SharedTrainer {
-    private let run: SharedRun
+    private let run: InPlaceSetup
     private let problem: LinearProblem
     /// Made by `fill`.
     private var schedule: ConflictFreeSchedule!
@@ -47,8 +47,8 @@ private final class CycladesTrainer: SharedTrainer {
     /// The time that assigning rows to workers took, which counts as part of the first epoch.
     private var searchSeconds = 0.0
 
-    init(_ run: SharedRun) throws(InputError) {
-        guard let problem = run.problem as? LinearProblem else { preconditionFailure("\(run.problem) is not linear") }
+    init(_ run: InPlaceSetup) throws(InputError) {
+        guard let problem = run.plan.capabilities.linear else { preconditionFailure("\(run.problem) is not linear") }
         self.run = run
         self.problem = problem
         // Counts the memory for the row order, the row visits, and each worker's table of the last row that used each

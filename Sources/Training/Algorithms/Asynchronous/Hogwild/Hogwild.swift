@@ -48,7 +48,7 @@ public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
     /// writes that others overwrite would keep the step stable.
     func expectedStaleness(workers: Int) -> Double { 0.6 * Double(workers - 1) }
 
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer { try HogwildTrainer(self, run) }
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try HogwildTrainer(self, run) }
 
     /// Trains on `blocks`, and observes updates when the worker's probe says so.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep) {

@@ -6,7 +6,7 @@ internal import Measurement
 internal import Platform
 
 /// The workers of hogwild, on one model or on replicas.
-final class HogwildTrainer: Engine, @unchecked Sendable {
+final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
     // Sendable: only the coordinator uses what this class adds.
 
     private typealias Candidate = (
@@ -18,7 +18,7 @@ final class HogwildTrainer: Engine, @unchecked Sendable {
     /// The layout of the run; nil before the first epoch is prepared.
     private(set) var chosen: RunRecord.Layout?
 
-    init(_ algorithm: Hogwild, _ run: SharedRun) throws(InputError) {
+    init(_ algorithm: Hogwild, _ run: InPlaceSetup) throws(InputError) {
         hogwild = algorithm
         choice = LayoutChoice(
             algorithm.layout, run.plan, run.problem, workers: run.team.placement.workers,

@@ -27,6 +27,7 @@ public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
 
     private let law: DelayLaw
     private let probes: Int
+    private let store: GradientStore
     private let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
@@ -37,6 +38,7 @@ public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
                 at: settings.place, found: "probes for \(run.problem.summary.objective)",
                 expected: "a smooth objective, because Lemma 4.2.1 needs L")
         }
+        store = run.storeOfDelayedGradients
         plan = run
     }
 
@@ -55,21 +57,15 @@ public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
         1 + min(law.largest, plan.options.epochs.multiplied(by: FabricRunner.stepsPerEpoch(self, plan)))
     }
 
-    /// The problem if each gradient is a multiple of one row. Pending gradients then take at most 16 MB.
-    private var linearProblem: LinearProblem? {
-        plan.options.batchSize == 1 ? SparseGradients.problem(plan) as? LinearProblem : nil
-    }
-
     public func prepare(_ worker: RankWorker) throws(InputError) {
         if probes > 0 {
             let steps = plan.options.epochs.multiplied(by: FabricRunner.stepsPerEpoch(self, plan))
             worker.state = try DelayProbe(count: probes, steps: steps, read: { $0 - delay($0) }, plan)
         }
-        if linearProblem != nil { return }
-        if let problem = SparseGradients.problem(plan) {
-            worker.rows = try SparseGradients(problem, plan, worker.sampler, slots: history)
-        } else {
-            try worker.allocate(history)
+        switch store {
+        case .derivatives: break
+        case .coordinates(let problem): worker.rows = try SparseGradients(problem, plan, worker.sampler, slots: history)
+        case .vectors: try worker.allocate(history)
         }
     }
 
@@ -85,7 +81,7 @@ public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
             guard let probe else { return try run(worker, rows, over: communicator) }
             try run(worker, ProbedGradients(rows: rows, probe: probe), over: communicator)
         }
-        if let problem = linearProblem {
+        if case .derivatives(let problem) = store {
             return try runSparse(LinearRowGradients(problem, x: worker.x, slots: history))
         }
         if let rows = worker.rows { return try runSparse(rows) }

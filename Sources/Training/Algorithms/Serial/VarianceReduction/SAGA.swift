@@ -34,8 +34,8 @@ public struct SAGA: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, Sta
     var triesWorkerCounts: Bool { true }
     func expectedStaleness(workers: Int) -> Double { common.sharesMemory ? Double(workers - 1) : 0 }
 
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer {
-        try LazyTrainer(run, rows, refresh: .inStep)
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
+        try VarianceReducedTrainer(run, rows, refresh: .inStep)
     }
 
     // MARK: By messages

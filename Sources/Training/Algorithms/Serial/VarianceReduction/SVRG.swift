@@ -34,8 +34,8 @@ public struct SVRG: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, Sta
     var triesWorkerCounts: Bool { true }
     func expectedStaleness(workers: Int) -> Double { common.sharesMemory ? Double(workers - 1) : 0 }
 
-    func makeTrainer(for run: SharedRun) throws(InputError) -> any SharedTrainer {
-        try LazyTrainer(run, common.rows!, refresh: .beforeEpoch)
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
+        try VarianceReducedTrainer(run, common.rows!, refresh: .beforeEpoch)
     }
 
     // MARK: By messages

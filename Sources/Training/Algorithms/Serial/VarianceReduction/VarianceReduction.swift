@@ -6,7 +6,7 @@ internal import Datasets
 internal import Messaging
 internal import Platform
 
-/// What the algorithms with variance reduction have in common. In shared memory they use `LazyTrainer`.
+/// What the algorithms with variance reduction have in common. In shared memory they use `VarianceReducedTrainer`.
 struct VarianceReduction: Sendable {
     static let options: Set<AlgorithmOption> = [.batchSize, .partition, .collective, .clock]
 
@@ -18,16 +18,12 @@ struct VarianceReduction: Sendable {
     init(_ run: RunPlan) throws(InputError) {
         try run.refuseImportance()
         plan = run
-        rows = LinearRows(run.problem)
+        rows = run.capabilities.linearRows
         collective = try run.allReduce()
     }
 
     /// Workers on a linear model share memory, unless one of `options` asks for messages.
-    var sharesMemory: Bool {
-        let options = plan.options
-        return rows != nil && options.batchSize == 1 && options.partitioning == nil
-            && options.exchange.collective == nil && !options.clock.sendsMessages && options.stepRule.isPlain
-    }
+    var sharesMemory: Bool { rows != nil && !plan.rulesOutSingleRowsInPlace }
 
     /// 1 / (3 L), with the L of the longest row (Defazio et al. 2014); nil if the model is not linear.
     func automaticStepSize() throws(InputError) -> Double? {

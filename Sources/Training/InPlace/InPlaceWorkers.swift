@@ -6,13 +6,13 @@ internal import Kernels
 internal import Platform
 
 /// The workers of one algorithm that update a model in place, and what they share in addition to the model.
-class Engine: SharedTrainer, @unchecked Sendable {
+class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
     // Sendable: constants, values with their own synchronisation, and workers, each touched only by its own thread.
 
     /// Rows between two checks of the clock and the stop request.
     private static let rowsPerLook = 2_048
 
-    let run: SharedRun
+    let run: InPlaceSetup
     let workers: [SharedWorker]
     let batchSize: Int
     private let algorithm: any InPlaceAlgorithm
@@ -33,7 +33,7 @@ class Engine: SharedTrainer, @unchecked Sendable {
 
     /// - `recording`: how to record staleness; by default as the run's options say.
     init(
-        _ algorithm: any InPlaceAlgorithm, _ run: SharedRun, recording: StalenessRecording? = nil
+        _ algorithm: any InPlaceAlgorithm, _ run: InPlaceSetup, recording: StalenessRecording? = nil
     ) throws(InputError) {
         let problem = run.problem
         var options = run.plan.options
@@ -202,7 +202,7 @@ extension StalenessSummary {
     }
 }
 
-extension Engine {
+extension InPlaceWorkers {
     /// The staleness over all updates so far.
     private var stalenessSummary: StalenessSummary {
         if workers.count == 1 { return .serial(updates: updates) }
@@ -248,7 +248,7 @@ extension Engine {
     }
 }
 
-extension Engine {
+extension InPlaceWorkers {
     // In shorter passes, reading the clock and waking up threads would dominate.
     private static var secondsPerPass: Double { 0.02 }
     private static var fewestPairs: Int { 9 }
@@ -277,9 +277,9 @@ extension Engine {
         let parts = max(1, Int(Double(rowCount) / rowsPerPass))
         let passes = max(1, Int((rowsPerPass / Double(rowCount)).rounded(.up)))
         let stepSize = run.stepSize.during(epoch: 0)
-        let (on, off) = (try Engine(algorithm, run), try Engine(algorithm, run, recording: .off))
+        let (on, off) = (try InPlaceWorkers(algorithm, run), try InPlaceWorkers(algorithm, run, recording: .off))
         for engine in [on, off] { _ = try engine.prepare(epoch: 0, stepSize: stepSize) }
-        func pass(_ engine: Engine) throws(InputError) -> Double {
+        func pass(_ engine: InPlaceWorkers) throws(InputError) -> Double {
             var seconds = 0.0
             for _ in 0..<passes {
                 let segment = Segment(index: 0, count: parts, stepSize: stepSize, deadline: nil, stop: stop)

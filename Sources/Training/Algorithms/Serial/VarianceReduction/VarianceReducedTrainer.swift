@@ -14,7 +14,7 @@ internal import Platform
 ///
 /// Several workers add to `base` and `mean` atomically, and take t from `LockFreeWorkers`. The state is kept in double
 /// precision, because rounding errors in `mean` would never be corrected.
-final class LazyTrainer: SharedTrainer, @unchecked Sendable {
+final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: atomics, one reader per worker, and a plan that only the coordinator writes, between stretches.
 
     /// When the table takes new derivatives.
@@ -34,7 +34,7 @@ final class LazyTrainer: SharedTrainer, @unchecked Sendable {
         var interceptDrift = 0.0
     }
 
-    private let run: SharedRun
+    private let run: InPlaceSetup
     private let rows: LinearRows
     private let refresh: Refresh
     private let workers: LockFreeWorkers
@@ -53,7 +53,7 @@ final class LazyTrainer: SharedTrainer, @unchecked Sendable {
     private let stalenessBound: UInt64
     private var refreshes = 0
 
-    init(_ run: SharedRun, _ rows: LinearRows, refresh: Refresh) throws(InputError) {
+    init(_ run: InPlaceSetup, _ rows: LinearRows, refresh: Refresh) throws(InputError) {
         let (options, count, isShared) = (run.plan.options, run.model.count, run.team.count > 1)
         let gamma = Double(run.stepSize.during(epoch: 0).value(0))
         guard gamma * rows.l2 < 1 else {

@@ -3,14 +3,17 @@
 internal import Messaging
 internal import Platform
 
-/// A server algorithm with atomic updates in a single order, which can be recorded and replayed.
-protocol ReplayableAlgorithm: ServerAlgorithm, StaleAlgorithm {
+/// An algorithm whose workers push gradients to a server, which applies them. With one server, the updates have a single
+/// order, which can be recorded and replayed.
+protocol GradientServerAlgorithm: ServerAlgorithm, StaleAlgorithm {
     /// How the step size depends on the staleness. Default: not at all.
     var delayed: DelayedStep { get }
     /// How the model is split over servers. Default: not at all.
     var layout: ModelServers { get }
-    /// Whether the server needs all coordinates of a gradient, even if most are 0. Default: false.
-    var needsVectors: Bool { get }
+    /// How gradients wait for the server. `apply` is only called for whole vectors.
+    var store: GradientStore { get }
+    /// Whether `apply` looks at the model that was read. Default: false.
+    var needsReadModel: Bool { get }
 
     /// The server's part of an update: applies g, which was computed at `read`, to x.
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64)
@@ -19,10 +22,10 @@ protocol ReplayableAlgorithm: ServerAlgorithm, StaleAlgorithm {
     func collectedGradients(in serverState: Vector) -> Int
 }
 
-extension ReplayableAlgorithm {
+extension GradientServerAlgorithm {
     var delayed: DelayedStep { .constant }
     var layout: ModelServers { ModelServers() }
-    var needsVectors: Bool { false }
+    var needsReadModel: Bool { false }
     func collectedGradients(in serverState: Vector) -> Int { 0 }
 
     /// A step size that falls with the staleness counts like a smaller staleness.
@@ -35,28 +38,15 @@ extension ReplayableAlgorithm {
         x.descend(delayed.size(stepSize, tau: tau), along: g)
     }
 
-    /// The problem, if `SparseSteps` can train it: a linear model on sparse rows in shared memory. Nil with clipping,
-    /// which needs the whole gradient.
-    var linearProblem: LinearProblem? {
-        isNative && !needsVectors && plan.options.stepRule.clipNorm == nil ? plan.problem as? LinearProblem : nil
-    }
-
-    /// The problem, if the link uses `SparseGradients` to send only the coordinates of a minibatch's rows; otherwise
-    /// nil.
-    private var rowProblem: (any SparseRowProblem)? {
-        needsVectors || !layout.isPlain || linearProblem != nil ? nil : SparseGradients.problem(plan)
-    }
-
     /// Allocates what the worker's link needs.
     func allocateLink(of worker: RankWorker) throws(InputError) {
         if worker.isServer { return }
-        if let problem = linearProblem {
+        switch store {
+        case .derivatives(let problem):
             worker.sparse = try SparseSteps(
                 problem, plan, worker.sampler, rank: worker.rank, chunks: worker.chunks, pipelined: layout.pipelined)
-        } else if let problem = rowProblem {
-            worker.rows = try SparseGradients(problem, plan, worker.sampler)
-        } else if layout.pipelined > 1 {
-            try worker.allocate(layout.pipelined)
+        case .coordinates(let problem): worker.rows = try SparseGradients(problem, plan, worker.sampler)
+        case .vectors: if layout.pipelined > 1 { try worker.allocate(layout.pipelined) }
         }
     }
 
@@ -74,22 +64,5 @@ extension ReplayableAlgorithm {
         if !layout.isPlain { return StreamLink(self, worker, over: communicator) }
         return communicator.spansProcesses
             ? RemoteLink(self, worker, over: communicator) : ServerLink(self, worker, over: communicator)
-    }
-}
-
-extension MessageAlgorithm {
-    /// Whether workers have a model and a gradient of their own, d floats each. If not, they work on single coordinates.
-    var hasVectors: Bool { (self as? any ReplayableAlgorithm)?.linearProblem == nil }
-
-    /// Throws if the order of the updates is to be recorded or replayed, but the algorithm has no single order.
-    func checkOrder(_ options: TrainingOptions) throws(InputError) {
-        guard options.recordsOrder || options.replay != nil else { return }
-        // With several windows, each has its own order, and a worker may read one window before an update and another
-        // one after it.
-        if let algorithm = self as? any ReplayableAlgorithm, algorithm.layout.windowCount == 1 { return }
-        throw InputError(
-            at: options.replay == nil ? "\(Setting.recordOrder)" : "\(Setting.replay)",
-            found: "\(Setting.algorithm) \(options.algorithm)",
-            expected: "an algorithm with one server whose updates are atomic")
     }
 }

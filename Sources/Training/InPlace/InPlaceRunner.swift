@@ -7,7 +7,7 @@ internal import Objectives
 internal import Platform
 
 /// What an algorithm in shared memory trains, and the threads that do it.
-struct SharedRun {
+struct InPlaceSetup {
     let plan: RunPlan
     let problem: any InPlaceProblem
     let stepSize: StepSize
@@ -18,8 +18,9 @@ struct SharedRun {
     let kept: SharedParameters
     let evaluator: any ProblemEvaluator
 
-    init(_ plan: RunPlan, _ stepSize: StepSize, team: WorkerTeam, stop: StopRequest) throws(InputError) {
-        guard let problem = plan.problem as? any InPlaceProblem else { preconditionFailure("\(plan.problem)") }
+    init(
+        _ plan: RunPlan, _ problem: any InPlaceProblem, _ stepSize: StepSize, team: WorkerTeam, stop: StopRequest
+    ) throws(InputError) {
         self.plan = plan
         self.problem = problem
         self.stepSize = stepSize
@@ -60,22 +61,20 @@ struct Segment {
 }
 
 /// A run whose workers share one vector.
-final class SharedRunner: Runner {
-    let run: SharedRun
+final class InPlaceRunner: Runner {
+    let run: InPlaceSetup
     let trainer: any SharedTrainer
 
-    init(
-        _ algorithm: any SharedAlgorithm, _ plan: RunPlan, _ stepSize: StepSize, team: WorkerTeam, stop: StopRequest
-    ) throws(InputError) {
-        run = try SharedRun(plan, stepSize, team: team, stop: stop)
+    init(_ algorithm: any SharedAlgorithm, _ run: InPlaceSetup) throws(InputError) {
+        self.run = run
         trainer = try algorithm.makeTrainer(for: run)
         // The parameters that the run returns.
         try MemoryCount.add(MemoryLayout<Float>.stride, times: run.model.count)
-        try MemoryCount.add(WorkerTeam.threadBytes, times: team.count)
+        try MemoryCount.add(WorkerTeam.threadBytes, times: run.team.count)
     }
 
     func fill() throws(InputError) {
-        for (j, x) in try SharedRun.start(run.plan).enumerated() { run.model[j] = x }
+        for (j, x) in try InPlaceSetup.start(run.plan).enumerated() { run.model[j] = x }
         try trainer.fill()
     }
 
@@ -116,7 +115,7 @@ final class SharedRunner: Runner {
     var isFinite: Bool { (0..<run.model.count).allSatisfy { run.model[$0].isFinite } }
 
     var hasChanged: Bool {
-        guard let start = try? SharedRun.start(run.plan), !start.isEmpty else {
+        guard let start = try? InPlaceSetup.start(run.plan), !start.isEmpty else {
             return (0..<run.model.count).contains { run.model[$0] != 0 }
         }
         return start.indices.contains { run.model[$0] != start[$0] }

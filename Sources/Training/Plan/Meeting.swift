@@ -1,0 +1,70 @@
+// Builds the algorithm of a run, and decides how its workers meet. The coordinator's thread uses it.
+
+internal import Measurement
+internal import Messaging
+internal import Platform
+
+/// The two ways in which workers meet.
+enum Meeting {
+    /// Threads change one vector in shared memory.
+    case inPlace(any SharedAlgorithm, any InPlaceProblem)
+    /// Ranks run a program over a communicator.
+    case byMessages(any MessageAlgorithm)
+}
+
+extension RunPlan {
+    /// Some algorithms can either share memory or exchange messages. They exchange messages on dense rows, under
+    /// modelled clocks, and if steps need vectors of their own, as with momentum. They also do so with several workers
+    /// or with `--partition`.
+    func meeting(of algorithm: any TrainingAlgorithm) -> Meeting {
+        let sender = algorithm as? any MessageAlgorithm
+        if let shared = algorithm as? any SharedAlgorithm, let problem = capabilities.inPlace {
+            let dividesRows = workers > 1 || options.partitioning != nil && options.algorithm.facts.canUse(.partition)
+            let needsMessages =
+                dividesRows || !problem.hasSparseSteps || options.clock.sendsMessages || !options.stepRule.isPlain
+            if shared.sharesMemory ?? (!needsMessages || sender == nil) { return .inPlace(shared, problem) }
+        }
+        guard let sender else { preconditionFailure("\(options.algorithm) neither shares memory nor sends messages") }
+        return .byMessages(sender)
+    }
+
+    /// Whether an algorithm on single rows has to exchange messages instead, because of the run's options.
+    var rulesOutSingleRowsInPlace: Bool {
+        options.batchSize > 1 || options.partitioning != nil || options.exchange.collective != nil
+            || options.clock.sendsMessages || !options.stepRule.isPlain
+    }
+
+    /// The number of threads that the ranks need. Nil if workers meet in place, for replays and under the virtual clock.
+    func rankThreads() throws(InputError) -> Int? {
+        guard case .byMessages(let algorithm) = meeting(of: try makeAlgorithm().made), options.replay == nil,
+            !options.clock.kind.isVirtual
+        else { return nil }
+        return algorithm.ranks(workers: workers)
+    }
+
+    /// The algorithm, and the bytes that it has laid out. Throws if it does not support the run.
+    func makeAlgorithm() throws(InputError) -> (made: any TrainingAlgorithm, bytes: Int) {
+        try fitting { () throws(InputError) in try options.algorithm.make(for: self) }
+    }
+
+    /// Whether workers have a model and a gradient of their own, d floats each. If not, they work on single coordinates.
+    func hasVectors(_ algorithm: any MessageAlgorithm) -> Bool {
+        if case .derivatives = (algorithm as? any GradientServerAlgorithm)?.store { false } else { true }
+    }
+
+    /// Calls `body`, which makes buffers of this run without touching them. Throws if they do not fit into memory.
+    func fitting<Made>(
+        _ body: () throws(InputError) -> Made
+    ) throws(InputError) -> (made: Made, bytes: Int) {
+        let train = problem.summary.train
+        let isInPlace = !(options.algorithm.type is any MessageAlgorithm.Type)
+        return try MemoryCount.layOut(
+            at: train.name,
+            isInPlace
+                ? "\(train.features) features for \(workers) workers"
+                : """
+                a model of \(problem.parameterCount) parameters and minibatches of \(options.batchSize) rows for \
+                \(workers) workers
+                """, body)
+    }
+}

@@ -1,0 +1,95 @@
+// Decides once what kind of run this is. The coordinator's thread uses it.
+
+internal import Datasets
+internal import Messaging
+internal import Platform
+
+/// Everything that is decided about a run before it takes memory. The code that runs it calls these parts, and asks no
+/// questions about options, clocks or types.
+struct ResolvedPlan {
+    /// What the algorithm knows about the run. The rows are in their final places.
+    let run: RunPlan
+    let step: ResolvedStepSize
+    let workers: Workers
+    /// Seconds spent moving the rows to a random order; nil if they were not moved.
+    let shuffleSeconds: Double?
+    /// The bytes that the algorithm has laid out when it was built.
+    private let algorithmBytes: Int
+
+    /// The workers, with the algorithm that they run.
+    enum Workers {
+        case inPlace(any SharedAlgorithm, any InPlaceProblem)
+        case ranks(any MessageAlgorithm)
+        case replay(any GradientServerAlgorithm, RecordedOrder)
+    }
+
+    /// Checks the options, builds the algorithm and chooses the parts of the run. Throws if the run cannot work.
+    ///
+    /// With a `team`, the plan is for a real run: the team moves the rows, and processes agree with each other. Without
+    /// one, the plan only shows whether the run could start.
+    static func resolve(
+        _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, team: WorkerTeam? = nil
+    ) throws(InputError) -> ResolvedPlan {
+        let asked = try RunPlan.checked(problem, workers: workers, options)
+        // Moving many rows is slow, so a plan without the move first shows that the run can start.
+        if let team, asked.movedBytes >= 1 << 26 {
+            _ = try resolve(problem, workers: workers, options).layOut(team: team, ranks: nil, stop: StopRequest())
+        }
+        let start = monotonicNanoseconds()
+        var run = try team.map(asked.movingRows) ?? asked
+        let shuffleSeconds = run.options.order != run.order ? Double(monotonicNanoseconds() - start) / 1e9 : nil
+
+        let (algorithm, bytes) = try run.makeAlgorithm()
+        let meeting = run.meeting(of: algorithm)
+        if case .byMessages(let algorithm) = meeting {
+            try run.refuseComputeTrace(inSharedMemory: false)
+            try run.checkOrder(of: algorithm)
+        } else {
+            try run.refuseComputeTrace(inSharedMemory: true)
+        }
+        if options.startParameters != nil { _ = try run.startParameters() }
+        // The step size comes from the rows in their original order, so that moving them cannot change it.
+        var step = try asked.resolvedStepSize(of: algorithm)
+        if team != nil { (run, step.size) = try run.agreeing(on: step.size) }
+        if shuffleSeconds != nil && asked.releasesRows { asked.releaseRows(except: []) }
+        return ResolvedPlan(
+            run: run, step: step, workers: try Self.workers(of: run, meeting, step.size),
+            shuffleSeconds: shuffleSeconds,
+            algorithmBytes: bytes)
+    }
+
+    private static func workers(of run: RunPlan, _ meeting: Meeting, _ step: StepSize) throws(InputError) -> Workers {
+        switch meeting {
+        case .inPlace(let algorithm, let problem): return .inPlace(algorithm, problem)
+        case .byMessages(let algorithm):
+            if let order = run.options.replay, let algorithm = algorithm as? any GradientServerAlgorithm {
+                return .replay(algorithm, order)
+            }
+            return .ranks(algorithm)
+        }
+    }
+
+    /// Makes the runner and its buffers without touching them. Also returns the expected peak memory of the process.
+    ///
+    /// Throws if the run does not fit into memory.
+    func layOut(
+        team: WorkerTeam, ranks: WorkerTeam?, stop: StopRequest
+    ) throws(InputError) -> (runner: any Runner, peakBytes: Int) {
+        let (runner, bytes) = try run.fitting { () throws(InputError) -> any Runner in
+            try MemoryCount.add(run.movedBytes + algorithmBytes)
+            switch workers {
+            case .inPlace(let algorithm, let problem):
+                return try InPlaceRunner(algorithm, InPlaceSetup(run, problem, step.size, team: team, stop: stop))
+            case .ranks(let algorithm):
+                if let layout = run.options.clock.processes {
+                    return try ProcessRunner(
+                        algorithm, run, layout, step.size, ranks: ranks, evaluators: team, stop: stop)
+                }
+                return try FabricRunner(algorithm, run, step.size, ranks: ranks, evaluators: team, stop: stop)
+            case .replay(let algorithm, let order):
+                return try ReplayRunner(algorithm, run, order, step.size, evaluators: team, stop: stop)
+            }
+        }
+        return (runner, max(residentMemoryBytes() + bytes, peakMemoryBytes()))
+    }
+}

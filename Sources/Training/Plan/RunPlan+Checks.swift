@@ -1,0 +1,85 @@
+// Refuses runs that cannot work. The coordinator's thread uses it.
+
+internal import Measurement
+internal import Messaging
+internal import Platform
+
+extension RunPlan {
+    /// Throws if an option is out of range. Options that the algorithm does not support are ignored.
+    static func checked(
+        _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions
+    ) throws(InputError) -> RunPlan {
+        try options.check()
+        try TrainingRun.check(penalty: problem.summary.l2)
+        guard workers >= 1 else {
+            throw InputError(at: .workers, found: "\(workers)", expected: "at least 1")
+        }
+        var options = options
+        if options.limitsEvaluation {
+            let summary = problem.summary
+            // The number of multiplications for each value of a row: 1 in a linear model with one output, more in
+            // others.
+            let work = max(1, Double(problem.parameterCount) / Double(max(1, summary.train.features)))
+            let budget = EvaluationBudget(
+                epochs: options.epochs, rows: problem.rowCount, heldOutRows: summary.test?.rows,
+                rowWork: Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
+                startsAtZero: options.startParameters == nil && problem.startsAtZero)
+            options.epochsPerEvaluation = budget.epochsPerEvaluation
+            options.trainLoss = budget.trainLoss
+            options.samplesTrainingRows = budget.samplesTrainingRows
+        }
+        return try RunPlan(
+            problem: problem, workers: options.algorithm.facts.isSerial ? 1 : workers, options: options
+        ).varyingOrder()
+    }
+
+    /// Throws if computation times are requested of steps that are too short to be timed one by one.
+    func refuseComputeTrace(inSharedMemory: Bool) throws(InputError) {
+        let isLinear = capabilities.linear != nil
+        guard options.keepsComputeTrace, inSharedMemory || isLinear && options.algorithm.facts.evaluates == .window
+        else { return }
+        throw InputError(
+            at: .computeTrace,
+            found: "\(options.algorithm.name) on " + (inSharedMemory ? "a model in shared memory" : "sparse rows"),
+            expected: (isLinear ? "dense rows, or " : "") + Algorithm.namesThatTimeAnyRows.joined(separator: ", "))
+    }
+
+    /// Throws if the order of the updates is to be recorded or replayed, but the algorithm has no single order.
+    func checkOrder(of algorithm: any MessageAlgorithm) throws(InputError) {
+        guard options.recordsOrder || options.replay != nil else { return }
+        // With several windows, each has its own order, and a worker may read one window before an update and another
+        // one after it.
+        if (algorithm as? any GradientServerAlgorithm)?.layout.windowCount == 1 { return }
+        throw InputError(
+            at: options.replay == nil ? .recordOrder : .replay, found: "\(Setting.algorithm) \(options.algorithm)",
+            expected: "an algorithm with one server whose updates are atomic")
+    }
+
+    /// Throws if the problem has no steps in place, or if the clock is modelled. Both cases require an algorithm that
+    /// exchanges messages.
+    ///
+    /// With `isLinear`, also throws unless the problem is a linear model with one output on sparse rows. Without
+    /// `stepsAlongRows`, hidden layers are accepted.
+    func requireSharedMemory(
+        for facts: AlgorithmFacts, isLinear: Bool = false, stepsAlongRows: Bool = true
+    ) throws(InputError) {
+        if isLinear { try refuseImportance() }
+        let others = Algorithm.builtIn.filter { $0 is any MessageAlgorithm.Type }.map { $0.facts.name }
+        guard let problem = capabilities.inPlace, problem.canStepInPlace || !stepsAlongRows else {
+            throw InputError(
+                at: .algorithm, found: "\(facts.name) on a model with hidden layers",
+                expected: others.joined(separator: ", "))
+        }
+        if isLinear && capabilities.linear == nil {
+            throw InputError(
+                at: .algorithm, found: "\(facts.name) for \(problem.summary.objective)",
+                expected: "sparse rows and the loss logistic, hinge or squared")
+        }
+        if options.clock.sendsMessages {
+            throw InputError(
+                at: .clock,
+                found: "\(options.clock.name) for \(facts.name), whose workers send no messages",
+                expected: "native, or \(Setting.algorithm) " + others.joined(separator: ", "))
+        }
+    }
+}

@@ -1,0 +1,89 @@
+// Defines what the library's problems offer beyond gradients and evaluations. Any thread may use it.
+
+internal import Datasets
+internal import Measurement
+internal import Objectives
+internal import Platform
+internal import SwitchModel
+
+/// The faster paths and extra features of a problem. A run asks for these instead of testing the problem's type.
+@_documentation(visibility: internal) public struct ProblemCapabilities: Sendable {
+    /// Steps in place, in shared memory.
+    var inPlace: (any InPlaceProblem)?
+    /// A linear model with one output on sparse rows, whose steps work coordinate by coordinate.
+    var linear: LinearProblem?
+    /// Gradients that are 0 except at the coordinates of their rows.
+    var sparseRows: (any SparseRowProblem)?
+    /// The rows, if the model's scores are linear in its parameters.
+    var linearRows: LinearRows?
+    /// The layers of a model on dense rows.
+    var layers: LayerSizes?
+    /// Makes the same problem with reversed labels.
+    var flippingLabels: (@Sendable () throws(InputError) -> any MinibatchProblem)?
+    /// Frees the memory of training rows, which must never be read again.
+    var releaseRows: (@Sendable (Range<Int>) -> Void)?
+    /// The probabilities with which rows are drawn, if they are not equal.
+    var rowDistribution: AliasTable?
+    /// Figures for the record of a run.
+    var figures: [AlgorithmFigure] = []
+}
+
+extension LinearProblem {
+    public var capabilities: ProblemCapabilities {
+        ProblemCapabilities(
+            inPlace: self, linear: self, sparseRows: self,
+            linearRows: LinearRows(self, sparse: train, outputs: 1, loss: objective.loss),
+            flippingLabels: { [self] () throws(InputError) in
+                LinearProblem(objective: objective, train: try train.relabelled { -$0 })
+            }, releaseRows: { [self] in train.release(rows: $0) })
+    }
+}
+
+extension SoftmaxProblem {
+    public var capabilities: ProblemCapabilities {
+        let last = Float(objective.classes - 1)
+        return ProblemCapabilities(
+            inPlace: self, sparseRows: self,
+            linearRows: LinearRows(self, sparse: train, outputs: objective.classes, loss: nil),
+            flippingLabels: { [self] () throws(InputError) in
+                try SoftmaxProblem(
+                    l2: objective.l2, intercept: objective.intercept, train: train.relabelled { last - $0 })
+            }, releaseRows: { [self] in train.release(rows: $0) })
+    }
+}
+
+extension DenseProblem {
+    public var capabilities: ProblemCapabilities {
+        let isSoftmax = network.loss == .softmax
+        let last = isSoftmax ? Float(network.outputs - 1) : 0
+        return ProblemCapabilities(
+            inPlace: self,
+            linearRows: network.hidden.isEmpty
+                ? LinearRows(self, dense: train, outputs: network.outputs, loss: isSoftmax ? nil : .squared) : nil,
+            layers: LayerSizes(widths: [network.inputs] + network.hidden + [network.outputs]),
+            flippingLabels: { [self] () throws(InputError) in
+                try DenseProblem(network: network, train: train.relabelled { last - $0 })
+            }, releaseRows: { [self] in train.release(rows: $0) })
+    }
+}
+
+extension RatingsProblem {
+    public var capabilities: ProblemCapabilities {
+        ProblemCapabilities(inPlace: self, sparseRows: self, releaseRows: { [self] in train.release(rows: $0) })
+    }
+}
+
+extension MinibatchProblem {
+    public var capabilities: ProblemCapabilities { ProblemCapabilities() }
+
+    /// The floating-point operations of one row's gradient, on average (section 1.1.3).
+    ///
+    /// A linear model multiplies and adds each parameter that the row touches twice: for the prediction and for the
+    /// gradient. On dense rows that is 4 d. Losses, activations and penalties are not counted.
+    package var operationsPerRow: Double {
+        if let layers = capabilities.layers { return layers.operationsPerRow }
+        let (rows, intercept) = (summary.train, summary.intercept ? 1.0 : 0)
+        let outputs = (Double(parameterCount) / max(1, Double(rows.features) + intercept)).rounded(.up)
+        return 4 * outputs * (Double(rows.nonzeros) / Double(rows.rows) + intercept)
+    }
+}
