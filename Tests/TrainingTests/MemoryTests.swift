@@ -132,8 +132,8 @@ import Testing
             TargetProblem(rows: 9, width: 9_000), workers: 3, TrainingOptions(Algorithm(StatingAlgorithm.self)))
         func bytes(_ stated: Int) throws -> Int {
             let before = MemoryCount.bytes
-            let workers = try FabricRunner.makeWorkers(
-                StatingAlgorithm(stated: stated), plan, nil, ranks: 3, placement: nil)
+            let ranks = try RankPlan(plan, StatingAlgorithm(stated: stated), StepSize(1))
+            let workers = try RankWorker.all(of: ranks, nil, placement: nil)
             return withExtendedLifetime(workers) { MemoryCount.bytes - before }
         }
         let vector = Vector.byteCount(of: 9_000)
@@ -152,7 +152,7 @@ import Testing
             let plan = try RunPlan.checked(problem, workers: 4, options)
             let made = try options.algorithm.make(for: plan) as! any MessageAlgorithm
             let before = MemoryCount.bytes
-            try FabricRunner.countLater(made, made.exchange, plan, evaluators: 1)
+            try MemoryBudget(plan: RankPlan(plan, made, StepSize(1))).count(evaluators: 1)
             return MemoryCount.bytes - before
         }
         let entries = 30_000 * MemoryLayout<UpdateLogEntry>.stride

@@ -104,3 +104,13 @@ extension PeriodicAverage {
 }
 
 extension AlgorithmOption: RawRepresentable {}
+
+extension TrainingRun {
+    /// Like `workerRows`, but returns an empty array if `options.partitioning` does not suit the data.
+    @available(*, deprecated, renamed: "workerRows(problem:workers:options:)")
+    public static func partitions(
+        problem: any MinibatchProblem, workers: Int, options: TrainingOptions
+    ) -> [[Range<Int>]] {
+        (try? workerRows(problem: problem, workers: workers, options: options)) ?? []
+    }
+}

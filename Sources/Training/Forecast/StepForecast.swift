@@ -50,8 +50,7 @@ extension TrainingRun {
         let made = try options.algorithm.make(for: plan)
         var forecast = StepForecast()
         guard case .byMessages(let algorithm) = plan.meeting(of: made) else { return forecast }
-        forecast.gradients =
-            options.algorithm.facts.evaluates.countsUpdates ? algorithm.gradientsPerUpdate : plan.workers
+        forecast.gradients = plan.steps(of: algorithm).gradients
         forecast.servers = max(0, algorithm.ranks(workers: plan.workers) - plan.workers)
         forecast.largestStaleness = algorithm.largestStaleness
         forecast.gradientsTaken = algorithm.gradientsTaken ?? forecast.gradients
@@ -60,13 +59,9 @@ extension TrainingRun {
         let shape = algorithm.exchange
         forecast.codec = shape.codec
         forecast.period = shape.period
-        guard let cost = options.clock.kind.cost, let compute = options.clock.computeSeconds else { return forecast }
-        let coding: Double = if case .perMegabyte(let seconds) = options.clock.codecTime { seconds } else { 0 }
-        let price = StepPricing(
-            shape: shape, workers: plan.workers, rankCount: algorithm.ranks(workers: plan.workers), cost: cost,
-            computeSeconds: compute * shape.minibatches, straggler: options.clock.straggler,
-            codecSecondsPerMegabyte: coding
-        ).forecast()
+        let price = options.clock.computeSeconds.flatMap { seconds in
+            plan.pricing(shape, ranks: algorithm.ranks(workers: plan.workers), computeSeconds: seconds)?.forecast()
+        }
         forecast.seconds = price?.seconds
         forecast.bytes = price.map { $0.megabytes * 1e6 }
         return forecast
@@ -78,7 +73,7 @@ extension TrainingRun {
     ) throws(InputError) -> [[Range<Int>]] {
         let plan = RunPlan(problem: problem, workers: workers, options: options)
         guard let assigned = try plan.partitions() else {
-            return (0..<workers).map { FabricRunner.partition(plan, worker: $0).chunks }
+            return (0..<workers).map { plan.partition(ofWorker: $0).chunks }
         }
         return (0..<workers).map { worker in
             assigned.rows(of: worker).reduce(into: [Range<Int>]()) { ranges, row in
@@ -90,13 +85,5 @@ extension TrainingRun {
                 }
             }
         }
-    }
-
-    /// Like `workerRows`, but returns an empty array if `options.partitioning` does not suit the data.
-    @available(*, deprecated, renamed: "workerRows(problem:workers:options:)")
-    public static func partitions(
-        problem: any MinibatchProblem, workers: Int, options: TrainingOptions
-    ) -> [[Range<Int>]] {
-        (try? workerRows(problem: problem, workers: workers, options: options)) ?? []
     }
 }

@@ -47,6 +47,9 @@ extension RunPlan {
     /// Whether windows are vectors behind locks in shared memory. Otherwise each server is a rank of its own.
     var hasLockedWindows: Bool { !options.clock.sendsMessages }
 
+    /// Whether mailboxes hold copies of the messages in flight.
+    var hasMailboxes: Bool { !options.clock.kind.isVirtual }
+
     /// Whether messages wait for the ports of the switch model.
     var hasPorts: Bool { options.clock.kind.isModel }
 }

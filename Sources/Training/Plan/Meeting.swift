@@ -47,11 +47,6 @@ extension RunPlan {
         try fitting { () throws(InputError) in try options.algorithm.make(for: self) }
     }
 
-    /// Whether workers have a model and a gradient of their own, d floats each. If not, they work on single coordinates.
-    func hasVectors(_ algorithm: any MessageAlgorithm) -> Bool {
-        if case .derivatives = (algorithm as? any GradientServerAlgorithm)?.store { false } else { true }
-    }
-
     /// Calls `body`, which makes buffers of this run without touching them. Throws if they do not fit into memory.
     func fitting<Made>(
         _ body: () throws(InputError) -> Made

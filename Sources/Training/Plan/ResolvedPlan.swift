@@ -3,6 +3,7 @@
 internal import Datasets
 internal import Messaging
 internal import Platform
+internal import SwitchModel
 
 /// Everything that is decided about a run before it takes memory. The code that runs it calls these parts, and asks no
 /// questions about options, clocks or types.
@@ -19,8 +20,8 @@ struct ResolvedPlan {
     /// The workers, with the algorithm that they run.
     enum Workers {
         case inPlace(any SharedAlgorithm, any InPlaceProblem)
-        case ranks(any MessageAlgorithm)
-        case replay(any GradientServerAlgorithm, RecordedOrder)
+        case ranks(RankPlan)
+        case replay(RankPlan, RecordedOrder)
     }
 
     /// Checks the options, builds the algorithm and chooses the parts of the run. Throws if the run cannot work.
@@ -62,10 +63,16 @@ struct ResolvedPlan {
         switch meeting {
         case .inPlace(let algorithm, let problem): return .inPlace(algorithm, problem)
         case .byMessages(let algorithm):
-            if let order = run.options.replay, let algorithm = algorithm as? any GradientServerAlgorithm {
-                return .replay(algorithm, order)
+            guard let order = run.options.replay, let server = algorithm as? any GradientServerAlgorithm else {
+                return .ranks(try RankPlan(run, algorithm, step))
             }
-            return .ranks(algorithm)
+            try order.check(server, step)
+            // The algorithm keeps the original plan, so it computes its gradients as in the recorded run.
+            var options = run.options
+            options.clock = ClockOptions()
+            options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+            (options.clock.computeSeconds, options.maxSeconds, options.keptEvents) = (0, nil, 0)
+            return .replay(try RankPlan(run.with(options), algorithm, step), order)
         }
     }
 
@@ -80,14 +87,9 @@ struct ResolvedPlan {
             switch workers {
             case .inPlace(let algorithm, let problem):
                 return try InPlaceRunner(algorithm, InPlaceSetup(run, problem, step.size, team: team, stop: stop))
-            case .ranks(let algorithm):
-                if let layout = run.options.clock.processes {
-                    return try ProcessRunner(
-                        algorithm, run, layout, step.size, ranks: ranks, evaluators: team, stop: stop)
-                }
-                return try FabricRunner(algorithm, run, step.size, ranks: ranks, evaluators: team, stop: stop)
-            case .replay(let algorithm, let order):
-                return try ReplayRunner(algorithm, run, order, step.size, evaluators: team, stop: stop)
+            case .ranks(let plan): return try plan.layOut(threads: ranks, evaluators: team, stop: stop)
+            case .replay(let plan, let order):
+                return ReplayRunner(try plan.layOut(threads: nil, evaluators: team, stop: stop), order)
             }
         }
         return (runner, max(residentMemoryBytes() + bytes, peakMemoryBytes()))

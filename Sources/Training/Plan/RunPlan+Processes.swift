@@ -20,8 +20,7 @@ extension RunPlan {
         let readsOthers = (0..<count).contains { rank in
             algorithm.partitions(rank: rank, of: count, workers: workers).contains { $0 != rank }
         }
-        // svrg weights its rows by the size of the problem, which here is only that of one file.
-        if readsOthers || algorithm is SVRG {
+        if readsOthers || options.algorithm.facts.needsAllRows {
             throw InputError(at: name, "needs all rows in every process, so the name of the data cannot have %d")
         }
     }

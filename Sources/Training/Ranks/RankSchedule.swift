@@ -11,7 +11,7 @@ final class RankSchedule: Sendable {
     let epochs: Int
     /// Parts of an epoch. The run can be evaluated at the end of each segment.
     let segments: Int
-    private let options: TrainingOptions
+    private let run: RunPlan
     private let stepSize: StepSize
     /// See `MessageAlgorithm.countsOwnSteps`.
     let countsOwnSteps: Bool
@@ -25,16 +25,17 @@ final class RankSchedule: Sendable {
     let secondsLimit: Double?
     /// The user's stop request.
     let stop: StopRequest
-    let isVirtual: Bool
-    let evaluates: EvaluatedParameters
+    let pauses: PauseRule
+    /// See `StepCounts.areUpdates`.
+    let countsUpdates: Bool
     /// See `MessageAlgorithm.stopLatency`.
     let stopLatency: UInt64?
     /// See `MessageAlgorithm.serverEnds`.
     let serverEnds: Bool
     /// N.
     let workers: Int
-    /// In a replay: the number of recorded updates, and the ends of the segments that the recorded run shares with it.
-    private let replay: (updates: UInt64, ends: [UInt64])?
+    /// Nil unless the run is a replay.
+    let replay: ReplayTimetable?
     /// Steps made so far, as rank 0 sees them; for display.
     let done = PaddedCounter()
     let horizon = StepHorizon()
@@ -44,28 +45,17 @@ final class RankSchedule: Sendable {
     private let evaluated = Atomic(0)
     private let seconds = Locked((reached: 0.0, modelled: 0.0))
 
-    init(
-        stepsPerEpoch: Int, segments: Int, stepSize: StepSize, computeSeconds: Double?, stopLatency: UInt64?,
-        serverEnds: Bool, workers: Int, options: TrainingOptions, evaluates: EvaluatedParameters, stop: StopRequest,
-        ownStepsPerEpoch: Int? = nil
-    ) {
-        self.stepsPerEpoch = stepsPerEpoch
-        self.segments = segments
-        self.stepSize = stepSize
-        self.computeSeconds = computeSeconds
-        self.stopLatency = stopLatency
-        self.serverEnds = serverEnds
-        self.workers = workers
-        self.evaluates = evaluates
-        self.stop = stop
-        self.options = options
-        epochs = options.epochs
-        countsOwnSteps = ownStepsPerEpoch != nil
-        scheduledSteps = ownStepsPerEpoch ?? stepsPerEpoch
+    init(_ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest) {
+        let (algorithm, options) = (plan.algorithm, plan.run.options)
+        (self.segments, self.computeSeconds, self.stop) = (segments, computeSeconds, stop)
+        (run, stepSize, pauses, workers) = (plan.run, plan.stepSize, plan.pauses, plan.run.workers)
+        (stepsPerEpoch, countsUpdates) = (plan.steps.perEpoch, plan.steps.areUpdates)
+        (stopLatency, serverEnds) = (algorithm.stopLatency, algorithm.serverEnds)
+        (epochs, secondsLimit) = (options.epochs, options.maxSeconds)
+        countsOwnSteps = algorithm.countsOwnSteps
+        scheduledSteps = countsOwnSteps ? max(1, stepsPerEpoch * algorithm.gradientsPerUpdate / workers) : stepsPerEpoch
         warmUp = options.stepRule.warmUpEpochs * Double(scheduledSteps)
-        secondsLimit = options.maxSeconds
-        isVirtual = options.clock.kind.isVirtual
-        replay = options.replay.map { ($0.updateCount, $0.evaluations(of: options)) }
+        replay = options.replay.map { ReplayTimetable($0, for: plan.run) }
     }
 
     var isReplay: Bool { replay != nil }
@@ -75,31 +65,27 @@ final class RankSchedule: Sendable {
         let (epoch, part) = segment.quotientAndRemainder(dividingBy: segments)
         let end = UInt64(epoch * stepsPerEpoch + stepsPerEpoch * (part + 1) / segments)
         guard let replay else { return end }
-        if segment + 1 == segmentCount { return replay.updates }
-        return segment < replay.ends.count ? replay.ends[segment] : min(end, replay.updates)
+        if segment + 1 == segmentCount { return replay.updateCount }
+        return segment < replay.ends.count ? replay.ends[segment] : min(end, replay.updateCount)
     }
 
     var segmentCount: Int { epochs * segments }
 
     /// Whether the run ends at the instant of its last update: under the virtual clock, everything that other workers
     /// do later is discarded.
-    var isCutShort: Bool { isVirtual && evaluates.countsUpdates }
+    var isCutShort: Bool { pauses.pauser == .firstWorker }
 
     // Relaxed: a rank that continues after a pause has already acquired what the coordinator wrote during it.
     func note(evaluated segments: Int) { evaluated.store(segments, ordering: .relaxed) }
 
-    /// Whether the ranks pause at the end of `segment`. On the native and the wall clock they pause only for
-    /// evaluations, because a pause makes all ranks wait for the slowest. With a window they always pause: the order of
-    /// its updates is reconstructed segment by segment.
+    /// Whether the ranks pause at the end of `segment`.
     func standsStill(atEndOf segment: Int) -> Bool {
-        isVirtual || evaluates == .window || segment + 1 == segmentCount
-            || options.isEvaluated(afterSegments: segment + 1)
+        pauses.isAtEverySegment || segment + 1 == segmentCount || run.options.isEvaluated(afterSegments: segment + 1)
     }
 
-    /// Whether this rank can skip the pause at the end of `segment`: there is none, or it took place while this rank
-    /// was waiting for others. A replay has the segments of a real run, which may be empty.
+    /// Whether this rank can skip the pause at the end of `segment`: there is none, or the rank has missed it.
     func hasPassed(endOf segment: Int) -> Bool {
-        !standsStill(atEndOf: segment) || (!isVirtual || isReplay) && segment < evaluated.load(ordering: .relaxed)
+        !standsStill(atEndOf: segment) || pauses.canBeMissed && segment < evaluated.load(ordering: .relaxed)
     }
 
     /// Records that a worker has reached the end of `segment`. Returns how many workers have.
@@ -138,7 +124,7 @@ final class RankSchedule: Sendable {
     func stepSize(_ t: UInt64, _ schedule: EpochStepSize) -> Float {
         let share = warmUp > 1 ? min(1, (Double(t) + 1) / warmUp) : 1
         let size = schedule.value(t) * Float(share)
-        return evaluates.countsUpdates ? size : min(max(size, .leastNormalMagnitude), .greatestFiniteMagnitude)
+        return countsUpdates ? size : min(max(size, .leastNormalMagnitude), .greatestFiniteMagnitude)
     }
 }
 

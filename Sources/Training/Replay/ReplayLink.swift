@@ -16,12 +16,12 @@ final class ReplayLink: ServerLink {
     private var (chosen, computed, applied) = (UInt64(0), 0, 0)
 
     init(
-        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ order: RecordedOrder,
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ order: ReplayTimetable,
         over communicator: Communicator
     ) {
         self.communicator = communicator
         updates = order.updates
-        places = worker.state as? [Int] ?? []
+        places = order.places[worker.rank]
         pipelined = algorithm.layout.pipelined
         super.init(algorithm, worker, over: communicator)
     }

@@ -66,7 +66,7 @@ import Testing
             options.batchSize = batch
             let plan = try RunPlan.checked(problem, workers: 1, options)
             let (sampler, other) = (
-                try FabricRunner.sampler(plan, nil, worker: 0), try FabricRunner.sampler(plan, nil, worker: 0)
+                try plan.sampler(nil, worker: 0), try plan.sampler(nil, worker: 0)
             )
             let sparse = try #require(problem as? any SparseRowProblem)
             let waiting = try SparseGradients(sparse, plan, sampler, slots: 3)

@@ -38,11 +38,11 @@ import Testing
         _ = try run.run()
 
         var shared: [Int: Int] = [:]
-        if let runner = run.runner as? FabricRunner {
+        if let runner = (run.runner as? RankRunner)?.group.local {
             for worker in runner.workers {
                 for vector in [worker.x, worker.gradient] {
                     let pages = vector.pagesByNode
-                    let node = try #require(runner.ranks?.placement.workers[worker.rank].memoryNode)
+                    let node = try #require(runner.threads?.placement.workers[worker.rank].memoryNode)
                     let own = pages[node] ?? 0
                     #expect(20 * own >= 19 * pages.values.reduce(0, +), "\(name), rank \(worker.rank): \(pages)")
                 }

@@ -49,7 +49,7 @@ private struct CollectedGradients: MessageAlgorithm {
         }
         let problem = TargetProblem(rows: 90, width: 3)
         let run = try trainingRun(problem, workers: 3, options)
-        let runner = try #require(run.runner as? FabricRunner)
+        let runner = try #require((run.runner as? RankRunner)?.group.local)
         let record = try run.run().record
         #expect(record.updates == 30)
         for worker in runner.workers {

@@ -26,7 +26,7 @@ import Testing
         }
         let result = try run.run()
         let found = try #require(result.record.partition)
-        let partitions = try #require((run.runner as? FabricRunner)?.partitions)
+        let partitions = try #require((run.runner as? RankRunner)?.group.local.partitions)
         #expect(found.name == text && found.rows == partitions.counts && found.rows.reduce(0, +) == 170)
         for (x, varsigma) in [
             ([Float](repeating: 0, count: problem.parameterCount), found.varsigmaSquaredAtStart),

@@ -13,7 +13,7 @@ import Testing
     private func sampler(_ problem: any MinibatchProblem, _ variant: OrderVariant) throws -> RowSampler {
         var options = TrainingOptions(.gradientAggregation)
         options.orderVariant = variant
-        return try FabricRunner.sampler(RunPlan.checked(problem, workers: 1, options), nil, worker: 0)
+        return try RunPlan.checked(problem, workers: 1, options).sampler(nil, worker: 0)
     }
 
     private func gradient(_ source: any MinibatchGradients, row: Int, at x: [Float]) -> [Double] {

@@ -53,7 +53,7 @@ public struct DSGD: MessageAlgorithm {
                 at: settings.place, found: "exchange=gradients with \(period > 1 ? "a period" : "order=mix-step")",
                 expected: "exchange=models, because gradients are averaged before every step")
         }
-        _ = try StartSpread(run)
+        _ = try run.startSpread()
     }
 
     /// A stop request needs as many rounds to reach a rank as there are links on the way.

@@ -100,10 +100,10 @@ private final class SignedTrainer: SharedTrainer, @unchecked Sendable {
             options.order, rowCount: run.problem.rowCount, rank: 0, workers: 1, seed: options.seed,
             batchSize: options.batchSize, name: run.problem.summary.train.name
         ).following(run.plan)
-        source = try FabricRunner.makeGradients(run.plan, batchSize: options.batchSize)
+        source = try run.plan.makeGradients(batchSize: options.batchSize)
         gradient = try Vector(count: run.model.count)
         momentum = try Vector(count: run.model.count)
-        stepsPerEpoch = FabricRunner.stepsPerEpoch(algorithm, run.plan)
+        stepsPerEpoch = run.plan.steps(of: algorithm).perEpoch
     }
 
     var mostSegments: Int { stepsPerEpoch }

@@ -30,7 +30,7 @@ struct FastestWorkers {
     /// Allocates the server's buffers. The last `vectors` of `worker.buffers` are for the algorithm.
     func prepare(_ worker: RankWorker, serverVectors vectors: Int = 0) throws(InputError) {
         if worker.isServer { return try worker.allocate(Self.modelCount + vectors) }
-        if plan.options.clock.kind.isVirtual { return }
+        if !plan.hasMailboxes { return }
         // Copies of the gradients in flight.
         try MemoryCount.add(
             Communicator.numberedBytes(of: worker.x.count), times: Communicator.messagesUnderWay)

@@ -59,7 +59,7 @@ extension GradientServerAlgorithm {
     }
 
     private func link(of worker: RankWorker, over communicator: Communicator) -> ServerLink {
-        if let order = plan.options.replay { return ReplayLink(self, worker, order, over: communicator) }
+        if let order = worker.schedule.replay { return ReplayLink(self, worker, order, over: communicator) }
         if let steps = worker.sparse { return SparseLink(self, worker, steps, over: communicator) }
         if !layout.isPlain { return StreamLink(self, worker, over: communicator) }
         return communicator.spansProcesses

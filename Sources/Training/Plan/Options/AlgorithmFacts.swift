@@ -42,6 +42,16 @@ public struct AlgorithmFacts: Sendable {
     /// The update rule in one line, which `relaxed algorithms NAME` prints.
     public private(set) var rule: String?
 
+    /// Whether workers weight their rows by the size of the problem, so that a process cannot have only some of them.
+    private(set) var needsAllRows = false
+
+    /// The same facts with `needsAllRows`.
+    func needingAllRows() -> Self {
+        var facts = self
+        facts.needsAllRows = true
+        return facts
+    }
+
     /// The same facts with an update rule.
     public func with(rule: String) -> Self {
         var facts = self

@@ -17,7 +17,7 @@ struct ModelWeights: Sendable {
         values = (0..<plan.workers).map { worker in
             if let weight = plan.weightOfFile(worker: worker) ?? partitions?.weight(of: worker) { return weight }
             if plan.options.order == .withReplacement { return 1 }
-            return Double(FabricRunner.partition(plan, worker: worker).rowCount) / mean
+            return Double(plan.partition(ofWorker: worker).rowCount) / mean
         }
         guard let least = values.min(), let most = values.max(), most - least > max(1.001 / mean, 0.01 * least) else {
             return nil

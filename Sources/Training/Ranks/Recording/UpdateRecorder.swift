@@ -29,7 +29,6 @@ final class UpdateRecorder: @unchecked Sendable {
 
     private let rank: Int
     private let isOn: Bool
-    /// False on modelled clocks: there a rank waits in the middle of its computations, and other threads record its updates.
     private let seesInterruptions: Bool
     /// Whether the times of updates are recorded.
     let notesTimes: Bool
@@ -43,22 +42,18 @@ final class UpdateRecorder: @unchecked Sendable {
     private var waitedTicks: UInt64 = 0
     /// The version of the window when the last sampled wait began.
     private var versionAtRequest: UInt64 = 0
-    private var run: RankRun!
+    private var run: RunHandle!
 
-    /// `windows` is the number of windows of the model, and `traceCapacity` is 0 if the order of updates is not recorded.
-    init(rank: Int, windows: Int, traceCapacity: Int, discardsSteps: Bool, _ plan: RunPlan) throws(InputError) {
-        let options = plan.options
+    /// `windows` is the number of windows of the model.
+    init(rank: Int, isServer: Bool, windows: Int, _ recording: RankRecording) throws(InputError) {
         self.rank = rank
-        self.discardsSteps = discardsSteps
-        isOn = options.staleness != .off
-        seesInterruptions = plan.workers > 1 && isOn && !options.clock.kind.isModel
+        discardsSteps = recording.discardsSteps && !isServer
+        (isOn, seesInterruptions, keepsLog) = (recording.isOn, recording.seesInterruptions, recording.keepsLog)
         // The workers' samples are staggered, so that short runs have some.
-        waitsLeft =
-            seesInterruptions && !options.clock.sendsMessages
-            ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
-        keepsLog = options.keepsUpdateLog || options.recordsOrder
-        keepsEvents = options.keptEvents > 0
-        notesTimes = options.clock.kind.isModel || keepsLog
+        waitsLeft = recording.samplesLockWaits ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
+        keepsEvents = recording.keptEvents > 0
+        notesTimes = recording.hasModelledTimes || keepsLog
+        let traceCapacity = isServer ? 0 : recording.traceCapacity
         var observers: [WindowObserver] = []
         for _ in 0..<max(1, windows) { observers.append(try WindowObserver(capacity: traceCapacity)) }
         self.observers = observers
@@ -67,7 +62,7 @@ final class UpdateRecorder: @unchecked Sendable {
     }
 
     /// Call this on the rank's thread before its first step.
-    func begin(_ run: RankRun) {
+    func begin(_ run: RunHandle) {
         self.run = run
         if seesInterruptions { interrupted.begin() }
     }

@@ -12,11 +12,6 @@ struct CompletedSteps {
 
     init(parameters: Int) throws(InputError) { x = try Vector(count: parameters) }
 
-    /// Whether a run can have steps that are cut short.
-    static func areKept(_ options: TrainingOptions) -> Bool {
-        if case .wall = options.clock.kind { !options.algorithm.facts.evaluates.countsUpdates } else { false }
-    }
-
     /// Call this at the top of each step. Saves `current`, unless waits have been cut short since the last copy.
     mutating func save(_ current: Vector, ended: UInt64, stopped: UInt64, _ communicator: Communicator) {
         if ended > 0 && communicator.hasEndedWallWaits { return }

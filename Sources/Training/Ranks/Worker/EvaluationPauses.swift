@@ -2,6 +2,20 @@
 
 internal import Messaging
 
+/// When and how the ranks pause at the end of a segment.
+struct PauseRule: Sendable {
+    /// Who pauses. If one thread runs all ranks, all pause as soon as one does.
+    enum Pauser { case everyRank, rankZero, lastWorker, firstWorker }
+
+    let pauser: Pauser
+    /// Whether they also pause if no evaluation follows. Threads avoid that, because all would wait for the slowest. But
+    /// the order of a window's updates is reconstructed segment by segment.
+    let isAtEverySegment: Bool
+    /// Whether a pause can take place while a rank waits for others, which then skips it. A replay has the segments of
+    /// a real run, which may be empty.
+    let canBeMissed: Bool
+}
+
 /// Tracks one rank's progress through the run's segments. An evaluation may follow each segment.
 final class EvaluationPauses: @unchecked Sendable {
     // Sendable: it belongs to a `RankWorker`, and the same threads use it in turn.
@@ -29,7 +43,7 @@ final class EvaluationPauses: @unchecked Sendable {
 
     /// Pauses at the end of each segment that step `t` has reached. Returns false if the last segment has ended.
     /// `seconds`, if given, overrides the time on this rank's clock.
-    func pass(_ t: UInt64, in run: RankRun, now seconds: Double? = nil) throws -> Bool {
+    func pass(_ t: UInt64, in run: RunHandle, now seconds: Double? = nil) throws -> Bool {
         let schedule = run.schedule
         while t >= next {
             let isEnd = segment + 1 == schedule.segmentCount
@@ -44,12 +58,12 @@ final class EvaluationPauses: @unchecked Sendable {
         return true
     }
 
-    /// Whether this rank has to pause the run at the end of the segment. Under the virtual clock, all ranks pause if one does.
+    /// Whether this rank has to pause the run at the end of the segment.
     private func mustPause(_ schedule: RankSchedule) -> Bool {
-        if !schedule.isVirtual { return true }
-        switch schedule.evaluates {
-        case .rank0: return rank == 0
-        case .mean:
+        switch schedule.pauses.pauser {
+        case .everyRank: return true
+        case .rankZero: return rank == 0
+        case .lastWorker:
             if isServer { return false }
             if schedule.arrivals(atEndOf: segment) == schedule.workers { return true }
             // This worker continues. The evaluation needs x as it is now: after the same step as the models of the others.
@@ -57,7 +71,7 @@ final class EvaluationPauses: @unchecked Sendable {
             return false
         // The first worker to arrive has made the last update before the evaluation. The others find that the
         // evaluation has taken place.
-        case .window, .windows: return schedule.arrivals(atEndOf: segment) == 1
+        case .firstWorker: return schedule.arrivals(atEndOf: segment) == 1
         }
     }
 

@@ -22,13 +22,13 @@ final class Minibatches {
     /// The number of computations whose time is recorded.
     private let mostTimed: Int
 
-    init(_ samplers: [RowSampler], _ source: (any MinibatchGradients)?, _ plan: RunPlan) throws(InputError) {
+    init(_ samplers: [RowSampler], _ plan: RankPlan) throws(InputError) {
+        let run = plan.run
         self.samplers = samplers
-        self.source = source
-        sum = try Vector(count: samplers.count > 1 ? plan.problem.parameterCount : 0)
-        clipNorm = plan.options.stepRule.clipNorm
-        // The reader refuses longer traces. A replay wraps around when it reaches the end of the trace.
-        mostTimed = plan.options.keepsComputeTrace ? ComputeTrace.mostPerRank(of: plan.workers) : 0
+        source = samplers.isEmpty ? nil : try run.makeGradients(batchSize: run.options.batchSize)
+        sum = try Vector(count: samplers.count > 1 ? run.problem.parameterCount : 0)
+        clipNorm = run.options.stepRule.clipNorm
+        mostTimed = plan.recording.timedComputations
     }
 
     /// Chooses the next rows without computing anything.

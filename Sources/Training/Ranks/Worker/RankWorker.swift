@@ -46,7 +46,7 @@ public final class RankWorker: @unchecked Sendable {
         didSet { for sampler in minibatches.samplers { sampler.weightOfModel = modelWeights?.values[rank] ?? 1 } }
     }
 
-    private(set) var run: RankRun!
+    private(set) var run: RunHandle!
     private var stepSizes = StepSizes()
     /// Steps that this rank has begun, and how many of these it has ended.
     private var begun: UInt64 = 0
@@ -78,38 +78,34 @@ public final class RankWorker: @unchecked Sendable {
         public let size: Float
     }
 
+    /// `floats` is the length of x and of the gradient.
     init(
-        rank: Int, server: Int, isServer: Bool, samplers: [RowSampler], source: (any MinibatchGradients)?,
-        parameters: Int, keepsLost: Bool, chunks: [ModelChunk], traceCapacity: Int, memoryNode: Int? = nil,
-        plan: RunPlan
+        rank: Int, isServer: Bool, samplers: [RowSampler], floats: Int, memoryNode: Int? = nil, _ plan: RankPlan
     ) throws(InputError) {
-        self.rank = rank
-        self.server = server
-        self.chunks = chunks
-        self.isServer = isServer
-        workers = plan.workers
-        let options = plan.options
-        // A rank that only owns windows computes nothing.
-        let d = isServer && !chunks.isEmpty ? 0 : parameters
+        let options = plan.run.options
+        (self.rank, self.isServer, workers, chunks) = (rank, isServer, plan.run.workers, plan.chunks)
+        server = plan.rankCount > workers ? workers : 0
+        let d = isServer && !chunks.isEmpty ? 0 : floats
         x = try Vector(count: d)
         gradient = try Vector(count: d)
-        minibatches = try Minibatches(samplers, source, plan)
-        optimizer = try OptimizerStep(options.stepRule, count: d, keepsLost: keepsLost)
-        completed = CompletedSteps.areKept(options) && !isServer ? try CompletedSteps(parameters: d) : nil
-        recorder = try UpdateRecorder(
-            rank: rank, windows: chunks.count, traceCapacity: isServer ? 0 : traceCapacity,
-            discardsSteps: completed != nil, plan)
+        minibatches = try Minibatches(samplers, plan)
+        optimizer = try OptimizerStep(options.stepRule, count: d, keepsLost: plan.run.keepsRoundingErrors)
+        completed = plan.recording.discardsSteps && !isServer ? try CompletedSteps(parameters: d) : nil
+        recorder = try UpdateRecorder(rank: rank, isServer: isServer, windows: chunks.count, plan.recording)
         pauses = EvaluationPauses(rank: rank, isServer: isServer, x: x)
         faults = options.faults.isNone ? nil : options.faults
         // The coordinator fills x, and may run on another memory node, so the pages are placed first.
         if let memoryNode { for vector in [x, gradient] { vector.place(onNodes: [memoryNode]) } }
     }
 
+    /// Whether this rank only owns windows, and runs no program.
+    var isPassive: Bool { isServer && !chunks.isEmpty }
+
     // MARK: The loop
 
     /// Prepares this rank for its program, which begins at `seconds`.
     func begin(_ schedule: RankSchedule, over communicator: Communicator, at seconds: Double) {
-        run = RankRun(schedule, communicator, isServer: isServer, at: seconds)
+        run = RunHandle(schedule, communicator, isServer: isServer, at: seconds)
         stepSizes = StepSizes(schedule)
         pauses.begin(schedule)
         recorder.begin(run)
@@ -259,7 +255,7 @@ public final class RankWorker: @unchecked Sendable {
                 chunk: chunk, minibatch: minibatch, read: read, t: t, stepSize: run.schedule.stepSize(ofUpdate: t),
                 readSeconds: readSeconds, seconds: seconds)
         }
-        if chunk == chunks.count - 1 && run.schedule.isVirtual && t + 1 >= pauses.next {
+        if chunk == chunks.count - 1 && run.schedule.isCutShort && t + 1 >= pauses.next {
             do { _ = try pauses.pass(t + 1, in: run, now: seconds) } catch { failure = failure ?? error }
         }
     }

@@ -49,7 +49,7 @@ import Testing
             problem: problem, workers: workers, team: WorkerTeam(placement: .unpinned(workers: 1)), ranks: ranks,
             options: options, stop: stop)
         let result = try run.run()
-        return (result, try #require(run.runner as? FabricRunner).workers)
+        return (result, try #require((run.runner as? RankRunner)?.group.local).workers)
     }
 
     @Test(arguments: 1...9, 0..<3) func `models match the matrix iteration on every clock`(

@@ -32,7 +32,7 @@ import Testing
             ranks: options.clock.kind.isVirtual ? nil : WorkerTeam(placement: .unpinned(workers: workers)),
             options: options)
         let result = try run.run()
-        return (result, try #require(run.runner as? FabricRunner).workers.map { $0.x.elements })
+        return (result, try #require((run.runner as? RankRunner)?.group.local).workers.map { $0.x.elements })
     }
 
     /// The row of each worker.

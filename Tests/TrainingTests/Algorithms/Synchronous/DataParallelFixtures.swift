@@ -147,7 +147,7 @@ func denseRows(_ rows: Int, width: Int = 3, classes: Int = 3, seed: UInt64 = 21)
 
 extension TrainingRun {
     /// The ranks of a run whose workers exchange messages.
-    var ranks: [RankWorker] { (runner as! FabricRunner).workers }
+    var ranks: [RankWorker] { (runner as! RankRunner).group.local.workers }
     /// The models of all ranks.
     var replicas: [[Float]] { ranks.map(\.x.elements) }
 }

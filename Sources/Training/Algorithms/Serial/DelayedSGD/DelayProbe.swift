@@ -34,7 +34,7 @@ final class DelayProbe: @unchecked Sendable {
         probed = (0..<count).map { UInt64(steps - 1 - $0 * (steps / count)) }
         self.read = read
         self.plan = plan
-        source = try FabricRunner.makeGradients(plan, batchSize: Self.blockRows)
+        source = try plan.makeGradients(batchSize: Self.blockRows)
         point = try Vector(count: d)
         part = try Vector(count: d)
         var needed: Set<UInt64> = [0]

@@ -54,12 +54,12 @@ public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
 
     /// The number of models that are kept, with the newest one.
     private var history: Int {
-        1 + min(law.largest, plan.options.epochs.multiplied(by: FabricRunner.stepsPerEpoch(self, plan)))
+        1 + min(law.largest, plan.options.epochs.multiplied(by: plan.steps(of: self).perEpoch))
     }
 
     public func prepare(_ worker: RankWorker) throws(InputError) {
         if probes > 0 {
-            let steps = plan.options.epochs.multiplied(by: FabricRunner.stepsPerEpoch(self, plan))
+            let steps = plan.options.epochs.multiplied(by: plan.steps(of: self).perEpoch)
             worker.state = try DelayProbe(count: probes, steps: steps, read: { $0 - delay($0) }, plan)
         }
         switch store {
@@ -112,7 +112,7 @@ public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
         var (now, last) = (0, 0)
         func next(_ place: Int) -> Int { place + 1 == pending.count ? 0 : place + 1 }
         func place(_ place: Int, minus delay: Int) -> Int { place - delay + (place < delay ? pending.count : 0) }
-        let end = UInt64(plan.options.epochs.multiplied(by: FabricRunner.stepsPerEpoch(self, plan)))
+        let end = UInt64(plan.options.epochs.multiplied(by: plan.steps(of: self).perEpoch))
         var chosen: UInt64 = 0
         while let step = try worker.nextStep() {
             while chosen < min(end, step.t + UInt64(pending.count)) {

@@ -15,7 +15,7 @@ public struct SVRG: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, Sta
     public static let facts = AlgorithmFacts(
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",
         section: "6.6; Johnson and Zhang 2013", options: VarianceReduction.options, batchSize: 1
-    ).with(rule: "x -= gamma (g(x) - g(s) + f'(s)), with s = x at the start of the epoch")
+    ).needingAllRows().with(rule: "x -= gamma (g(x) - g(s) + f'(s)), with s = x at the start of the epoch")
 
     /// A step computes two minibatch gradients. A modelled clock charges a third for its share of f'(s).
     private static let minibatches = 3.0
@@ -92,7 +92,7 @@ private final class Snapshot: @unchecked Sendable {
         try MemoryCount.add(MemoryLayout<Int>.stride, times: own)
         self.sampler = sampler
         self.block = block
-        source = try FabricRunner.makeGradients(plan, batchSize: block)
+        source = try plan.makeGradients(batchSize: block)
         rowWeight = Double(plan.workers) / Double(plan.problem.rowCount)
         model = try Vector(count: count)
         part = try Vector(count: count)

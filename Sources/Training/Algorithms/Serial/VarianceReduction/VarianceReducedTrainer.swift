@@ -66,7 +66,7 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
         self.refresh = refresh
         stalenessBound = UInt64(16 * run.team.count)
         workers = try LockFreeWorkers(run)
-        sampler = try FabricRunner.sampler(RunPlan(problem: run.problem, workers: 1, options: options), nil, worker: 0)
+        sampler = try RunPlan(problem: run.problem, workers: 1, options: options).sampler(nil, worker: 0)
         readers = try (0..<run.team.count).map { _ throws(InputError) in try RowReader(rows) }
         base = try AtomicDoubles(count: count, isShared: isShared)
         mean = try AtomicDoubles(count: count, isShared: isShared)

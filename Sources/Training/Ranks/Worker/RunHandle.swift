@@ -9,7 +9,7 @@ internal import Synchronization
 ///
 /// This type avoids reference counting, which would take longer than a step on a sparse row. The runner keeps the
 /// objects alive.
-@safe struct RankRun {
+@safe struct RunHandle {
     private let unmanagedSchedule: Unmanaged<RankSchedule>
     private let unmanagedCommunicator: Unmanaged<Communicator>
     private let stop: Unmanaged<StopRequest>
@@ -28,7 +28,7 @@ internal import Synchronization
         beginSeconds = seconds
         deadline = schedule.secondsLimit.map { seconds + $0 }
         asksServer = schedule.serverEnds && !isServer
-        countsUpdates = schedule.evaluates.countsUpdates
+        countsUpdates = schedule.countsUpdates
         countsOwnSteps = schedule.countsOwnSteps
     }
 

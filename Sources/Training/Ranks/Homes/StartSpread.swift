@@ -2,20 +2,11 @@
 
 internal import Kernels
 internal import Messaging
-internal import Platform
 
 /// Random first models, which Assumption 8 excludes. Their mean is x_0, and (1/N) sum_n norm(x_n - x_0)^2 is R^2.
 struct StartSpread {
-    private let radius: Double
-    private let seed: UInt64
-
-    /// Nil if all workers start from x_0, or if the algorithm does not have the option.
-    init?(_ plan: RunPlan) throws(InputError) {
-        guard let radius = plan.options.startSpread, plan.options.algorithm.facts.canUse(.start) else { return nil }
-        guard plan.workers > 1 else { throw InputError(at: "\(Setting.start) spread", "needs at least 2 workers") }
-        self.radius = radius
-        seed = plan.options.seed
-    }
+    let radius: Double
+    let seed: UInt64
 
     /// Overwrites the workers' models.
     func scatter(_ models: [Vector], around start: [Float]) {

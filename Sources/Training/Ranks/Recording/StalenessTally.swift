@@ -5,36 +5,40 @@ internal import Messaging
 internal import Platform
 internal import SwitchModel
 
-extension FabricRunner {
+/// Adds up what the workers have recorded about their staleness.
+final class StalenessTally {
+    private let ranks: LocalRanks
+    private let computing: [RankWorker]
+    private let recording: RankRecording
+    /// What is known about the order of each window's updates.
+    private let orders: [UpdateOrder]
+    private var overTime = StalenessOverTime()
+
+    init(_ ranks: LocalRanks) {
+        (self.ranks, computing, recording) = (ranks, ranks.computing, ranks.plan.recording)
+        let windows = recording.traceCapacity > 0 ? ranks.plan.chunks : []
+        orders = windows.map { _ in UpdateOrder(workers: ranks.plan.run.workers) }
+    }
+
     /// Adds a segment's updates to what is known about the order of updates and about staleness over time.
-    func noteStaleness(updates: UInt64) {
+    func note(updates: UInt64) {
         for (index, order) in orders.enumerated() {
-            order.merge(computing.compactMap { $0.observers[index].trace }, end: version(ofChunk: index))
+            order.merge(computing.compactMap { $0.observers[index].trace }, end: ranks.version(ofChunk: index))
         }
-        if plan.options.staleness != .off {
-            overTime.note(updates: updates, computing.flatMap { $0.observers.map(\.staleness) })
-        }
+        if recording.isOn { overTime.note(updates: updates, computing.flatMap { $0.observers.map(\.staleness) }) }
     }
 
-    private var gradientsPerUpdate: Int {
-        plan.options.algorithm.facts.evaluates == .window ? algorithm.gradientsPerUpdate : 1
-    }
-
-    private var computing: [RankWorker] { workers.filter { !$0.isServer } }
-
-    func staleness(updates: UInt64) -> StalenessSummary {
+    /// The staleness of `updates` steps. `isMean` says that each worker has a model of its own.
+    func summary(updates: UInt64, isMean: Bool) -> StalenessSummary {
+        let (exchange, steps) = (ranks.plan.exchange, ranks.plan.steps)
         let recorders = computing.map { worker in StalenessRecorder(all: worker.observers.map(\.staleness)) }
         let sawNone = recorders.allSatisfy { $0.count == 0 }
-        let isMean = plan.options.algorithm.facts.evaluates.isMean
-        let isAlone =
-            plan.workers == 1 && !plan.options.algorithm.facts.isSerial
-            && (exchange.servers?.pipelined ?? 1) == 1
         // Workers with models of their own can miss updates of others, whether or not that was recorded.
-        if isAlone || sawNone && !isMean && !exchange.isAsynchronous { return .serial(updates: updates) }
-        if plan.options.staleness != .off && sawNone && exchange.isInStep {
+        if recording.isAlone || sawNone && !isMean && !exchange.isAsynchronous { return .serial(updates: updates) }
+        if recording.isOn && sawNone && exchange.isInStep {
             return StalenessSummary(method: .inStep, every: 1, recorders: recorders)
         }
-        if plan.options.staleness == .off || sawNone && isMean {
+        if !recording.isOn || sawNone && isMean {
             return StalenessSummary(method: .off, every: 0, recorders: recorders)
         }
         let secondsUnderWay = computing.flatMap(\.observers).reduce(0) { $0 + $1.secondsUnderWay }
@@ -43,8 +47,9 @@ extension FabricRunner {
         for (worker, recorder) in zip(computing, recorders) { recorder.forget(worker.recorder.collected(at: updates)) }
         var summary = StalenessSummary(method: .exact, every: 1, recorders: recorders)
         // Each entry is one gradient, but all gradients of an update are in flight until it is applied.
-        summary.concurrencyMean = isMean ? nil : summary.concurrencyMean.map { $0 * Double(gradientsPerUpdate) }
-        summary.parts = parts(recorders, isMean: isMean)
+        summary.concurrencyMean =
+            isMean ? nil : summary.concurrencyMean.map { $0 * Double(steps.areUpdates ? steps.gradients : 1) }
+        summary.parts = recording.hasCauses ? parts(recorders) : nil
         summary.overTime = overTime.summary
         let neighbours = computing.flatMap { worker in
             worker.recorder.lags.sorted { $0.key < $1.key }.map { neighbour, lag in
@@ -54,7 +59,7 @@ extension FabricRunner {
             }
         }
         if !neighbours.isEmpty { summary.perNeighbour = neighbours }
-        let chunks = workers[0].chunks
+        let chunks = ranks.plan.chunks
         if !orders.isEmpty {
             // Sum the matrices one at a time: with many windows and workers, they take hundreds of megabytes in all.
             var sum = orders[0].delayedBy
@@ -83,27 +88,22 @@ extension FabricRunner {
             summary.reads = spans.count
             summary.tornReads = spans.count - spans.count(of: 0)
         }
-        if plan.options.clock.kind.isModel, !isMean, summary.all.count > 0 {
+        if recording.hasModelledTimes, !isMean, summary.all.count > 0 {
             summary.meanSecondsUnderWay = meanSecondsUnderWay
         }
         let waits = LockWaits.summary(of: computing.map(\.recorder.lockWaits))
         if !waits.isEmpty { summary.lockWaits = waits }
         // If workers take turns on their cores, a few long waits make up the mean, and a sample says nothing about it.
-        if evaluators.placement.oversubscription <= 1 {
+        if ranks.evaluators.placement.oversubscription <= 1 {
             summary.waitingForLock = LockWaits.meanMissed(of: computing.map(\.recorder.lockWaits))
         }
         return summary
     }
 
-    /// The mean staleness, split by its causes. Nil if the system does not report interruptions, and for staleness that
-    /// does not depend on time: prescribed delays, and gradients that a worker holds back itself.
-    private func parts(_ recorders: [StalenessRecorder], isMean: Bool) -> StalenessParts? {
-        let holdsBack = (exchange.servers?.pipelined ?? 1) > 1
-        if isMean || holdsBack || plan.options.algorithm.facts.isSerial { return nil }
-        // In virtual time nothing interrupts a worker.
-        guard plan.options.clock.kind.isVirtual || computing.allSatisfy(\.recorder.interrupted.isKnown) else {
-            return nil
-        }
+    /// The mean staleness, split by its causes. Nil if the system does not report interruptions.
+    private func parts(_ recorders: [StalenessRecorder]) -> StalenessParts? {
+        // Without threads, nothing interrupts a worker.
+        guard !ranks.plan.clock.hasThreads || computing.allSatisfy(\.recorder.interrupted.isKnown) else { return nil }
         let total = recorders.reduce((count: UInt64(0), sum: UInt64(0))) {
             let own = $1.total
             return ($0.count + own.count, $0.sum + own.sum)

@@ -1,4 +1,4 @@
-// Runs a message algorithm whose ranks are spread over processes. The coordinator's thread of each process uses it.
+// Joins the ranks of several processes into one group. The coordinator's thread of each process uses it.
 
 internal import Measurement
 internal import Messaging
@@ -10,7 +10,7 @@ internal import SwitchModel
 ///
 /// Every process has a `RankWorker` for every rank, but those of other processes have no buffers. Whenever the ranks
 /// stand still, process 0 fills them with the reports of their processes. The record is then made as in a single process.
-final class ProcessRunner: FabricRunner {
+final class ProcessRanks: RankGroup {
     private enum Command: UInt8 {
         case advance, evaluate
         /// Ends the ranks, and asks for the last report.
@@ -22,88 +22,101 @@ final class ProcessRunner: FabricRunner {
     /// How the ranks of one process have stopped.
     private enum Outcome: UInt8 { case paused, ended, overflowed, failed }
 
+    let local: LocalRanks
     private let layout: RankLayout
+    private var plan: RankPlan { local.plan }
+    private var fabric: Fabric { local.fabric }
+    private var workers: [RankWorker] { local.workers }
     private var group: ProcessGroup { layout.group }
     /// On process 0: the latest reports on the ranks of the other processes.
     private var reports: [Int: RankReport] = [:]
     /// The processor seconds of each service thread while the ranks ran, and the real seconds of that.
     private var polling: [(seconds: Double, of: Double)]
 
-    init(
-        _ algorithm: any MessageAlgorithm, _ plan: RunPlan, _ layout: RankLayout, _ stepSize: StepSize,
-        ranks: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest
-    ) throws(InputError) {
-        try plan.check(algorithm, in: layout)
-        self.layout = layout
+    init(_ local: LocalRanks, in layout: RankLayout) {
+        (self.local, self.layout) = (local, layout)
         polling = Array(repeating: (0, 0), count: layout.group.count)
-        try super.init(algorithm, plan, stepSize, ranks: ranks, evaluators: evaluators, stop: stop)
-        fabric.share(stop)
+        local.fabric.share(local.stop)
     }
 
-    override func fill() throws(InputError) {
-        if plan.releasesRows { plan.releaseRows(except: workers[fabric.localRanks].flatMap(\.minibatches.samplers)) }
-        try super.fill()
+    var isLeader: Bool { group.isLeader }
+
+    func fill() {
+        guard plan.run.releasesRows else { return }
+        plan.run.releaseRows(except: workers[fabric.localRanks].flatMap(\.minibatches.samplers))
+    }
+
+    /// A closure cannot travel, so the servers of this process get a rule by which they apply gradients.
+    func begin(segments: Int) throws -> RankSchedule {
+        try local.begin(segments: segments) { schedule in
+            guard let algorithm = plan.gradientServer else { return }
+            for index in plan.chunks.indices where fabric.localRanks.contains(local.owner(ofChunk: index)) {
+                try fabric.setRule(
+                    ServerRule(algorithm, schedule), of: .parameters(chunk: index), on: local.owner(ofChunk: index))
+            }
+        }
     }
 
     // MARK: Process 0
 
-    override func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
+    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
         var letter = Letter(Command.advance)
         letter.add(order)
         try group.broadcast(letter)
         return try advanceTogether(order, whileWaiting: whileWaiting)
     }
 
-    override func collect() throws(InputError) { try exchangeReports(isLast: false) }
+    func collect() throws(InputError) { try exchangeReports(isLast: false) }
 
-    override func model(of worker: RankWorker, atEndOf segment: Int?) -> [Float] {
-        reports[worker.rank]?.model ?? super.model(of: worker, atEndOf: segment)
+    func model(of worker: RankWorker, atEndOf segment: Int?) -> [Float] {
+        reports[worker.rank]?.model ?? local.model(of: worker, atEndOf: segment)
     }
 
-    override func traffic(of rank: Int) -> Communicator.AllTraffic? {
-        reports[rank]?.traffic ?? super.traffic(of: rank)
+    func traffic(of rank: Int) -> Communicator.AllTraffic? {
+        reports[rank]?.traffic ?? local.traffic(of: rank)
     }
 
-    override func coding(of worker: RankWorker) -> CodingTotals? {
-        reports[worker.rank]?.coding ?? super.coding(of: worker)
+    func coding(of worker: RankWorker) -> CodingTotals? {
+        reports[worker.rank]?.coding ?? local.coding(of: worker)
     }
 
     /// If each process has a file of its own, the figures of the training rows are means over the files.
-    override func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
+    func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
         let shared = wanted.intersection([.training, .gradient, .sample])
-        guard let shares = plan.sharesOfFiles, !shared.subtracting(.sample).isEmpty else {
-            return try super.evaluate(x, wanted)
+        guard let shares = plan.run.sharesOfFiles, !shared.subtracting(.sample).isEmpty else {
+            return try local.evaluate(x, wanted)
         }
         var letter = Letter(Command.evaluate)
         letter.add(shared.rawValue)
         letter.add(all: x)
         try group.broadcast(letter)
-        var found = try super.evaluate(x, wanted)
-        let parts = try group.gather(Letter(found.train, gradient: wanted.contains(.gradient) ? gradient : []))
+        var found = try local.evaluate(x, wanted)
+        let parts = try group.gather(Letter(found.train, gradient: found.gradient))
         let mean = Letter.mean(of: parts, weights: shares)
-        found.train = mean.train
-        if wanted.contains(.gradient) { gradient = mean.gradient }
+        (found.train, found.gradient) = mean
         return found
     }
 
-    override func finish(_ state: TrainingState, _ status: RunStatus) throws -> RunnerResult {
+    func end() throws {
         try group.broadcast(Letter(Command.end))
         try endTogether()
-        var result = try super.finish(state, status)
+    }
+
+    func complete(_ result: inout RunnerResult) throws {
+        local.complete(&result)
         try group.broadcast(Letter(Command.leave))
         // Only this process's pinning is known.
-        result.placement.cpus += Array(repeating: nil, count: rankCount - result.placement.cpus.count)
-        let all = (0..<rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
+        result.placement.cpus += Array(repeating: nil, count: plan.rankCount - result.placement.cpus.count)
+        let all = (0..<plan.rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
         result.computeTrace = zip(workers, all).filter { !$0.0.isServer }.map(\.1.computeSeconds)
-        if plan.options.keptEvents > 0 { result.timeline = RankActivity.timeline(of: all.map(\.events)) }
+        if plan.recording.keptEvents > 0 { result.timeline = RankActivity.timeline(of: all.map(\.events)) }
         result.figures += ProcessFigures(layout, polling: polling, ranks: all).all
-        return result
     }
 
     // MARK: The other processes
 
     /// Carries out the commands of process 0 until the run is over.
-    override func follow() throws {
+    func follow() throws {
         while true {
             var letter = try group.receive(from: 0)
             switch letter.take(Command.self) {
@@ -112,8 +125,8 @@ final class ProcessRunner: FabricRunner {
                 try collect()
             case .evaluate:
                 let wanted = EvaluationFigures(rawValue: letter.take())
-                let found = try super.evaluate(letter.takeAll(), wanted)
-                try group.gather(Letter(found.train, gradient: wanted.contains(.gradient) ? gradient : []))
+                let found = try local.evaluate(letter.takeAll(), wanted)
+                try group.gather(Letter(found.train, gradient: found.gradient))
             case .end: try endTogether()
             case .leave: return
             }
@@ -129,7 +142,8 @@ final class ProcessRunner: FabricRunner {
         let outcome: Outcome
         var failure: (any Error)?
         do {
-            switch try super.advance(order, whileWaiting: whileWaiting) {
+            _ = try begin(segments: order.segmentsPerEpoch)
+            switch try local.advance(order, whileWaiting: whileWaiting) {
             case .paused: outcome = .paused
             case .ended: outcome = .ended
             case .overflowed: outcome = .overflowed
@@ -139,7 +153,7 @@ final class ProcessRunner: FabricRunner {
         polling[group.process].seconds += group.pollingSeconds - before.core
         polling[group.process].of += Double(monotonicNanoseconds() - before.real) / 1e9
         if outcomes.contains(.overflowed) {
-            cancel()
+            local.end()
             return .overflowed
         }
         if let failure { throw failure }
@@ -149,13 +163,13 @@ final class ProcessRunner: FabricRunner {
     }
 
     private func endTogether() throws(InputError) {
-        cancel()
+        local.end()
         try exchangeReports(isLast: true)
     }
 
     private func report(of worker: RankWorker, hasModel: Bool, isLast: Bool) -> RankReport {
         RankReport(
-            worker, traffic: super.traffic(of: worker.rank),
+            worker, traffic: local.traffic(of: worker.rank),
             activity: fabric.activities[worker.rank - fabric.localRanks.lowerBound], hasModel: hasModel, isLast: isLast)
     }
 
@@ -168,12 +182,12 @@ final class ProcessRunner: FabricRunner {
     }
 
     private func addReport(to letter: inout Letter, isLast: Bool) {
-        letter.add(schedule?.reachedSeconds ?? 0)
-        letter.add(stop.isRequested)
+        letter.add(local.schedule?.reachedSeconds ?? 0)
+        letter.add(local.stop.isRequested)
         letter.add(polling[group.process])
         // Before the first step, all processes have the same windows.
-        if !isLast && schedule != nil { fabric.addWindows(to: &letter) }
-        let hasModel = !isLast && plan.options.algorithm.facts.evaluates == .mean
+        if !isLast && local.schedule != nil { fabric.addWindows(to: &letter) }
+        let hasModel = !isLast && plan.home == WorkersHome.self
         let own = workers[fabric.localRanks]
         for worker in own {
             report(of: worker, hasModel: hasModel, isLast: isLast).add(to: &letter)
@@ -183,11 +197,11 @@ final class ProcessRunner: FabricRunner {
     }
 
     private func takeReport(of process: Int, from letter: inout Letter, isLast: Bool) {
-        let (seconds, ranks) = (letter.take(Double.self), layout.ranks(of: process, among: rankCount))
-        schedule?.note(reached: seconds, modelled: seconds)
-        if letter.take(Bool.self) { stop.request() }
+        let (seconds, ranks) = (letter.take(Double.self), layout.ranks(of: process, among: plan.rankCount))
+        local.schedule?.note(reached: seconds, modelled: seconds)
+        if letter.take(Bool.self) { local.stop.request() }
         polling[process] = letter.take()
-        if !isLast && schedule != nil { fabric.takeWindows(of: ranks, from: &letter) }
+        if !isLast && local.schedule != nil { fabric.takeWindows(of: ranks, from: &letter) }
         for worker in workers[ranks] {
             reports[worker.rank] = RankReport(from: &letter)
             worker.takeCounts(from: &letter, isLast: isLast)

@@ -1,0 +1,48 @@
+// Says what the kind of clock means for the ranks of a run. Any thread may use these plain values.
+
+internal import Messaging
+internal import Platform
+
+/// What the ranks of a run need to know about its clock.
+struct RankClock: Sendable {
+    private let options: ClockOptions
+    /// Whether each rank has a thread. Otherwise one thread runs all of them, and real time means nothing.
+    let hasThreads: Bool
+    /// Whether ranks wait for injected delays, which a signal cuts short.
+    let cutsWaitsShort: Bool
+    /// Whether access to a window is a message. Otherwise workers access it in place.
+    let sendsWindows: Bool
+    /// The time that a minibatch is charged; nil if it has to be measured first.
+    let compute: ComputeTime?
+
+    init(_ options: ClockOptions) {
+        self.options = options
+        hasThreads = !options.kind.isVirtual
+        cutsWaitsShort = options.kind.isModel && hasThreads
+        sendsWindows = options.sendsMessages
+        // A trace has seconds, as factors on one second.
+        compute =
+            if options.straggler.isTrace {
+                ComputeTime(seconds: 1)
+            } else if options.kind.isModel && options.computeSeconds == nil {
+                nil
+            } else {
+                ComputeTime(seconds: options.computeSeconds, wasMeasured: options.computeWasMeasured)
+            }
+    }
+
+    /// The fabric that connects `count` ranks, of which the last `passive` run no program.
+    func fabric(count: Int, passive: Int, placement: Placement?, keptEvents: Int) throws(InputError) -> Fabric {
+        try Fabric(
+            count: count, clock: options.kind, straggler: options.straggler, placement: placement,
+            keptEvents: keptEvents, processes: options.processes, passiveRanks: passive)
+    }
+}
+
+/// The time of one minibatch on a modelled clock.
+struct ComputeTime: Sendable {
+    /// Nil if the clock charges nothing.
+    var seconds: Double?
+    /// Whether it was measured on this machine, so that the seed does not determine it.
+    var wasMeasured = false
+}

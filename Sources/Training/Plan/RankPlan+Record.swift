@@ -1,0 +1,78 @@
+// Says in the record what the options of a run of ranks were, and what follows from them. The coordinator's thread uses it.
+
+internal import Collectives
+internal import Measurement
+internal import Messaging
+internal import Objectives
+internal import Platform
+internal import SwitchModel
+
+extension RankPlan {
+    /// The settings of the exchange, and the time that the switch model predicts for each of `steps` steps.
+    ///
+    /// `coding` has an entry for each rank that uses a codec. `worker` supplies the sizes of variable-length messages.
+    func exchangeRecord(
+        steps: Int, compute: ComputeTime, coding: [CodingTotals], modelledSeconds: Double?, worker: RankWorker
+    ) -> RunRecord.Exchange {
+        let (clock, rule) = (run.options.clock, run.options.stepRule)
+        let cost = clock.kind.cost
+        var figures = RunRecord.Exchange(
+            collective: exchange.name, codec: exchange.codec, errorFeedback: coding.first?.hasFeedback ?? false,
+            momentum: rule.momentum, nesterov: rule.isNesterov, weightDecay: rule.weightDecay, clipNorm: rule.clipNorm,
+            warmUpEpochs: rule.warmUpEpochs, clock: clock.name, latencySeconds: cost?.latencySeconds,
+            secondsPerMegabyte: cost.map { $0.secondsPerMegabyte / clock.messageScale }, ports: cost?.ports.rawValue,
+            straggler: clock.straggler == .none ? nil : clock.straggler.text,
+            computeSeconds: clock.straggler.isTrace ? nil : compute.seconds, computeWasMeasured: compute.wasMeasured)
+        if cost != nil && !coding.isEmpty { figures.codecTime = clock.codecTime.description }
+        figures.figures["network"] = cost?.links?.name
+        if case .wall = clock.kind { figures.figures["modelledSeconds"] = modelledSeconds }
+        figures.pricedParameters = clock.pricedParameters
+        if let seconds = compute.seconds, !clock.straggler.isDrawn {
+            var pricing = run.pricing(exchange, ranks: rankCount, computeSeconds: seconds, coding: coding)
+            pricing?.worker = worker
+            figures.predictedSecondsPerIteration = pricing?.seconds(steps: max(1, steps))
+        }
+        return figures
+    }
+
+    /// Why runs with the same seed differ, and whether the seed determines their timing.
+    func variation(_ exchange: RunRecord.Exchange) -> (variesBy: RunRecord.Variation?, hasExactTime: Bool) {
+        let wasMeasured = exchange.computeWasMeasured || exchange.codecTime == CodecTime.measured.description
+        let isExact = !clock.hasThreads && !wasMeasured
+        if isExact || run.workers == 1 || !run.options.algorithm.facts.isRacing { return (nil, isExact) }
+        return (clock.hasThreads ? .threads : .measuredTime, false)
+    }
+
+    /// How many of the workers' own models are evaluated after the run, and on which rows.
+    ///
+    /// If no evaluations were requested, these are only as many as a tenth of the training time allows: see
+    /// `EvaluationBudget`.
+    var ownModelEvaluations: (count: Int, figures: EvaluationFigures) {
+        let (options, rows, heldOut) = (run.options, run.problem.rowCount, run.problem.summary.test?.rows)
+        let affordable = options.epochs.multiplied(by: rows) / 5 / (heldOut ?? rows)
+        var figures: EvaluationFigures = heldOut == nil ? .training : .heldOut
+        if options.samplesTrainingRows { figures.insert(.sample) }
+        return (options.limitsEvaluation ? max(2, affordable) : 64, figures)
+    }
+}
+
+extension RunPlan {
+    /// The switch model's view of a step; nil under the native clock. If the time of coding is measured, `coding` has
+    /// what the ranks have measured.
+    func pricing(
+        _ shape: ExchangeShape, ranks: Int, computeSeconds: Double, coding: [CodingTotals] = []
+    ) -> StepPricing? {
+        guard let cost = options.clock.kind.cost else { return nil }
+        let (seconds, floats) = coding.reduce((0.0, 0)) { ($0.0 + $1.codecSeconds, $0.1 + $1.codedFloats) }
+        let perMegabyte: Double =
+            switch options.clock.codecTime {
+            case .none: 0
+            case .perMegabyte(let seconds): seconds
+            case .measured: floats > 0 ? seconds / (Double(floats) * 4 / 1e6) : 0
+            }
+        return StepPricing(
+            shape: shape, workers: workers, rankCount: ranks, cost: cost,
+            computeSeconds: computeSeconds * shape.minibatches, straggler: options.clock.straggler,
+            codecSecondsPerMegabyte: perMegabyte)
+    }
+}

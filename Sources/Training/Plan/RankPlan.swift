@@ -1,0 +1,112 @@
+// Chooses the parts of a run whose workers exchange messages. Any thread may use it.
+
+internal import Measurement
+internal import Messaging
+internal import Platform
+internal import SwitchModel
+
+/// The parts of a run whose workers exchange messages.
+final class RankPlan: Sendable {
+    let run: RunPlan
+    let algorithm: any MessageAlgorithm
+    /// The same algorithm, if its workers push gradients to a server.
+    let gradientServer: (any GradientServerAlgorithm)?
+    let stepSize: StepSize
+    /// Computed once, because describing a compressed exchange creates a codec.
+    let exchange: ExchangeShape
+    /// The number of ranks: usually N, plus any servers.
+    let rankCount: Int
+    /// The processes among which the ranks are divided; nil for this process alone.
+    let processes: RankLayout?
+    /// Where the run's model lives.
+    let home: any ModelHome.Type
+    /// The chunks of the model, one for each window of a server; empty without such windows.
+    let chunks: [ModelChunk]
+    let steps: StepCounts
+    let clock: RankClock
+    let pauses: PauseRule
+    let recording: RankRecording
+    /// The length of a worker's x and gradient: d, or 0 if it works on single coordinates.
+    let workerFloats: Int
+    /// Nil if all workers start from x_0.
+    let startSpread: StartSpread?
+    /// Algorithms of other packages may read x_0 in `prepare`. Ours do not, so x can stay untouched until the run fits.
+    let preparesAtStart: Bool
+
+    /// Throws if the ranks do not fit into the processes, or if a step would take hours on the wall clock.
+    init(_ run: RunPlan, _ algorithm: any MessageAlgorithm, _ stepSize: StepSize) throws(InputError) {
+        let (options, d) = (run.options, run.problem.parameterCount)
+        let evaluates = options.algorithm.facts.evaluates
+        (self.run, self.algorithm, self.stepSize) = (run, algorithm, stepSize)
+        gradientServer = algorithm as? any GradientServerAlgorithm
+        exchange = algorithm.exchange
+        rankCount = algorithm.ranks(workers: run.workers)
+        processes = options.clock.processes
+        home =
+            switch evaluates {
+            case .rank0: RankZeroHome.self
+            case .mean: WorkersHome.self
+            case .window: ServerHome.self
+            case .windows: WindowsHome.self
+            }
+        chunks = evaluates == .window ? algorithm.chunks(parameters: d) : []
+        steps = run.steps(of: algorithm)
+        clock = RankClock(options.clock)
+        let isVirtual = options.clock.kind.isVirtual
+        pauses = PauseRule(
+            pauser: isVirtual ? home.pauser : .everyRank, isAtEverySegment: isVirtual || evaluates == .window,
+            canBeMissed: !isVirtual || options.replay != nil)
+        recording = RankRecording(run, exchange, steps, windows: chunks.count)
+        workerFloats = if case .derivatives = gradientServer?.store { 0 } else { d }
+        startSpread = try run.startSpread()
+        preparesAtStart = !Algorithm.builtIn.contains { $0 == type(of: algorithm) }
+        if let processes { try run.check(algorithm, in: processes) }
+        try checkWait(computeSeconds: options.clock.computeSeconds)
+    }
+
+    /// The ranks of this process.
+    var localRanks: Range<Int> { processes?.ranks(among: rankCount) ?? 0..<rankCount }
+
+    /// Throws if a step would take more than an hour on the wall clock.
+    func checkWait(computeSeconds: Double?) throws(InputError) {
+        var clock = run.options.clock
+        clock.computeSeconds = computeSeconds
+        try clock.checkWait(exchange, workers: run.workers, ranks: rankCount)
+    }
+
+    /// Makes the runner and its buffers without touching them.
+    func layOut(threads: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest) throws(InputError) -> RankRunner {
+        try MemoryBudget(plan: self).count(evaluators: evaluators.count)
+        let local = try LocalRanks(self, threads: threads, evaluators: evaluators, stop: stop)
+        guard let processes else { return try RankRunner(local) }
+        return try RankRunner(ProcessRanks(local, in: processes))
+    }
+}
+
+/// What a step of a run is.
+struct StepCounts: Sendable {
+    /// Whether a step is one update of a window; otherwise it is an iteration of all workers.
+    let areUpdates: Bool
+    /// The number of minibatch gradients in a step, and of their rows.
+    let gradients: Int
+    let rows: Double
+    let perEpoch: Int
+}
+
+extension RunPlan {
+    func steps(of algorithm: any MessageAlgorithm) -> StepCounts {
+        let areUpdates = options.algorithm.facts.evaluates.countsUpdates
+        let gradients = areUpdates ? algorithm.gradientsPerUpdate : workers
+        let rows = Double(gradients) * Double(options.batchSize)
+        return StepCounts(
+            areUpdates: areUpdates, gradients: gradients, rows: rows,
+            perEpoch: max(1, Int((Double(rowCount) / rows).rounded())))
+    }
+
+    /// Nil if all workers start from x_0.
+    func startSpread() throws(InputError) -> StartSpread? {
+        guard let radius = options.startSpread, options.algorithm.facts.canUse(.start) else { return nil }
+        guard workers > 1 else { throw InputError(at: "\(Setting.start) spread", "needs at least 2 workers") }
+        return StartSpread(radius: radius, seed: options.seed)
+    }
+}

@@ -1,0 +1,45 @@
+// Defines where the model of a run of ranks can live. The coordinator's thread uses it while the ranks stand still.
+
+internal import Platform
+
+/// The place of the run's model: what is evaluated and kept. `AlgorithmFacts.evaluates` chooses it.
+protocol ModelHome: AnyObject, SendableMetatype {
+    /// The rank that pauses the run for an evaluation, if one rank pauses all.
+    static var pauser: PauseRule.Pauser { get }
+
+    /// Opens the windows that the model needs, without touching them.
+    init(_ ranks: LocalRanks) throws(InputError)
+
+    /// Sets these windows to x_0. Default: does nothing.
+    func fill(with start: [Float])
+
+    /// The number of steps of the model.
+    var steps: UInt64 { get }
+
+    /// Collects the workers' own models: at the end of `segment` or, if that is nil, as they are now. Default: nil,
+    /// because there is only one model.
+    func ownModels(in group: any RankGroup, atEndOf segment: Int?) -> OwnModels?
+
+    /// The run's model. `own` is the latest result of `ownModels`. Default: their mean.
+    func parameters(_ own: OwnModels?) -> [Float]
+}
+
+extension ModelHome {
+    func fill(with start: [Float]) {}
+    func ownModels(in group: any RankGroup, atEndOf segment: Int?) -> OwnModels? { nil }
+    func parameters(_ own: OwnModels?) -> [Float] { own?.mean.values.map(Float.init) ?? [] }
+}
+
+/// The models of all workers after the same step.
+struct OwnModels {
+    let all: [[Float]]
+    /// Those whose workers take part in the run at that step, and their mean.
+    let present: [[Float]]
+    let mean: ModelMean
+
+    init(_ all: [[Float]], present ranks: [Int], weights: ModelWeights?, team: WorkerTeam) {
+        self.all = all
+        present = ranks.map { all[$0] }
+        mean = ModelMean(of: present, weights: weights.map { weights in ranks.map { weights.values[$0] } }, team: team)
+    }
+}

@@ -1,0 +1,14 @@
+// Finds the model of workers whose models are all equal. The coordinator's thread uses it.
+
+internal import Messaging
+
+/// The model is the x of rank 0.
+final class RankZeroHome: ModelHome {
+    static let pauser = PauseRule.Pauser.rankZero
+    private let worker: RankWorker
+
+    init(_ ranks: LocalRanks) { worker = ranks.workers[0] }
+
+    var steps: UInt64 { worker.ended }
+    func parameters(_ own: OwnModels?) -> [Float] { worker.x.elements }
+}

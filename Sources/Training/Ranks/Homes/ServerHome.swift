@@ -1,0 +1,35 @@
+// Keeps the model in the windows of servers. The coordinator's thread uses it.
+
+internal import Messaging
+internal import Platform
+
+/// The model is in a window for each of its chunks.
+final class ServerHome: ModelHome {
+    static let pauser = PauseRule.Pauser.firstWorker
+    private let ranks: LocalRanks
+    private var windows: [Vector] = []
+
+    init(_ ranks: LocalRanks) throws(InputError) {
+        self.ranks = ranks
+        let plan = ranks.plan
+        for (index, chunk) in plan.chunks.enumerated() {
+            // Workers visit the windows in this order, and an update counts when it reaches the last one.
+            let vector = try ranks.fabric.openWindow(
+                .parameters(chunk: index), on: ranks.owner(ofChunk: index), count: chunk.range.count,
+                serverState: index == 0 ? plan.algorithm.serverStateCount : 0,
+                isCounted: index == plan.chunks.count - 1,
+                lastVersion: UInt64(plan.run.options.epochs.multiplied(by: plan.steps.perEpoch)),
+                isFair: plan.gradientServer?.layout.hasFairLock ?? true)
+            // All workers read and write this window equally often.
+            vector.place(onNodes: ranks.placement?.replicaNodes ?? [])
+            windows.append(vector)
+        }
+    }
+
+    func fill(with start: [Float]) {
+        for (chunk, window) in zip(ranks.plan.chunks, windows) { window.begin(at: start, from: chunk.range.lowerBound) }
+    }
+
+    var steps: UInt64 { ranks.version(ofChunk: windows.count - 1) }
+    func parameters(_ own: OwnModels?) -> [Float] { windows.flatMap(\.elements) }
+}

@@ -1,0 +1,18 @@
+// Finds the model of workers that each have their own. The coordinator's thread uses it.
+
+/// The model is the mean of the x of the workers that take part.
+final class WorkersHome: ModelHome {
+    static let pauser = PauseRule.Pauser.lastWorker
+    private let workers: [RankWorker]
+
+    init(_ ranks: LocalRanks) { workers = ranks.computing }
+
+    var steps: UInt64 { workers.reduce(.max) { min($0, $1.ended) } }
+
+    func ownModels(in group: any RankGroup, atEndOf segment: Int?) -> OwnModels? {
+        OwnModels(
+            workers.map { group.model(of: $0, atEndOf: segment) },
+            present: Absence.participants(workers.map { $0.pauses.takeAbsence(atEndOf: segment) }, after: steps),
+            weights: workers[0].modelWeights, team: group.local.evaluators)
+    }
+}

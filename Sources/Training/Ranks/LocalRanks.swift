@@ -1,0 +1,150 @@
+// Runs the programs of the ranks in this process. The coordinator's thread uses it; the ranks run the loops.
+
+internal import Collectives
+internal import Compression
+internal import Datasets
+internal import Measurement
+internal import Messaging
+internal import Objectives
+internal import Platform
+
+/// The ranks of this process, their threads and the fabric between them.
+final class LocalRanks: RankGroup {
+    let plan: RankPlan
+    let fabric: Fabric
+    /// One for each rank. Those of other processes only hold what their processes report.
+    let workers: [RankWorker]
+    /// The rows of each worker, if `--partition` assigns them.
+    let partitions: RowPartitions?
+    let evaluators: WorkerTeam
+    let stop: StopRequest
+    /// Where the ranks run; nil if that is not known.
+    let placement: Placement?
+    /// The threads of the ranks; nil if one thread runs all of them.
+    private(set) var threads: WorkerTeam?
+    private(set) var compute: ComputeTime
+    private(set) var schedule: RankSchedule?
+    private var run: FabricRun<Void>?
+    private let evaluator: any ProblemEvaluator
+
+    init(_ plan: RankPlan, threads: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest) throws(InputError) {
+        (self.plan, self.evaluators, self.stop) = (plan, evaluators, stop)
+        self.threads = plan.clock.hasThreads ? threads : nil
+        compute = plan.clock.compute ?? ComputeTime()
+        let team = plan.clock.hasThreads ? threads ?? (plan.processes == nil ? evaluators : nil) : nil
+        placement = team?.placement.workers.count == plan.localRanks.count ? team?.placement : nil
+        // Create the fabric before allocating the workers: with very many ranks, the kernel refuses the stacks.
+        fabric = try plan.clock.fabric(
+            count: plan.rankCount, passive: plan.chunks.isEmpty ? 0 : max(0, plan.rankCount - plan.run.workers),
+            placement: placement, keptEvents: plan.recording.keptEvents)
+        partitions = try plan.run.partitions()
+        evaluator = try plan.run.makeEvaluator(team: evaluators, hasPartitions: partitions != nil)
+        workers = try RankWorker.all(of: plan, partitions, placement: placement)
+    }
+
+    var local: LocalRanks { self }
+    var isLeader: Bool { true }
+    /// The workers without the servers.
+    var computing: [RankWorker] { workers.filter { !$0.isServer } }
+
+    /// The rank that has the window of a chunk of the model.
+    func owner(ofChunk index: Int) -> Int { workers[0].owner(of: plan.chunks[index]) }
+
+    /// The number of updates of that window.
+    func version(ofChunk index: Int) -> UInt64 {
+        fabric.state(of: .parameters(chunk: index), on: owner(ofChunk: index)).version
+    }
+
+    func fill() throws(InputError) {
+        // The ranks keep their threads during pauses, when other threads evaluate on the same cores.
+        if threads == nil && plan.clock.hasThreads { threads = try WorkerTeam(placement: evaluators.placement) }
+    }
+
+    func begin(segments: Int) throws -> RankSchedule { try begin(segments: segments) { _ in } }
+
+    /// The same. The first call passes the schedule to `prepare` before any program starts.
+    func begin(segments: Int, prepare: (RankSchedule) throws -> Void) throws -> RankSchedule {
+        if let schedule { return schedule }
+        if plan.clock.compute == nil {
+            compute = ComputeTime(seconds: try measuredComputeSeconds(), wasMeasured: true)
+            try plan.checkWait(computeSeconds: compute.seconds)
+        }
+        let schedule = RankSchedule(plan, segments: segments, computeSeconds: compute.seconds, stop: stop)
+        try prepare(schedule)
+        run = try FabricRun(fabric, on: threads) { [algorithm = plan.algorithm, workers] communicator in
+            let worker = workers[communicator.rank]
+            let begin = try communicator.beginTogether()
+            // A passive server runs no program.
+            if worker.isPassive { return }
+            worker.begin(schedule, over: communicator, at: begin)
+            do {
+                try algorithm.run(worker, over: communicator)
+            } catch FabricError.windowClosed {
+                // The other workers have made the last updates of the run meanwhile.
+            } catch FabricError.cancelled {
+                // What happens after the last instant of the run is discarded.
+                throw FabricError.cancelled
+            } catch {
+                worker.end()
+                throw error
+            }
+            worker.end()
+        }
+        self.schedule = schedule
+        return schedule
+    }
+
+    /// The median time of one minibatch, computed by one worker alone on the first evaluation thread.
+    private func measuredComputeSeconds() throws(InputError) -> Double {
+        let sampler = try plan.run.sampler(partitions, worker: 0)
+        let times = Locked<[Double]>([])
+        evaluators.run { [workers] rank in
+            guard rank == 0 else { return }
+            for _ in 0..<11 {
+                let start = monotonicNanoseconds()
+                _ = workers[0].minibatches.nextGradient(of: sampler, at: workers[0].x, into: workers[0].gradient)
+                let end = monotonicNanoseconds()
+                times.withLock { $0.append(Double(end - start) / 1e9) }
+            }
+        }
+        // The first two find cold caches.
+        return times.withLock { $0.dropFirst(2).sorted()[4] }
+    }
+
+    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
+        guard let run, let schedule else { preconditionFailure("the run has not begun") }
+        if order.closesWindows { fabric.closeWindows() }
+        schedule.note(evaluated: order.evaluated)
+        do {
+            return try run.advance(whileWaiting: whileWaiting) ? .paused : .ended
+        } catch CodecError.notFinite, CodecError.tooLarge {
+            return .overflowed
+        }
+    }
+
+    func collect() {}
+
+    func model(of worker: RankWorker, atEndOf segment: Int?) -> [Float] {
+        segment.map { worker.pauses.takeModel(atEndOf: $0) } ?? worker.x.elements
+    }
+
+    func traffic(of rank: Int) -> Communicator.AllTraffic? { run?.traffic(of: rank) }
+    func coding(of worker: RankWorker) -> CodingTotals? { worker.coded.map(CodingTotals.init) }
+
+    func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
+        var gradient = [Double](repeating: 0, count: wanted.contains(.gradient) ? x.count : 0)
+        let found = try evaluator.evaluate(x.span, wanted, gradient: &gradient)
+        return RowsEvaluation(train: found.train, test: found.test, penalty: found.penalty, gradient: gradient)
+    }
+
+    func end() { run?.cancel() }
+
+    func complete(_ result: inout RunnerResult) {
+        if let threads { result.placement.cpus = threads.pinnedCPUs() }
+        if let threads, !plan.clock.sendsWindows { result.places = threads.placement.workers }
+        result.computeTrace = computing.map(\.minibatches.seconds)
+        result.timeline = fabric.timeline
+    }
+
+    func follow() { preconditionFailure("the run has only one process") }
+}

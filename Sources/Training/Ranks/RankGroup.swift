@@ -1,0 +1,75 @@
+// Defines the interface of all ranks of a run, in this process or in several. The coordinator's thread uses it.
+
+internal import Collectives
+internal import Messaging
+internal import Objectives
+internal import Platform
+
+/// All ranks of a run: `LocalRanks` or `ProcessRanks`.
+protocol RankGroup: AnyObject {
+    /// The ranks of this process. It also has a `RankWorker` without buffers for each other rank.
+    var local: LocalRanks { get }
+    /// Whether this process evaluates the model.
+    var isLeader: Bool { get }
+
+    /// Completes the preparation of a run that fits into memory.
+    func fill() throws(InputError)
+    /// The schedule of a run with `segments` in each epoch. The first call makes it, and starts the ranks' programs.
+    func begin(segments: Int) throws -> RankSchedule
+    /// Lets the ranks run until they pause or end.
+    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill
+    /// Brings the workers and windows of `local` up to date while the ranks stand still.
+    func collect() throws(InputError)
+
+    /// A worker's own model: at the end of `segment` or, if that is nil, as it is now.
+    func model(of worker: RankWorker, atEndOf segment: Int?) -> [Float]
+    func traffic(of rank: Int) -> Communicator.AllTraffic?
+    func coding(of worker: RankWorker) -> CodingTotals?
+    /// Evaluates x on the rows of all ranks.
+    func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation
+
+    /// Ends the ranks. The group can still evaluate.
+    func end() throws
+    /// Adds what only the group knows to the result. Nothing may be called after this.
+    func complete(_ result: inout RunnerResult) throws
+    /// Takes part in the run of the leader. Only for the other processes.
+    func follow() throws
+}
+
+/// How the ranks are to continue.
+struct Advance {
+    let segmentsPerEpoch: Int
+    /// The number of segments at whose ends the run need not pause any more.
+    let evaluated: Int
+    var closesWindows = false
+}
+
+/// Why the ranks stand still.
+enum Standstill {
+    case paused, ended
+    /// A sum or a residual overflowed during an exchange. All ranks have ended.
+    case overflowed
+}
+
+/// The figures of a model on the rows; nil or empty for those that were not requested.
+struct RowsEvaluation {
+    var train: Evaluation?
+    let test: Evaluation?
+    let penalty: Double
+    /// f'(x), over all training rows.
+    var gradient: [Double]
+}
+
+/// What one rank has encoded and decoded: see `CodedMessages`.
+struct CodingTotals {
+    let hasFeedback: Bool
+    let uncompressedBytes: Int
+    let encodedBytes: Int
+    let codecSeconds: Double
+    let codedFloats: Int
+
+    init(_ coded: CodedMessages) {
+        (hasFeedback, codecSeconds, codedFloats) = (coded.hasFeedback, coded.codecSeconds, coded.codedFloats)
+        (uncompressedBytes, encodedBytes) = (coded.uncompressedBytes, coded.encodedBytes)
+    }
+}

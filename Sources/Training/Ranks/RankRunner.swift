@@ -1,0 +1,134 @@
+// Runs algorithms whose workers exchange messages, one segment at a time. The coordinator's thread; the ranks run the loops.
+
+internal import Measurement
+internal import Messaging
+internal import Objectives
+internal import Platform
+internal import Synchronization
+
+/// The runner of algorithms whose workers exchange messages. A segment is the part of the run between two possible evaluations.
+final class RankRunner: Runner {
+    let group: any RankGroup
+    private let plan: RankPlan
+    private let home: any ModelHome
+    private let recorder: RankRecorder
+    /// x_0.
+    private var start: [Float] = []
+    private var kept: [Float] = []
+    /// The workers' models at the latest standstill, if each has its own.
+    private(set) var own: OwnModels?
+    private var hasCutWaitsShort = false
+
+    init(_ group: any RankGroup) throws(InputError) {
+        (self.group, plan) = (group, group.local.plan)
+        recorder = try RankRecorder(group)
+        home = try plan.home.init(group.local)
+        for window in plan.algorithm.ownWindows {
+            try group.local.fabric.openWindow(window.name, on: window.owner, count: window.count, isCounted: false)
+        }
+    }
+
+    func fill() throws(InputError) {
+        try group.fill()
+        start = try plan.run.startParameters()
+        let workers = group.local.workers
+        for worker in workers { worker.x.begin(at: start) }
+        home.fill(with: start)
+        // Each model depends on all others, including those of other processes.
+        try plan.startSpread?.scatter(
+            workers.map { worker throws(InputError) in
+                plan.localRanks.contains(worker.rank) ? worker.x : try Vector(count: start.count)
+            }, around: start)
+        try group.collect()
+        if group.isLeader { own = home.ownModels(in: group, atEndOf: nil) }
+    }
+
+    // MARK: Segments
+
+    func segmentsPerEpoch(evaluations: Int) -> Int { min(evaluations, plan.steps.perEpoch) }
+
+    func train(
+        segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
+    ) throws -> SegmentEnd {
+        let schedule = try group.begin(segments: count)
+        // Threads make updates until all ranks have paused. The end of this segment may have been passed in an earlier one.
+        let last = schedule.segmentCount - 1
+        if segment < last && schedule.end(ofSegment: segment) <= state.updates {
+            recorder.endSegment(updates: state.updates, hasSteps: false)
+            return .goesOn
+        }
+        if !schedule.standsStill(atEndOf: segment) { return .goesOn }
+        let (begin, start) = (state.seconds, monotonicNanoseconds())
+        func proceed(_ order: Advance) throws -> Standstill {
+            let standstill = try group.advance(order) {
+                note(schedule.done.value.load(ordering: .relaxed), in: &state)
+                if plan.clock.hasThreads { state.seconds = begin + Double(monotonicNanoseconds() - start) / 1e9 }
+                if schedule.stop.isRequested { cutWaitsShort() }
+                progress(state.progress)
+            }
+            try group.collect()
+            return standstill
+        }
+        var standstill = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
+        var seconds: Double?
+        // If all updates have been made, or those in flight will be discarded, the run only has to end.
+        while standstill == .paused, hasCutWaitsShort || segment < last && home.steps >= schedule.end(ofSegment: last) {
+            seconds = seconds ?? schedule.reachedSeconds
+            // Workers with models of their own would otherwise make more updates.
+            standstill = try proceed(
+                Advance(segmentsPerEpoch: count, evaluated: last, closesWindows: plan.steps.areUpdates))
+        }
+        state.seconds = seconds ?? schedule.reachedSeconds
+        note(home.steps, in: &state)
+        recorder.endSegment(updates: state.updates, hasSteps: true)
+        own = nil  // The old models need not be in memory together with the new ones.
+        own = home.ownModels(in: group, atEndOf: standstill == .paused ? segment : nil)
+        if standstill == .overflowed || group.local.workers.contains(where: \.sawNonFinite) { return .notFinite }
+        return standstill == .ended ? .over : .goesOn
+    }
+
+    /// Lets the ranks reach their next step at once, where they agree to end. What is in flight is discarded.
+    private func cutWaitsShort() {
+        guard plan.clock.cutsWaitsShort, !hasCutWaitsShort else { return }
+        hasCutWaitsShort = true
+        if plan.steps.areUpdates { group.local.fabric.closeWindows() }
+        group.local.fabric.endWallWaits()
+    }
+
+    private func note(_ steps: UInt64, in state: inout TrainingState) {
+        state.updates = steps
+        state.epochs = Double(steps) * plan.steps.rows / Double(plan.run.rowCount)
+    }
+
+    // MARK: The model
+
+    private var parameters: [Float] { home.parameters(own) }
+    func keep() { kept = parameters }
+    var hasChanged: Bool { parameters != start }
+    var isFinite: Bool { parameters.allSatisfy(\.isFinite) }
+
+    func figures(_ wanted: EvaluationFigures, ofKept: Bool) throws(InputError) -> ModelFigures {
+        let found = try group.evaluate(ofKept ? kept : parameters, wanted)
+        var figures = ModelFigures(train: found.train, test: found.test, penalty: found.penalty)
+        if wanted.contains(.gradient) { figures.gradientNormSquared = found.gradient.reduce(0) { $0 + $1 * $1 } }
+        if ofKept { return figures }
+        figures.consensusDistance = own.map { $0.mean.consensusDistance(of: $0.present, team: group.local.evaluators) }
+        figures.bytesSent = recorder.exchange.traffic.bytes
+        return figures
+    }
+
+    // MARK: The end
+
+    func checkpoint(_ state: TrainingState) -> RunnerResult? {
+        plan.processes.map { _ in recorder.result(state, kept: kept, own: own) }
+    }
+
+    func finish(_ state: TrainingState, _ status: RunStatus) throws -> RunnerResult {
+        try group.end()
+        var result = try recorder.finalResult(state, status, start: start, kept: kept, own: own)
+        try group.complete(&result)
+        return result
+    }
+
+    func follow() throws { try group.follow() }
+}

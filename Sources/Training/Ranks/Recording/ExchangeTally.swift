@@ -1,0 +1,64 @@
+// Adds up what the ranks of a run have exchanged. The coordinator's thread uses it while the ranks stand still.
+
+internal import Measurement
+internal import Messaging
+
+/// The messages, bytes and faults of all ranks.
+struct ExchangeTally {
+    let group: any RankGroup
+    private var plan: RankPlan { group.local.plan }
+    private var workers: [RankWorker] { group.local.workers }
+
+    /// `models` are the workers' own models, if they have any.
+    func record(of state: TrainingState, models: [[Float]]) -> RunRecord.Exchange {
+        let coded = workers.compactMap(group.coding)
+        var figures = plan.exchangeRecord(
+            steps: Int(state.updates), compute: group.local.compute, coding: coded,
+            modelledSeconds: group.local.schedule?.modelledSeconds, worker: workers[0])
+        figures.note = plan.algorithm.warning(about: models) ?? plan.exchange.note
+        if case let steps = workers.reduce(0, { $0 + $1.unconvergedSteps }), steps > 0 {
+            let warning = "the aggregate had not converged in \(steps) of \(state.updates) steps"
+            figures.note = figures.note.map { "\($0); \(warning)" } ?? warning
+        }
+        guard state.updates > 0 else { return figures }
+        let iterations = Double(state.updates)
+        figures.secondsPerIteration = state.seconds / iterations
+        if plan.exchange.mayDrop {
+            let dropped = workers.reduce(0) { $0 + $1.recorder.dropped + $1.recorder.collected(at: state.updates) }
+            figures.droppedGradients = dropped
+            figures.droppedShare =
+                Double(dropped) / (Double(dropped) + iterations * Double(plan.algorithm.gradientsPerUpdate))
+        }
+        figures.faults = faultFigures
+        let traffic = traffic
+        figures.bytesPerIteration = Double(traffic.bytes) / iterations
+        figures.messagesPerIteration = Double(traffic.messages) / iterations
+        let (plain, encoded) = coded.reduce((0, 0)) { ($0.0 + $1.uncompressedBytes, $0.1 + $1.encodedBytes) }
+        if encoded > 0 {
+            figures.compressionRatio = Double(plain) / Double(encoded)
+            figures.codecSecondsPerIteration = coded.map(\.codecSeconds).max().map { $0 / iterations }
+        }
+        return figures
+    }
+
+    /// What the injected faults did; nil if there were none to inject.
+    private var faultFigures: RunRecord.Faults? {
+        let options = plan.run.options
+        if options.faults.isNone { return nil }
+        let all = workers.compactMap { group.traffic(of: $0.rank) }
+        return RunRecord.Faults(
+            name: options.faults.description, messages: all.reduce(0) { $0 + $1.received.messages },
+            lost: all.reduce(0) { $0 + $1.lost }, missing: all.reduce(0) { $0 + $1.missing },
+            stoppedSteps: workers.reduce(0) { $0 + $1.stoppedSteps }, effect: options.algorithm.facts.underFaults)
+    }
+
+    /// What all ranks have sent.
+    var traffic: (bytes: Int, messages: Int) {
+        (0..<plan.rankCount).reduce((0, 0)) { sum, rank in
+            guard let own = group.traffic(of: rank) else { return sum }
+            // In shared memory workers access a window in place, so nothing is sent.
+            let all = [own.sent] + (plan.clock.sendsWindows ? [own.pushed, own.pulled] : [])
+            return (sum.0 + all.reduce(0) { $0 + $1.bytes }, sum.1 + all.reduce(0) { $0 + $1.messages })
+        }
+    }
+}

@@ -1,0 +1,59 @@
+// Measures after a run how much the workers' data differ: varsigma of section 5.2. The coordinator's and the evaluators'
+// threads use it.
+
+internal import Datasets
+internal import Measurement
+internal import Objectives
+internal import Platform
+
+/// The rows that `--partition` has given the workers, and buffers for their gradients.
+struct PartitionSpread {
+    private let name: String
+    private let partitions: RowPartitions
+    private let evaluators: WorkerTeam
+    /// One for each evaluator that takes part.
+    private var sources: [any MinibatchGradients] = []
+
+    /// Nil if `--partition` does not assign the rows.
+    init?(_ ranks: LocalRanks) throws(InputError) {
+        let run = ranks.plan.run
+        guard let partitions = ranks.partitions, let name = run.options.partitioning?.description else { return nil }
+        (self.name, self.partitions, evaluators) = (name, partitions, ranks.evaluators)
+        let most = partitions.counts.max() ?? 1
+        try MemoryCount.add(RowPartitions.memoryBytes(rowCount: run.problem.rowCount))
+        for _ in 0..<min(evaluators.count, partitions.counts.count) {
+            // A partition's rows, and their gradient.
+            try MemoryCount.add(8 * most + 4 * run.problem.parameterCount)
+            sources.append(try run.makeGradients(batchSize: most))
+        }
+    }
+
+    func record(start: [Float], kept: [Float], in group: any RankGroup) throws(InputError) -> RunRecord.Partition {
+        RunRecord.Partition(
+            name: name, rows: partitions.counts, varsigmaSquaredAtStart: try varsigmaSquared(at: start, group),
+            varsigmaSquaredAtKept: try varsigmaSquared(at: kept, group))
+    }
+
+    /// (1/N) sum_n norm(f_n'(x) - f'(x))^2. This takes a pass over all rows for the f_n' and another one for f'.
+    private func varsigmaSquared(at x: [Float], _ group: any RankGroup) throws(InputError) -> Double {
+        let (mean, counts) = (try group.evaluate(x, .gradient).gradient, partitions.counts)
+        let distances = Locked([Double](repeating: 0, count: counts.count))
+        evaluators.run { [sources, partitions] thread in
+            guard thread < sources.count else { return }
+            var own = [Float](repeating: 0, count: mean.count)
+            for worker in stride(from: thread, to: counts.count, by: sources.count) {
+                let rows = partitions.rows(of: worker).map { Int($0) }
+                var gradient = own.mutableSpan
+                _ = sources[thread].gradient(at: x.span, chosen: rows.span, into: &gradient)
+                let weight = partitions.weight(of: worker)
+                var sum = 0.0
+                for i in mean.indices {
+                    let difference = weight * Double(gradient[i]) - mean[i]
+                    sum += difference * difference
+                }
+                distances.withLock { $0[worker] = sum }
+            }
+        }
+        return distances.withLock { $0.reduce(0, +) } / Double(counts.count)
+    }
+}

@@ -1,0 +1,80 @@
+// Makes the result of a run whose workers exchange messages. The coordinator's thread uses it while the ranks stand
+// still.
+
+internal import Measurement
+internal import Objectives
+internal import Platform
+
+/// Collects what the ranks have recorded, segment by segment.
+final class RankRecorder {
+    let exchange: ExchangeTally
+    private let group: any RankGroup
+    private let staleness: StalenessTally
+    private let partitions: PartitionSpread?
+    /// The number of steps at the end of each segment so far.
+    private var segmentEnds: [UInt64] = []
+
+    init(_ group: any RankGroup) throws(InputError) {
+        self.group = group
+        exchange = ExchangeTally(group: group)
+        staleness = StalenessTally(group.local)
+        partitions = try PartitionSpread(group.local)
+    }
+
+    /// Call this at the end of each segment. `hasSteps` is false if an earlier segment has made all its steps.
+    func endSegment(updates: UInt64, hasSteps: Bool) {
+        segmentEnds.append(updates)
+        if hasSteps { staleness.note(updates: updates) }
+    }
+
+    /// The part of the result that is known in every pause.
+    func result(_ state: TrainingState, kept: [Float], own: OwnModels?) -> RunnerResult {
+        let (ranks, plan) = (group.local, group.local.plan)
+        let (figures, batchSize) = (exchange.record(of: state, models: own?.all ?? []), plan.run.options.batchSize)
+        let (variesBy, hasExactTime) = plan.variation(figures)
+        let policy = (ranks.threads ?? ranks.evaluators).placement.policy
+        let skipped = ranks.workers.reduce(0) { $0 + $1.stoppedSteps } * UInt64(batchSize)
+        return RunnerResult(
+            parameters: kept, placement: (policy.description, Array(repeating: nil, count: plan.rankCount)),
+            workers: plan.run.workers, batchSize: batchSize,
+            samples: UInt64(Double(state.updates) * plan.steps.rows) - skipped, variesBy: variesBy,
+            hasExactTime: hasExactTime, staleness: staleness.summary(updates: state.updates, isMean: own != nil),
+            exchange: figures, updateLog: [])
+    }
+
+    /// The whole result, after the ranks have ended.
+    func finalResult(
+        _ state: TrainingState, _ status: RunStatus, start: [Float], kept: [Float], own: OwnModels?
+    ) throws(InputError) -> RunnerResult {
+        let (workers, plan) = (group.local.workers, group.local.plan)
+        var result = result(state, kept: kept, own: own)
+        let evaluation = monotonicNanoseconds()
+        result.partition = try partitions?.record(start: start, kept: kept, in: group)
+        // After a signal, the user waits for the end.
+        if status != .diverged && status != .interrupted { result.workerLosses = try losses(of: own?.present ?? []) }
+        result.evaluationSeconds = Double(monotonicNanoseconds() - evaluation) / 1e9
+        result.figures = plan.algorithm.figures(of: workers)
+        if plan.recording.returnsLog {
+            // Exclude gradients that were collected for an unfinished update.
+            result.updateLog = workers.flatMap { $0.log.dropLast(Int($0.recorder.collected(at: state.updates))) }
+        }
+        if plan.recording.returnsOrder, let server = plan.gradientServer {
+            result.order = try RecordedOrder(
+                workers.flatMap(\.log), server, plan.run, plan.stepSize, evaluations: segmentEnds)
+        }
+        return result
+    }
+
+    /// The losses of some of the workers' own models, which show how much the models differ.
+    private func losses(of models: [[Float]]) throws(InputError) -> RunRecord.WorkerLosses? {
+        guard models.count > 1 else { return nil }
+        let (most, figures) = group.local.plan.ownModelEvaluations
+        let count = min(models.count, most)
+        let losses = try (0..<count).map { k throws(InputError) in
+            // Includes the first and the last worker, which differ most if the rows are sorted.
+            let found = try group.evaluate(models[k * (models.count - 1) / (count - 1)], figures)
+            return (found.test ?? found.train)?.loss ?? .nan
+        }
+        return RunRecord.WorkerLosses(losses)
+    }
+}

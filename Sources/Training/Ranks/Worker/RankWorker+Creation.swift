@@ -1,0 +1,45 @@
+// Creates the workers of a run that exchanges messages. The coordinator's thread runs this code.
+
+internal import Datasets
+internal import Messaging
+internal import Platform
+
+extension RankWorker {
+    /// A prepared worker for each rank, with its rows on its memory node. `placement` is that of this process's ranks.
+    static func all(of plan: RankPlan, _ rows: RowPartitions?, placement: Placement?) throws(InputError) -> [RankWorker]
+    {
+        let (run, algorithm, local) = (plan.run, plan.algorithm, plan.localRanks)
+        var made: [RankWorker] = []
+        var places: [(range: Range<Int>, node: Int)] = []
+        let start = plan.preparesAtStart ? try run.startParameters() : []
+        for rank in 0..<plan.rankCount {
+            let partitions = algorithm.partitions(rank: rank, of: plan.rankCount, workers: run.workers)
+            guard local.contains(rank) else {
+                made.append(try RankWorker(rank: rank, isServer: partitions.isEmpty, samplers: [], floats: 0, plan))
+                continue
+            }
+            let node = placement?.workers[rank - local.lowerBound].memoryNode
+            let samplers = try partitions.map { worker throws(InputError) in try run.sampler(rows, worker: worker) }
+            // Rows that are assigned one by one share memory pages with rows of other workers, so they are not placed.
+            if rows == nil, let node {
+                // Rows that several ranks read are placed with the rank whose partition they belong to.
+                let own = zip(partitions, samplers).filter { $0.0 % plan.rankCount == rank }.map(\.1)
+                places += own.flatMap(\.partition.chunks).map { (range: $0, node: node) }
+            }
+            let worker = try RankWorker(
+                rank: rank, isServer: samplers.isEmpty, samplers: samplers, floats: plan.workerFloats, memoryNode: node,
+                plan)
+            if plan.preparesAtStart { worker.x.begin(at: start) }
+            // The algorithm may also state what its program allocates later.
+            try MemoryCount.counting(atLeast: algorithm.memoryBytes(rank: rank)) { () throws(InputError) in
+                try algorithm.prepare(worker)
+            }
+            made.append(worker)
+        }
+        run.problem.place(NodeRanges(places))
+        if plan.exchange.weighsModels, let weights = ModelWeights(run, rows) {
+            for worker in made { worker.modelWeights = weights }
+        }
+        return made
+    }
+}

@@ -1,0 +1,18 @@
+// Sorts a recorded order by workers and segments. All ranks of a replay read it.
+
+/// What the ranks of a replay look up in the recorded order.
+final class ReplayTimetable: Sendable {
+    let updates: [RecordedOrder.Update]
+    let updateCount: UInt64
+    /// The ends of the segments that the recorded run shares with the replay.
+    let ends: [UInt64]
+    /// The places of each worker's gradients in `updates`.
+    let places: [[Int]]
+
+    init(_ order: RecordedOrder, for run: RunPlan) {
+        (updates, updateCount, ends) = (order.updates, order.updateCount, order.evaluations(of: run.options))
+        var places = [[Int]](repeating: [], count: run.workers)
+        for (place, update) in order.updates.enumerated() { places[Int(update.worker)].append(place) }
+        self.places = places
+    }
+}
