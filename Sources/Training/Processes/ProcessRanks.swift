@@ -193,7 +193,7 @@ final class ProcessRanks: RankGroup {
             report(of: worker, hasModel: hasModel, isLast: isLast).add(to: &letter)
             worker.addCounts(to: &letter, isLast: isLast)
         }
-        if isLast { ProcessResiduals(of: own).add(to: &letter) }
+        if isLast { letter.add(all: own.residuals) }
     }
 
     private func takeReport(of process: Int, from letter: inout Letter, isLast: Bool) {
@@ -206,8 +206,8 @@ final class ProcessRanks: RankGroup {
             reports[worker.rank] = RankReport(from: &letter)
             worker.takeCounts(from: &letter, isLast: isLast)
         }
-        if isLast, case let residuals = ProcessResiduals(from: &letter), !residuals.sum.isEmpty {
-            workers[ranks.lowerBound].state = residuals
+        if isLast, case let residuals = letter.takeAll(Double.self), !ranks.isEmpty {
+            workers[ranks.lowerBound].reported.residuals = residuals
         }
     }
 }

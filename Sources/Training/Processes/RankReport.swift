@@ -43,14 +43,13 @@ struct RankReport {
 }
 
 extension RankWorker {
-    /// Adds what this rank has counted. Of `state`, only the types that `figures(of:)` reads on all ranks travel.
+    /// Adds what this rank has counted. The last letter also has the report of its algorithm.
     func addCounts(to letter: inout Letter, isLast: Bool) {
         letter.add((ended, stoppedSteps, sawNonFinite))
         letter.add(pauses.absence)
         letter.add(unconvergedSteps)
         recorder.addCounts(to: &letter, withLog: isLast)
-        letter.add(state as? Double)
-        letter.add(state as? MixingWatch)
+        letter.add(all: isLast ? keptState?.report ?? [] : [])
     }
 
     /// Takes over the counts of the rank that this object stands for.
@@ -58,25 +57,20 @@ extension RankWorker {
         (ended, stoppedSteps, sawNonFinite) = letter.take((UInt64, UInt64, Bool).self)
         (pauses.absence, unconvergedSteps) = (letter.take(), letter.take())
         recorder.takeCounts(from: &letter)
-        let (number, watch) = (letter.take(Double?.self), letter.take(MixingWatch?.self))
-        if let number { state = number } else if let watch { state = watch }
+        reported.state = letter.takeAll()
     }
 }
 
-/// The sum of the error-feedback residuals of one process's ranks; empty without error feedback.
-struct ProcessResiduals: Sendable {
-    private(set) var sum: [Double] = []
-
-    init(of workers: some Sequence<RankWorker>) {
-        for case let average? in workers.map(\.average) where average.hasFeedback {
-            if sum.isEmpty { sum = Array(repeating: 0, count: average.elements) }
+extension Sequence<RankWorker> {
+    /// The sum of the error-feedback residuals of these ranks; empty without error feedback.
+    var residuals: [Double] {
+        var sum: [Double] = []
+        for case let average? in map(\.average) where average.hasFeedback {
+            if sum.isEmpty { sum = [Double](repeating: 0, count: average.elements) }
             average.addResiduals(to: &sum)
         }
+        return sum
     }
-
-    init(from letter: inout Letter) { sum = letter.takeAll() }
-
-    func add(to letter: inout Letter) { letter.add(all: sum) }
 }
 
 /// The processes of a run, and what their service threads have cost.

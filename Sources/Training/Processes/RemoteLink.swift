@@ -7,9 +7,12 @@ internal import Platform
 final class RemoteLink: ServerLink {
     private let communicator: Communicator
 
-    override init(_ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
+    override init(
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,
+        over communicator: Communicator
+    ) {
         self.communicator = communicator
-        super.init(algorithm, worker, over: communicator)
+        super.init(algorithm, worker, gradients, over: communicator)
     }
 
     override func push(below bound: UInt64) throws {

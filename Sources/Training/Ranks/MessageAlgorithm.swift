@@ -94,11 +94,11 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     func warning(about models: [[Float]]) -> String?
 
     /// Figures of the algorithm's own, which records and tables show by name. The coordinator asks for them after the
-    /// run; `RankWorker.state` can keep what they need. Default: none.
+    /// run. Default: none. A `StatefulAlgorithm` makes them from its reports.
     func figures(of workers: [RankWorker]) -> [AlgorithmFigure]
 
-    /// Allocates a rank's buffers before the run, such as with `RankWorker.allocate`. The coordinator calls it for each
-    /// rank.
+    /// Allocates a rank's buffers before the run. The coordinator calls it for each rank. A `StatefulAlgorithm` has
+    /// `makeState` instead.
     ///
     /// It must not write to the buffers: a run that does not fit into memory is refused after this, before its buffers
     /// take any. They are zero at first.

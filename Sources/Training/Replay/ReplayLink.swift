@@ -12,18 +12,21 @@ final class ReplayLink: ServerLink {
     /// The places of this worker's gradients in the order.
     private let places: [Int]
     private let pipelined: Int
+    private let gradients: OutgoingGradients
     /// The numbers of minibatches that this worker has chosen, and of gradients that it has computed and applied.
     private var (chosen, computed, applied) = (UInt64(0), 0, 0)
 
     init(
-        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ order: ReplayTimetable,
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,
+        _ order: ReplayTimetable,
         over communicator: Communicator
     ) {
         self.communicator = communicator
+        self.gradients = gradients
         updates = order.updates
         places = order.places[worker.rank]
         pipelined = algorithm.layout.pipelined
-        super.init(algorithm, worker, over: communicator)
+        super.init(algorithm, worker, gradients, over: communicator)
     }
 
     /// The recorded run has checked `condition`, so the replay does not.
@@ -31,7 +34,7 @@ final class ReplayLink: ServerLink {
         guard computed < places.count else { throw FabricError.windowClosed }
         try wait(until: nextReadSecond)
         let minibatch = updates[places[computed]].minibatch
-        guard let steps = worker.sparse else {
+        guard let steps = gradients.steps else {
             for _ in chosen..<minibatch { worker.skipGradient() }
             chosen = minibatch + 1
             return try super.pull(beforePorts: false, when: nil)
@@ -45,11 +48,11 @@ final class ReplayLink: ServerLink {
     }
 
     override func computeGradient() throws {
-        if let steps = worker.sparse {
+        if let steps = gradients.steps {
             worker.note(finite: steps.computeDerivatives())
         } else {
             try super.computeGradient()
-            if pipelined > 1 { worker.buffers[computed % pipelined].copy(from: worker.gradient) }
+            if pipelined > 1 { gradients.inFlight[computed % pipelined].copy(from: worker.gradient) }
         }
         computed += 1
     }
@@ -72,10 +75,10 @@ final class ReplayLink: ServerLink {
         let (update, part) = (updates[place], place % group)
         let tau = UInt64(update.tau)
         let (t, isUpdate) = try server.post(byteCount: 0) { x, _ in
-            if let steps = worker.sparse {
+            if let steps = gradients.steps {
                 steps.descend(delayed.size(update.stepSize, tau: tau), 0, minibatch: applied)
             } else {
-                let gradient = pipelined > 1 ? worker.buffers[applied % pipelined] : worker.gradient
+                let gradient = pipelined > 1 ? gradients.inFlight[applied % pipelined] : worker.gradient
                 descend(x, along: gradient, update.stepSize, tau: tau)
             }
             return part == group - 1

@@ -9,7 +9,7 @@ internal import SwitchModel
 /// Under the native clock the server is a window in shared memory, protected by a lock. On a modelled clock it is a
 /// rank of its own, which is passive. Each read sees a single version and no update is lost, so tau = t - D(t) is
 /// exact. With N busy workers it is about N - 1.
-public struct ASGD: GradientServerAlgorithm {
+public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "asgd", summary: "workers send gradients to a server without waiting",
         section: "4.1", theorem: .asynchrony,
@@ -59,8 +59,13 @@ public struct ASGD: GradientServerAlgorithm {
         return shape
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = try connect(worker, over: communicator)
+    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+        try makeGradients(for: worker)
+    }
+
+    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    {
+        let server = try connect(worker, gradients, over: communicator)
         while try worker.nextStep() != nil {
             try server.pull(beforePorts: copiesWhenAsked)  // x_D(t); on sparse rows the last push has read it
             try server.computeGradient()  // outside every lock

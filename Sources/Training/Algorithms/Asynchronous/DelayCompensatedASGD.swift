@@ -10,7 +10,7 @@ internal import SwitchModel
 /// With `adaptive=yes`, lambda is divided in each element by sqrt(m + 1e-7), where m is a moving mean of g g (decay
 /// 0.95) that the server keeps. Workers send only g: the server remembers which model each worker has read. Gradients
 /// are sent as whole vectors, also for sparse rows.
-public struct DelayCompensatedASGD: GradientServerAlgorithm {
+public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "dc-asgd", summary: "asgd that corrects each gradient for its delay",
         section: "4; Zheng et al. 2017", theorem: .asynchrony,
@@ -43,8 +43,13 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm {
     var store: GradientStore { .vectors }
     var needsReadModel: Bool { true }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = try connect(worker, over: communicator)
+    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+        try makeGradients(for: worker)
+    }
+
+    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    {
+        let server = try connect(worker, gradients, over: communicator)
         while try worker.nextStep() != nil {
             try server.pull()
             try server.computeGradient()

@@ -9,7 +9,7 @@ public import Platform
 /// An update takes B gradients, and an epoch has enough updates to use all rows. Gradients that are dropped, or were
 /// collected for an update that the run does not reach, belong to no update and no sample, and are counted as dropped.
 /// Gradients are sent and summed as whole vectors, also for sparse rows.
-public struct RennalaSGD: GradientServerAlgorithm {
+public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "rennala-sgd",
         summary: "each step averages the first B gradients that are fresh",
@@ -34,8 +34,13 @@ public struct RennalaSGD: GradientServerAlgorithm {
     var store: GradientStore { .vectors }
     func expectedStaleness(workers: Int) -> Double { 0 }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = try connect(worker, over: communicator)
+    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+        try makeGradients(for: worker)
+    }
+
+    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    {
+        let server = try connect(worker, gradients, over: communicator)
         while try worker.nextStep() != nil {
             try server.pull()
             try server.computeGradient()

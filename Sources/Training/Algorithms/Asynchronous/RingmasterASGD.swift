@@ -8,7 +8,7 @@ public import Platform
 ///
 /// A dropped gradient is neither an update nor a sample; the record counts dropped gradients separately. Epochs count
 /// only rows whose gradients were applied.
-public struct RingmasterASGD: GradientServerAlgorithm {
+public struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "ringmaster-asgd", summary: "asgd that drops gradients which are too stale",
         section: "4; Maranjyan et al. 2025", theorem: .asynchrony,
@@ -35,8 +35,13 @@ public struct RingmasterASGD: GradientServerAlgorithm {
     public var exchange: ExchangeShape { shape(mayDrop: true) }
     public var largestStaleness: Int? { Int(clamping: bound - 1) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = try connect(worker, over: communicator)
+    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+        try makeGradients(for: worker)
+    }
+
+    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    {
+        let server = try connect(worker, gradients, over: communicator)
         while try worker.nextStep() != nil {
             try server.pull()
             try server.computeGradient()

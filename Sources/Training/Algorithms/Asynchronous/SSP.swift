@@ -8,7 +8,7 @@ public import Platform
 /// Between a worker's read and its update, each other worker makes at most 2 s + 1 updates, so tau is at most (2 s +
 /// 1)(N - 1), whichever workers are slow. With s = 0 the workers proceed in rounds, as in bulk-synchronous SGD: a read
 /// contains all updates of earlier rounds, and perhaps some of the current one. No worker waits for one that has ended.
-public struct SSP: GradientServerAlgorithm {
+public struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "ssp", summary: "asgd, but workers wait if they are too far ahead",
         section: "4; Ho et al. 2013", theorem: .asynchrony,
@@ -32,8 +32,13 @@ public struct SSP: GradientServerAlgorithm {
         Int(clamping: (2 * bound + 1).multipliedReportingOverflow(by: UInt64(plan.workers - 1)).partialValue)
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let server = try connect(worker, over: communicator)
+    public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+        try makeGradients(for: worker)
+    }
+
+    public func run(_ worker: RankWorker, _ gradients: inout OutgoingGradients, over communicator: Communicator) throws
+    {
+        let server = try connect(worker, gradients, over: communicator)
         var clock: UInt64 = 0  // c
         while try worker.nextStep() != nil {
             try server.pull { [bound] state in

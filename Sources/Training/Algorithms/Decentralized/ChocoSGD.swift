@@ -11,7 +11,7 @@ public import Platform
 /// Later messages make up for what a message leaves out. Any codec that keeps some of a vector therefore works, such as
 /// top-k, but needs a smaller eta. x^ starts as x_0, which all workers know, instead of 0. The mean of all x follows
 /// the mean gradient, whatever the codec does.
-public struct ChocoSGD: MessageAlgorithm {
+public struct ChocoSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "choco-sgd", summary: "dsgd with a consensus step, for very lossy codecs",
         section: "Koloskova et al. 2019",
@@ -32,14 +32,28 @@ public struct ChocoSGD: MessageAlgorithm {
 
     public var stopLatency: UInt64? { compressed.stopLatency }
     public var exchange: ExchangeShape { compressed.exchange }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try NeighbourReplicas.prepare(worker, compressed) }
 
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { MixingWatch.figures(of: workers) }
-
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let replicas = NeighbourReplicas(worker, compressed)
+    public struct State {
+        let copies: [Vector]
+        let change: Vector
+        /// As of the last whole step.
         var watch = MixingWatch()
-        let change = worker.buffers[0]
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(copies: try NeighbourReplicas.makeCopies(for: worker, compressed), change: try worker.makeVector())
+    }
+
+    public func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
+
+    public func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
+        MixingWatch.figures(from: reports)
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let replicas = NeighbourReplicas(worker, compressed, in: state.copies)
+        var watch = MixingWatch()
+        let change = state.change
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             watch.step(step.t, worker.x, scratch: change) { worker.descend(step.size) }
@@ -47,7 +61,7 @@ public struct ChocoSGD: MessageAlgorithm {
             change.add(-1, times: replicas.own)
             try replicas.exchange(change, step: step.t, over: communicator)
             watch.mixing(step.t, worker.x, scratch: change) { replicas.mix(into: worker.x, consensusStep) }
-            worker.state = watch
+            state.watch = watch
         }
     }
 }

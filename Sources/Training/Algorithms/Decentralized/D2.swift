@@ -13,7 +13,7 @@ public import Platform
 /// even N just fails this condition: its mode of alternating signs has lambda = -1/3 and radius 1 exactly, so noise in
 /// it adds up. If the standard weights fail the condition, d2 takes the lazy ones, (W + I)/2, and says so below tables
 /// and in the record. Other weights that fail it are refused.
-public struct D2: MessageAlgorithm {
+public struct D2: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "d2", summary: "dsgd corrected for differences between the workers' data",
         section: "Tang et al. 2018b", theorem: .decentralization, settings: GraphSettings.facts,
@@ -56,10 +56,16 @@ public struct D2: MessageAlgorithm {
         return shape
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(2) }
+    public struct State {
+        let gossip: CorrectedGossip
+    }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(gossip: try CorrectedGossip(for: worker))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank)
-        try CorrectedGossip.run(worker, over: communicator, neighbours)
+        try state.gossip.run(worker, over: communicator, neighbours)
     }
 }

@@ -8,7 +8,7 @@ public import Platform
 ///
 /// Only Q(z) is sent, and a model changes by exactly that, so neighbours know each other's models exactly. The codec's
 /// errors stay in the models, so it should be unbiased and lose little.
-public struct DCDPSGD: MessageAlgorithm {
+public struct DCDPSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "dcd-psgd", summary: "dsgd that sends compressed changes of the models",
         section: "Tang et al. 2018a", settings: GraphSettings.facts,
@@ -25,11 +25,19 @@ public struct DCDPSGD: MessageAlgorithm {
 
     public var stopLatency: UInt64? { compressed.stopLatency }
     public var exchange: ExchangeShape { compressed.exchange }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try NeighbourReplicas.prepare(worker, compressed) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let replicas = NeighbourReplicas(worker, compressed)
-        let change = worker.buffers[0]
+    public struct State {
+        let copies: [Vector]
+        let change: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(copies: try NeighbourReplicas.makeCopies(for: worker, compressed), change: try worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let replicas = NeighbourReplicas(worker, compressed, in: state.copies)
+        let change = state.change
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             replicas.mix(into: worker.x)

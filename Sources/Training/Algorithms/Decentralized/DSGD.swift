@@ -15,7 +15,7 @@ public import Platform
 ///
 /// With `period=H`, only every H-th step ends with an average (Wang and Joshi 2021). With `exchange=gradients`, workers
 /// average gradients instead: X_(t+1) = X_t - gamma G(X_t) W. Nothing then pulls the models together (section 2.1.2).
-public struct DSGD: MessageAlgorithm {
+public struct DSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "dsgd", summary: "every worker makes a step and averages with neighbours",
         section: "5.1, eq. 5.2; Lian et al. 2017", theorem: .decentralization,
@@ -72,11 +72,18 @@ public struct DSGD: MessageAlgorithm {
         return shape
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(1) }
+    public struct State {
+        /// The next x or gradient, while it is mixed.
+        let mixed: Vector
+    }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(mixed: try worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank, under: plan.options.faults)
-        let mixed = worker.buffers[0]
+        let mixed = state.mixed
         let (vector, stepsFirst) = sent == .models ? (worker.x, order == .stepMix) : (worker.gradient, false)
         var (round, alone): (UInt64, Int) = (0, 0)
         while let step = try worker.nextStep() {

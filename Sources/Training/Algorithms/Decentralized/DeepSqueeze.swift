@@ -11,7 +11,7 @@ public import Platform
 ///
 /// Workers send whole models, and each message adds the compression error of the previous one. Workers keep no copies
 /// of their neighbours' models.
-public struct DeepSqueeze: MessageAlgorithm {
+public struct DeepSqueeze: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "deep-squeeze", summary: "dsgd that sends compressed models, with error feedback",
         section: "Tang et al. 2019",
@@ -31,17 +31,28 @@ public struct DeepSqueeze: MessageAlgorithm {
 
     public var stopLatency: UInt64? { compressed.stopLatency }
     public var exchange: ExchangeShape { compressed.exchange }
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        try compressed.prepare(worker)
-        try worker.allocate(1)
+
+    public struct State {
+        let scratch: Vector
+        /// As of the last whole step.
+        var watch = MixingWatch()
     }
 
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { MixingWatch.figures(of: workers) }
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        try compressed.prepare(worker)
+        return State(scratch: try worker.makeVector())
+    }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func report(of state: State) -> (bySteps: Double, byMixing: Double)? { state.watch.distances }
+
+    public func figures(from reports: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
+        MixingWatch.figures(from: reports)
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(compressed.graph.mixing, rank: communicator.rank)
         let messages = compressed.messages(of: worker)
-        let scratch = worker.buffers[0]
+        let scratch = state.scratch
         var watch = MixingWatch()
         while let step = try worker.nextStep() {
             try worker.computeGradient()
@@ -52,7 +63,7 @@ public struct DeepSqueeze: MessageAlgorithm {
                     try message.add(consensusStep * weight, to: worker.x)
                 }
             }
-            worker.state = watch
+            state.watch = watch
         }
     }
 }

@@ -9,7 +9,7 @@ public import Platform
 ///
 /// The estimate x~ is x plus 2/t of the codec's error. Since z grows with t, this noise fades only if the codec's error
 /// does not grow with z. The codec should be unbiased.
-public struct ECDPSGD: MessageAlgorithm {
+public struct ECDPSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "ecd-psgd",
         summary: "dsgd that sends compressed extrapolations of the models",
@@ -27,11 +27,19 @@ public struct ECDPSGD: MessageAlgorithm {
 
     public var stopLatency: UInt64? { compressed.stopLatency }
     public var exchange: ExchangeShape { compressed.exchange }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try NeighbourReplicas.prepare(worker, compressed) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let estimates = NeighbourReplicas(worker, compressed)
-        let z = worker.buffers[0]
+    public struct State {
+        let copies: [Vector]
+        let z: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(copies: try NeighbourReplicas.makeCopies(for: worker, compressed), z: try worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let estimates = NeighbourReplicas(worker, compressed, in: state.copies)
+        let z = state.z
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             let t = Double(step.t + 1)

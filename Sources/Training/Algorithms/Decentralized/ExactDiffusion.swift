@@ -10,7 +10,7 @@ public import Platform
 ///
 /// The correction removes the bias that plain diffusion (dsgd) has when the workers' data differ. No eigenvalue of A'
 /// is negative, so W can be any symmetric matrix.
-public struct ExactDiffusion: MessageAlgorithm {
+public struct ExactDiffusion: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "exact-diffusion", summary: "dsgd without the bias that different data cause",
         section: "Yuan et al. 2019", theorem: .decentralization, settings: GraphSettings.facts,
@@ -31,13 +31,20 @@ public struct ExactDiffusion: MessageAlgorithm {
     public var stopLatency: UInt64? { UInt64(graph.diameter) }
     public var mixing: Mixing? { graph.mixing }
     public var exchange: ExchangeShape { graph.shape(elements: plan.problem.parameterCount) }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(2) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public struct State {
+        let gossip: CorrectedGossip
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(gossip: try CorrectedGossip(for: worker))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let (mixing, rank) = (graph.mixing, communicator.rank)
         let neighbours = Neighbourhood(
             mixing.graph, rank: rank, own: { (mixing.own(rank, round: $0) + 1) / 2 },
             weights: { mixing.incoming(of: rank, round: $0).map { $0 / 2 } })
-        try CorrectedGossip.run(worker, over: communicator, neighbours)
+        try state.gossip.run(worker, over: communicator, neighbours)
     }
 }

@@ -12,7 +12,7 @@ public import Platform
 /// x_n - gamma y_n and y_n are sent in one message of 8 d bytes. Gradients are clipped before they are tracked;
 /// momentum and weight decay belong to the step along y. W can be any doubly stochastic matrix. On a graph that
 /// changes, each round has its own W.
-public struct GradientTracking: MessageAlgorithm {
+public struct GradientTracking: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gradient-tracking",
         summary: "dsgd along estimates of the mean gradient",
@@ -33,17 +33,25 @@ public struct GradientTracking: MessageAlgorithm {
     public var mixing: Mixing? { graph.mixing }
     public var exchange: ExchangeShape { graph.shape(elements: 2 * plan.problem.parameterCount) }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        try worker.allocate(2, count: 2 * worker.x.count)
-        try worker.allocate(1)
+    public struct State {
+        /// The message: x - gamma y, followed by y.
+        let sent: Vector
+        /// x, followed by sum_j W_nj y_j of the previous step, which is 0 before the first step.
+        let mixed: Vector
+        /// The previous gradient.
+        let last: Vector
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        let both = 2 * worker.x.count
+        return try State(
+            sent: worker.makeVector(count: both), mixed: worker.makeVector(count: both), last: worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank)
         let d = worker.x.count
-        // `mixed` is x, followed by sum_j W_nj y_j of the previous step, which is 0 before the first step. `last` is the
-        // previous gradient.
-        let (sent, mixed, last) = (worker.buffers[0], worker.buffers[1], worker.buffers[2])
+        let (sent, mixed, last) = (state.sent, state.mixed, state.last)
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             // y = W y + g - (previous g). y takes the place of g in `gradient`, and g becomes the previous gradient.

@@ -13,7 +13,7 @@ public import Platform
 /// lies within a period B. B = 2 theta / (1 - 2 delta), where delta is the codec's largest error for elements from -1/2
 /// to 1/2, the range of remainders here. Workers keep nothing from one step to the next. If neighbours are farther
 /// apart than theta, their estimates of each other are wrong by multiples of B.
-public struct Moniqua: MessageAlgorithm {
+public struct Moniqua: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "moniqua", summary: "dsgd that sends quantized models modulo a number", section: "Lu, De Sa 2020",
         settings: GraphSettings.facts + [
@@ -41,9 +41,15 @@ public struct Moniqua: MessageAlgorithm {
 
     public var stopLatency: UInt64? { compressed.stopLatency }
     public var exchange: ExchangeShape { compressed.exchange }
-    public func prepare(_ worker: RankWorker) throws(InputError) {
+
+    public struct State {
+        /// x / B mod 1, the decoded q of a message, and the update to x.
+        let phases, heard, change: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
         try compressed.prepare(worker)
-        try worker.allocate(3)
+        return try State(phases: worker.makeVector(), heard: worker.makeVector(), change: worker.makeVector())
     }
 
     /// Compares the models of neighbours. During the run, a worker cannot tell whether another model is farther away than theta.
@@ -59,12 +65,11 @@ public struct Moniqua: MessageAlgorithm {
             "models of neighbours differ by up to \(largest) in an element, but theta is \(theta): use a larger theta"
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(compressed.graph.mixing, rank: communicator.rank)
         let messages = compressed.messages(of: worker)
         let x = worker.x
-        // `phases` is x / B mod 1, `heard` is the decoded q of a message, and `change` is the update to x.
-        let (phases, heard, change) = (worker.buffers[0], worker.buffers[1], worker.buffers[2])
+        let (phases, heard, change) = (state.phases, state.heard, state.change)
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             phases.takePhases(of: x, period: period)

@@ -10,7 +10,7 @@ public import Platform
 ///
 /// The velocity v_n follows the averaged models, not the worker's own gradients. If the workers' data differ,
 /// velocities that follow their own gradients would drive the models apart. Weight decay is part of the gradient.
-public struct QuasiGlobalMomentum: MessageAlgorithm {
+public struct QuasiGlobalMomentum: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "quasi-global-momentum", summary: "dsgd with momentum of the averaged models",
         section: "Lin et al. 2021",
@@ -37,11 +37,18 @@ public struct QuasiGlobalMomentum: MessageAlgorithm {
 
     public var stopLatency: UInt64? { UInt64(graph.diameter) }
     public var exchange: ExchangeShape { graph.shape(elements: plan.problem.parameterCount) }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(3) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public struct State {
+        let velocity, before, mixed: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        try State(velocity: worker.makeVector(), before: worker.makeVector(), mixed: worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank, under: plan.options.faults)
-        let (velocity, before, mixed) = (worker.buffers[0], worker.buffers[1], worker.buffers[2])
+        let (velocity, before, mixed) = (state.velocity, state.before, state.mixed)
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             before.copy(from: worker.x)

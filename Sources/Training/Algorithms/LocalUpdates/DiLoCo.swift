@@ -9,7 +9,7 @@ public import Platform
 ///
 /// The inner optimizer is SGD with the run's momentum, if any; the paper uses AdamW. With eta = 1 and mu = 0 this is
 /// local-sgd, bit for bit.
-public struct DiLoCo: MessageAlgorithm {
+public struct DiLoCo: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "diloco", summary: "local-sgd with a Nesterov momentum step at each average",
         section: "Douillard et al. 2023",
@@ -33,10 +33,18 @@ public struct DiLoCo: MessageAlgorithm {
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
     public var stopLatency: UInt64? { average.stopLatency }
     public var exchange: ExchangeShape { average.exchange }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(2) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let (x, start, velocity) = (worker.x, worker.buffers[0], worker.buffers[1])
+    public struct State {
+        /// x_0 and v.
+        let start, velocity: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        try State(start: worker.makeVector(), velocity: worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let (x, start, velocity) = (worker.x, state.start, state.velocity)
         start.copy(from: x)
         try average.run(worker, over: communicator) { _ in
             // x_0 - eta (Delta + mu v) = x_H + (1 - eta) Delta - eta mu v.

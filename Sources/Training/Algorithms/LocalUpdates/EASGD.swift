@@ -12,7 +12,7 @@ internal import SwitchModel
 /// alpha is beta / N. The run evaluates the centre, and an update of it takes tau gradients. A worker reads c after
 /// computing its gradient, and c may have changed when e arrives, as in the paper. With momentum, each worker has a
 /// velocity of its own (EAMSGD).
-public struct EASGD: ServerAlgorithm {
+public struct EASGD: ServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "easgd", summary: "workers' models and a central model attract each other",
         section: "Zhang et al. 2015",
@@ -41,11 +41,19 @@ public struct EASGD: ServerAlgorithm {
         shape.period = period
         return shape
     }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(1) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public struct State {
+        /// c, and then e.
+        let elastic: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(elastic: try worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let centre = communicator.window(.parameters, on: worker.server)
-        let elastic = worker.buffers[0]  // c, and then e
+        let elastic = state.elastic
         var alone = 0
         while let step = try worker.nextStep() {
             try worker.computeGradient()

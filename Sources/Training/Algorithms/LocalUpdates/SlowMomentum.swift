@@ -9,7 +9,7 @@ public import Platform
 ///
 /// gamma is the size of the last step. With beta = 0 and alpha = 1 this is local-sgd, bit for bit. With momentum, each
 /// worker also has a velocity of its own.
-public struct SlowMomentum: MessageAlgorithm {
+public struct SlowMomentum: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "slow-momentum", summary: "local-sgd with a momentum step at each average",
         section: "Wang et al. 2020",
@@ -34,10 +34,18 @@ public struct SlowMomentum: MessageAlgorithm {
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
     public var stopLatency: UInt64? { average.stopLatency }
     public var exchange: ExchangeShape { average.exchange }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(2) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let (x, start, slow) = (worker.x, worker.buffers[0], worker.buffers[1])
+    public struct State {
+        /// x_0 and u.
+        let start, slow: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        try State(start: worker.makeVector(), slow: worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let (x, start, slow) = (worker.x, state.start, state.slow)
         start.copy(from: x)
         try average.run(worker, over: communicator) { gamma in
             // x_0 - alpha gamma u = x_H + (1 - alpha) (x_0 - x_H) - alpha gamma beta u, with the old u on the right.

@@ -8,7 +8,7 @@ public import Platform
 /// gradient, divided by the root of the moving average of its square.
 ///
 /// With its default settings it equals `gradient-aggregation` with `--optimizer adam` and plain messages.
-public struct Adam: MessageAlgorithm, AutomaticStepChooser {
+public struct Adam: StatefulAlgorithm, AutomaticStepChooser {
     public static let facts = AlgorithmFacts(
         name: "adam", summary: "data-parallel Adam: a step size for each parameter", section: "Kingma and Ba 2015",
         settings: AdamMoments.Settings.facts,
@@ -30,13 +30,16 @@ public struct Adam: MessageAlgorithm, AutomaticStepChooser {
     public func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
     public var exchange: ExchangeShape { plan.shape(of: collective) }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        worker.state = try AdamMoments(settings, count: worker.x.count, weightDecay: plan.options.stepRule.weightDecay)
+    public struct State {
+        let adam: AdamMoments
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        guard let adam = worker.state as? AdamMoments else { preconditionFailure("rank \(worker.rank) is unprepared") }
-        let (x, share) = (worker.x, 1 / Float(worker.workers))
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(adam: try AdamMoments(settings, count: worker.x.count, weightDecay: plan.options.stepRule.weightDecay))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let (adam, x, share) = (state.adam, worker.x, 1 / Float(worker.workers))
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             try communicator.allReduce(worker.gradient, by: collective)

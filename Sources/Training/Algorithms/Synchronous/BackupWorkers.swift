@@ -7,7 +7,7 @@ public import Platform
 ///
 /// The other gradients are dropped, and their workers continue with x_(t+1). An iteration takes the m-th shortest of N
 /// computations, then the exchange. If a worker is always slow, its rows are never used.
-public struct BackupWorkers: MessageAlgorithm {
+public struct BackupWorkers: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "backup-workers", summary: "each step uses the gradients of the fastest workers only",
         section: "Chen et al. 2016", theorem: .stochasticGradient,
@@ -30,11 +30,18 @@ public struct BackupWorkers: MessageAlgorithm {
     public var serverEnds: Bool { true }
     public var gradientsTaken: Int? { take }
     public var exchange: ExchangeShape { fastest.exchange }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try fastest.prepare(worker) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public struct State {
+        let models: [Vector]
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(models: try fastest.makeModels(for: worker))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         var count = 0
-        try fastest.run(worker, over: communicator) { _, gradient in
+        try fastest.run(worker, models: state.models, over: communicator) { _, gradient in
             if count == 0 { worker.gradient.fill(with: 0) }
             worker.gradient.add(times: gradient)
             count += 1

@@ -10,7 +10,7 @@ public import Platform
 ///
 /// The changes vanish at the optimum, however much the workers' data differ, and so does the error of a biased codec.
 /// The noise of minibatches does not vanish, so g_n is a moving average of them (Fatkhullin et al. 2023).
-public struct EF21: MessageAlgorithm {
+public struct EF21: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "ef21", summary: "workers send compressed changes of their gradients",
         section: "6.1; Richtárik et al. 2021",
@@ -42,14 +42,19 @@ public struct EF21: MessageAlgorithm {
 
     public var exchange: ExchangeShape { compressed.shape() }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        try compressed.prepare(worker)
-        try worker.allocate(3)
+    public struct State {
+        /// m_n, e_n and the mean of all e_n.
+        let momentum, own, mean: Vector
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        try compressed.prepare(worker)
+        return try State(momentum: worker.makeVector(), own: worker.makeVector(), mean: worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         guard let average = worker.average else { preconditionFailure("rank \(worker.rank) is unprepared") }
-        let (g, momentum, own, mean) = (worker.gradient, worker.buffers[0], worker.buffers[1], worker.buffers[2])
+        let (g, momentum, own, mean) = (worker.gradient, state.momentum, state.own, state.mean)
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             momentum.scale(by: beta)

@@ -13,7 +13,7 @@ internal import SwitchModel
 ///
 /// The step size grows linearly with the N B rows of a step (Goyal et al. 2017). Large batches also need `--warm-up`,
 /// and usually `--momentum`.
-public struct LARS: MessageAlgorithm, AutomaticStepChooser {
+public struct LARS: StatefulAlgorithm, AutomaticStepChooser {
     public static let facts = AlgorithmFacts(
         name: "lars", summary: "large batches: each layer's step follows its norm",
         section: "6.6; You et al. 2017",
@@ -43,10 +43,17 @@ public struct LARS: MessageAlgorithm, AutomaticStepChooser {
 
     public func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
     public var exchange: ExchangeShape { plan.shape(of: collective) }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(1) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let (x, g, velocity, rule) = (worker.x, worker.gradient, worker.buffers[0], plan.options.stepRule)
+    public struct State {
+        let velocity: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(velocity: try worker.makeVector())
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let (x, g, velocity, rule) = (worker.x, worker.gradient, state.velocity, plan.options.stepRule)
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             try communicator.allReduce(g, by: collective)

@@ -10,7 +10,7 @@ public import Platform
 /// with error feedback.
 ///
 /// Error feedback needs a step that is linear in what is sent. Adam's step is linear only once v is fixed.
-public struct OneBitAdam: MessageAlgorithm, AutomaticStepChooser {
+public struct OneBitAdam: StatefulAlgorithm, AutomaticStepChooser {
     public static let facts = AlgorithmFacts(
         name: "one-bit-adam", summary: "adam that sends signs of the momentum after a warm-up",
         section: "6.1; Tang et al. 2021",
@@ -27,14 +27,6 @@ public struct OneBitAdam: MessageAlgorithm, AutomaticStepChooser {
     private let settings: AdamMoments.Settings
     private let compressed: CompressedExchange
     private let weightDecay: Double
-
-    /// One rank's optimizer, and what it has sent.
-    private struct State {
-        let adam: AdamMoments
-        /// The steps and bytes of the warm-up, and of the rest of the run.
-        var steps = (warmUp: 0, rest: 0)
-        var bytes = (warmUp: 0, rest: 0)
-    }
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         warmUpShare = try settings.positiveNumber("warm-up", upTo: 1) ?? 0.2
@@ -54,16 +46,23 @@ public struct OneBitAdam: MessageAlgorithm, AutomaticStepChooser {
         return shape
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        try compressed.prepare(worker)
-        worker.state = State(adam: try AdamMoments(settings, count: worker.x.count, weightDecay: weightDecay))
+    /// The steps and bytes of the warm-up, and of the rest of the run.
+    public typealias Report = (steps: (warmUp: Int, rest: Int), bytes: (warmUp: Int, rest: Int))
+
+    public struct State {
+        let adam: AdamMoments
+        var sent: Report = ((0, 0), (0, 0))
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        guard var state = worker.state as? State, let average = worker.average else {
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        try compressed.prepare(worker)
+        return State(adam: try AdamMoments(settings, count: worker.x.count, weightDecay: weightDecay))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        guard let average = worker.average else {
             preconditionFailure("rank \(worker.rank) is unprepared")
         }
-        defer { worker.state = state }
         let (x, g, adam) = (worker.x, worker.gradient, state.adam)
         let plain: AllReduceAlgorithm = compressed.collective == .multiServer ? .multiServer : .parameterServer
         let all = Double(worker.schedule.epochs) * Double(worker.schedule.stepsPerEpoch)
@@ -74,8 +73,8 @@ public struct OneBitAdam: MessageAlgorithm, AutomaticStepChooser {
             if step.t < warmUp {
                 try communicator.allReduce(g, by: plain)
                 adam.descend(x, along: g, step.size, share: 1 / Float(worker.workers), in: 0..<x.count)
-                state.steps.warmUp += 1
-                state.bytes.warmUp += communicator.sent.bytes - before
+                state.sent.steps.warmUp += 1
+                state.sent.bytes.warmUp += communicator.sent.bytes - before
             } else {
                 if step.t == warmUp { freeze(adam.meanSquare, after: Int(warmUp)) }
                 if weightDecay > 0 { g.add(Float(weightDecay), times: x) }
@@ -83,8 +82,8 @@ public struct OneBitAdam: MessageAlgorithm, AutomaticStepChooser {
                 adam.mean.add(1 - settings.beta1, times: g)
                 try unsafe average.average(adam.mean.floats, step: step.t, over: communicator)
                 descend(x, along: adam.mean, over: adam.meanSquare, step.size)
-                state.steps.rest += 1
-                state.bytes.rest += communicator.sent.bytes - before
+                state.sent.steps.rest += 1
+                state.sent.bytes.rest += communicator.sent.bytes - before
             }
         }
     }
@@ -106,11 +105,12 @@ public struct OneBitAdam: MessageAlgorithm, AutomaticStepChooser {
         for j in 0..<x.count { unsafe target[j] -= stepSize * m[j] / root[j] }
     }
 
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
-        let states = workers.compactMap { $0.state as? State }
-        guard let steps = states.first?.steps, steps.rest > 0, workers.count > 1 else { return [] }
-        let during = Double(states.reduce(0) { $0 + $1.bytes.warmUp }) / Double(steps.warmUp)
-        let after = Double(states.reduce(0) { $0 + $1.bytes.rest }) / Double(steps.rest)
+    public func report(of state: State) -> Report? { state.sent }
+
+    public func figures(from reports: [Report]) -> [AlgorithmFigure] {
+        guard let steps = reports.first?.steps, steps.rest > 0, reports.count > 1 else { return [] }
+        let during = Double(reports.reduce(0) { $0 + $1.bytes.warmUp }) / Double(steps.warmUp)
+        let after = Double(reports.reduce(0) { $0 + $1.bytes.rest }) / Double(steps.rest)
         var text: FigureText = "after a warm-up of \(.count(steps.warmUp)) steps, "
         text += "a step sends \(.number(during / after, digits: 3)) times fewer bytes"
         return [AlgorithmFigure("bytesRatioAfterWarmUp", during / after, text: text, isRemark: true)]

@@ -13,7 +13,7 @@ public import Platform
 /// g is the mean of the workers' minibatch gradients, penalty included. A single worker on sparse rows updates the
 /// shared model in place, unless the clock or an option requires messages. Both forms use the same rows and the same
 /// update, which visits all d parameters.
-public struct SignedMomentum: SharedAlgorithm, MessageAlgorithm {
+public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "signed-momentum", summary: "data-parallel SGD along the sign of the momentum",
         section: "Bernstein et al. 2018",
@@ -50,26 +50,39 @@ public struct SignedMomentum: SharedAlgorithm, MessageAlgorithm {
     }
 
     /// The share of the parameters whose momentum is not 0.
-    fileprivate static func movingShare(_ momentum: Vector) -> AlgorithmFigure {
+    fileprivate static func movingShare(_ momentum: Vector) -> Double {
         var moving = 0
         for j in 0..<momentum.count where momentum[j] != 0 { moving += 1 }
-        let share = Double(moving) / Double(momentum.count)
-        return AlgorithmFigure("movingShare", share, text: "the last step moved \(.share(share)) of the parameters")
+        return Double(moving) / Double(momentum.count)
+    }
+
+    public func figures(from shares: [Double]) -> [AlgorithmFigure] {
+        shares.prefix(1).map {
+            AlgorithmFigure("movingShare", $0, text: "the last step moved \(.share($0)) of the parameters")
+        }
     }
 
     // MARK: By messages
 
     public func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
     public var exchange: ExchangeShape { plan.shape(of: collective) }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(1) }
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { [Self.movingShare(workers[0].buffers[0])] }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public struct State {
+        let momentum: Vector
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(momentum: try worker.makeVector())
+    }
+
+    public func report(of state: State) -> Double? { Self.movingShare(state.momentum) }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let x = unsafe worker.x.floats.baseAddress!
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             try communicator.allReduce(worker.gradient, by: collective)
-            unsafe update(x, momentum: worker.buffers[0], sum: worker.gradient, stepSize: step.size)
+            unsafe update(x, momentum: state.momentum, sum: worker.gradient, stepSize: step.size)
         }
     }
 
@@ -146,6 +159,6 @@ private final class SignedTrainer: SharedTrainer, @unchecked Sendable {
         result.workers = 1
         result.placement.cpus = Array(result.placement.cpus.prefix(1))
         result.batchSize = run.plan.options.batchSize
-        result.figures.append(SignedMomentum.movingShare(momentum))
+        result.figures += algorithm.figures(from: [SignedMomentum.movingShare(momentum)])
     }
 }

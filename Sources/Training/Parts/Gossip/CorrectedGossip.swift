@@ -1,6 +1,7 @@
 // Contains the loop that d2 and exact-diffusion share. The thread of each rank runs it.
 
 internal import Messaging
+internal import Platform
 
 /// x_(t+1) = sum_j A_nj (x_t + y_t - y_(t-1))_j, where y_t = x_t - gamma_t g_t(x_t) is a step of this worker alone, and y_(-1) = x_0.
 ///
@@ -13,10 +14,15 @@ internal import Messaging
 /// small as steps are rounded. If the corrections were computed as differences of models, the rounding errors of the
 /// models would add up in the sum of the corrections, and nothing would remove them. The gradient at the end of the run
 /// would then be this sum divided by gamma, and not 0.
-enum CorrectedGossip {
-    /// Needs two of `worker.buffers`.
-    static func run(_ worker: RankWorker, over communicator: Communicator, _ neighbours: Neighbourhood) throws {
-        let (correction, sent) = (worker.buffers[0], worker.buffers[1])
+struct CorrectedGossip {
+    /// c and u.
+    private let (correction, sent): (Vector, Vector)
+
+    init(for worker: RankWorker) throws(InputError) {
+        (correction, sent) = (try worker.makeVector(), try worker.makeVector())
+    }
+
+    func run(_ worker: RankWorker, over communicator: Communicator, _ neighbours: Neighbourhood) throws {
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             worker.descend(step.size)

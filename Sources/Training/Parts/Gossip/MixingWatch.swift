@@ -14,11 +14,11 @@ struct MixingWatch {
     /// Sums of distances.
     private(set) var bySteps = 0.0
     private(set) var byMixing = 0.0
+    var distances: (bySteps: Double, byMixing: Double) { (bySteps, byMixing) }
 
     /// How far mixing has moved the models, divided by how far gradient steps have moved them. Mixing only has to undo the
-    /// differences that steps create, so a ratio far above 1 means that it overshoots. Each worker's `state` is its watch.
-    static func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
-        let watches = workers.compactMap { $0.state as? MixingWatch }
+    /// differences that steps create, so a ratio far above 1 means that it overshoots.
+    static func figures(from watches: [(bySteps: Double, byMixing: Double)]) -> [AlgorithmFigure] {
         let steps = watches.reduce(0) { $0 + $1.bySteps }
         guard steps > 0 else { return [] }
         let ratio = watches.reduce(0) { $0 + $1.byMixing } / steps

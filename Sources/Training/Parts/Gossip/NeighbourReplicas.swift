@@ -30,16 +30,16 @@ final class NeighbourReplicas {
         for replica in copies { replica.copy(from: x) }
     }
 
-    /// Allocates the messages, a vector for the algorithm, which is the first of `worker.buffers`, and the copies.
-    static func prepare(_ worker: RankWorker, _ compressed: CompressedNeighbours) throws(InputError) {
+    /// Allocates a worker's messages, and returns the vectors for its copies.
+    static func makeCopies(for worker: RankWorker, _ compressed: CompressedNeighbours) throws(InputError) -> [Vector] {
         try compressed.prepare(worker)
-        try worker.allocate(2 + compressed.graph.graph.sources(of: worker.rank, round: 0).count)
+        return try worker.makeVectors(1 + compressed.graph.graph.sources(of: worker.rank, round: 0).count)
     }
 
-    convenience init(_ worker: RankWorker, _ compressed: CompressedNeighbours) {
+    convenience init(_ worker: RankWorker, _ compressed: CompressedNeighbours, in copies: [Vector]) {
         self.init(
             of: worker.x, Neighbourhood(compressed.graph.mixing, rank: worker.rank), compressed.messages(of: worker),
-            in: worker.buffers.dropFirst())
+            in: copies)
     }
 
     /// Sends Q(v). This worker and its neighbours then set x^_n to `share` x^_n + `scale` Q(v). The neighbours do the

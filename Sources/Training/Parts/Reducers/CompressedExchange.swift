@@ -63,7 +63,7 @@ struct CompressedExchange: Sendable {
         guard hasFeedback else { return [] }
         var omega = [Double](repeating: 0, count: plan.problem.parameterCount)
         for worker in workers { worker.average?.addResiduals(to: &omega) }
-        for case let other as ProcessResiduals in workers.map(\.state) { omega = zip(omega, other.sum).map(+) }
+        for other in workers.map(\.reported.residuals) where !other.isEmpty { omega = zip(omega, other).map(+) }
         let squares = omega.reduce(0) { $0 + $1 * $1 }
         guard squares.isFinite else { return [] }
         return [

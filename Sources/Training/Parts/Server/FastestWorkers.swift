@@ -27,29 +27,30 @@ struct FastestWorkers {
     /// The number of models that the server keeps: those that workers may still be reading, and the next one.
     private static var modelCount: Int { Communicator.messagesUnderWay + 1 }
 
-    /// Allocates the server's buffers. The last `vectors` of `worker.buffers` are for the algorithm.
-    func prepare(_ worker: RankWorker, serverVectors vectors: Int = 0) throws(InputError) {
-        if worker.isServer { return try worker.allocate(Self.modelCount + vectors) }
-        if !plan.hasMailboxes { return }
+    /// The server's copies of the model. A worker has none.
+    func makeModels(for worker: RankWorker) throws(InputError) -> [Vector] {
+        if worker.isServer { return try worker.makeVectors(Self.modelCount) }
         // Copies of the gradients in flight.
-        try MemoryCount.add(
-            Communicator.numberedBytes(of: worker.x.count), times: Communicator.messagesUnderWay)
+        if plan.hasMailboxes {
+            try MemoryCount.add(Communicator.numberedBytes(of: worker.x.count), times: Communicator.messagesUnderWay)
+        }
+        return []
     }
 
     /// Runs the loop. `accept` gets each gradient at x_t and returns whether no more are needed. Then `step` makes the step.
     func run(
-        _ worker: RankWorker, over communicator: Communicator,
+        _ worker: RankWorker, models: [Vector], over communicator: Communicator,
         accept: (_ worker: Int, _ gradient: Span<Float>) -> Bool, step: (RankWorker.Step) -> Void
     ) throws {
         if worker.isServer {
-            try serve(worker, over: communicator, accept, step)
+            try serve(worker, models, over: communicator, accept, step)
         } else {
             try work(worker, over: communicator)
         }
     }
 
     private func serve(
-        _ server: RankWorker, over communicator: Communicator,
+        _ server: RankWorker, _ models: [Vector], over communicator: Communicator,
         _ accept: (_ worker: Int, _ gradient: Span<Float>) -> Bool, _ take: (RankWorker.Step) -> Void
     ) throws {
         let workers = Array(0..<server.workers)
@@ -67,9 +68,9 @@ struct FastestWorkers {
             try communicator.discard(from: workers)
             let slot = Int(step.t % UInt64(Self.modelCount))
             for message in lent[slot] { try communicator.complete(message) }
-            server.buffers[slot].copy(from: server.x)
+            models[slot].copy(from: server.x)
             lent[slot] = []
-            for n in workers { lent[slot].append(try communicator.post(server.buffers[slot], to: n)) }
+            for n in workers { lent[slot].append(try communicator.post(models[slot], to: n)) }
         }
         try communicator.completeAll()
     }

@@ -39,30 +39,47 @@ extension GradientServerAlgorithm {
     }
 
     /// Allocates what the worker's link needs.
-    func allocateLink(of worker: RankWorker) throws(InputError) {
-        if worker.isServer { return }
+    func makeGradients(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
+        if worker.isServer { return OutgoingGradients() }
         switch store {
         case .derivatives(let problem):
-            worker.sparse = try SparseSteps(
-                problem, plan, worker.sampler, rank: worker.rank, chunks: worker.chunks, pipelined: layout.pipelined)
-        case .coordinates(let problem): worker.rows = try SparseGradients(problem, plan, worker.sampler)
-        case .vectors: if layout.pipelined > 1 { try worker.allocate(layout.pipelined) }
+            return OutgoingGradients(
+                steps: try SparseSteps(
+                    problem, plan, worker.sampler, rank: worker.rank, chunks: worker.chunks, pipelined: layout.pipelined
+                ))
+        case .coordinates(let problem):
+            return OutgoingGradients(rows: try SparseGradients(problem, plan, worker.sampler))
+        case .vectors:
+            return OutgoingGradients(inFlight: try worker.makeVectors(layout.pipelined > 1 ? layout.pipelined : 0))
         }
     }
 
     /// The worker's link to the server, for one run.
-    func connect(_ worker: RankWorker, over communicator: Communicator) throws(FabricError) -> ServerLink {
-        let link = link(of: worker, over: communicator)
+    func connect(
+        _ worker: RankWorker, _ gradients: OutgoingGradients, over communicator: Communicator
+    ) throws(FabricError) -> ServerLink {
+        let link = link(of: worker, gradients, over: communicator)
         // Many workers take milliseconds to get ready, and the first ones would work alone.
         if communicator.meetsByTree { worker.restartClock(at: try communicator.beginTogether()) }
         return link
     }
 
-    private func link(of worker: RankWorker, over communicator: Communicator) -> ServerLink {
-        if let order = worker.schedule.replay { return ReplayLink(self, worker, order, over: communicator) }
-        if let steps = worker.sparse { return SparseLink(self, worker, steps, over: communicator) }
-        if !layout.isPlain { return StreamLink(self, worker, over: communicator) }
+    private func link(of worker: RankWorker, _ gradients: OutgoingGradients, over communicator: Communicator)
+        -> ServerLink
+    {
+        if let order = worker.schedule.replay { return ReplayLink(self, worker, gradients, order, over: communicator) }
+        if let steps = gradients.steps { return SparseLink(self, worker, steps, over: communicator) }
+        if !layout.isPlain { return StreamLink(self, worker, gradients, over: communicator) }
         return communicator.spansProcesses
-            ? RemoteLink(self, worker, over: communicator) : ServerLink(self, worker, over: communicator)
+            ? RemoteLink(self, worker, gradients, over: communicator)
+            : ServerLink(self, worker, gradients, over: communicator)
     }
+}
+
+/// The state of a worker that pushes gradients to a server: its gradients, in the form of the `GradientStore`.
+@_documentation(visibility: internal) public struct OutgoingGradients {
+    var steps: SparseSteps?
+    var rows: SparseGradients?
+    /// With several whole vectors in flight: a buffer for each.
+    var inFlight: [Vector] = []
 }

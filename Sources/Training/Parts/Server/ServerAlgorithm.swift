@@ -45,8 +45,4 @@ extension ServerAlgorithm {
         shape.mayDrop = mayDrop
         return shape
     }
-
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        try (self as? any GradientServerAlgorithm)?.allocateLink(of: worker)
-    }
 }

@@ -22,13 +22,16 @@ class ServerLink {
     /// The number of floats of a message.
     private var count: Int
 
-    init(_ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
+    init(
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,
+        over communicator: Communicator
+    ) {
         self.worker = worker
         self.algorithm = algorithm
         delayed = algorithm.delayed
         server = communicator.window(.parameters, on: worker.server)
         group = algorithm.gradientsPerUpdate
-        rows = worker.rows
+        rows = gradients.rows
         count = worker.gradient.count
     }
 
@@ -95,9 +98,14 @@ final class StreamLink: ServerLink {
     private var reads: [UInt64]
     private var readSeconds: [Double]
     private var minibatch: UInt64 = 0
+    private let inFlight: [Vector]
 
-    override init(_ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, over communicator: Communicator) {
+    override init(
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,
+        over communicator: Communicator
+    ) {
         self.communicator = communicator
+        inFlight = gradients.inFlight
         pipelined = algorithm.layout.pipelined
         reads = Array(repeating: 0, count: worker.chunks.count)
         readSeconds = Array(repeating: 0, count: worker.chunks.count)
@@ -106,7 +114,7 @@ final class StreamLink: ServerLink {
             let window = communicator.window(.parameters(chunk: index), on: worker.owner(of: chunk))
             servers[chunk.server].append((index, window))
         }
-        super.init(algorithm, worker, over: communicator)
+        super.init(algorithm, worker, gradients, over: communicator)
     }
 
     /// Pulls the servers' chunks one right after the other.
@@ -130,7 +138,7 @@ final class StreamLink: ServerLink {
         var gradient = worker.gradient
         if pipelined > 1 {
             // Gradients in flight must not change, so each has a buffer of its own.
-            gradient = worker.buffers[Int(minibatch) % pipelined]
+            gradient = inFlight[Int(minibatch) % pipelined]
             gradient.copy(from: worker.gradient)
         }
         for (server, parts) in servers.enumerated() {
@@ -203,7 +211,7 @@ final class SparseLink: ServerLink {
         mayDrop = algorithm.exchange.mayDrop
         reads = Array(repeating: 0, count: windows.count)
         oldReads = Array(repeating: 0, count: windows.count * pipelined)
-        super.init(algorithm, worker, over: communicator)
+        super.init(algorithm, worker, OutgoingGradients(), over: communicator)
         steps.chooseNext(sampler)
     }
 

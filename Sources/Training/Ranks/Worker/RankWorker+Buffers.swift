@@ -1,15 +1,22 @@
 // Allocates and fills the buffers of ranks. The coordinator's thread uses it.
 
-internal import Messaging
+public import Messaging
 public import Platform
 
 extension RankWorker {
-    /// Adds `number` vectors of zeros to `buffers`. They have `count` floats, by default as many as x.
+    /// A vector of zeros for `StatefulAlgorithm.makeState`. It has `count` floats, by default as many as x.
     ///
-    /// For `MessageAlgorithm.prepare`. Buffers that are allocated there count when the run is checked for fitting into
-    /// memory, and take none before that.
+    /// It counts when the run is checked for fitting into memory, and takes none before that.
+    public func makeVector(count: Int? = nil) throws(InputError) -> Vector { try Vector(count: count ?? x.count) }
+
+    /// `number` such vectors.
+    public func makeVectors(_ number: Int, count: Int? = nil) throws(InputError) -> [Vector] {
+        try (0..<number).map { _ throws(InputError) in try makeVector(count: count) }
+    }
+
+    /// Adds `number` such vectors to `buffers`, for `MessageAlgorithm.prepare`.
     public func allocate(_ number: Int, count: Int? = nil) throws(InputError) {
-        for _ in 0..<number { buffers.append(try Vector(count: count ?? x.count)) }
+        buffers += try makeVectors(number, count: count)
     }
 }
 

@@ -32,15 +32,15 @@ public final class RankWorker: @unchecked Sendable {
     /// The messages that this rank sends through a codec, compressed or without zeros. The algorithm's `prepare` sets
     /// this; it is nil if plain vectors are sent.
     public var coded: CodedMessages?
-    /// Steps of linear models on sparse rows, one coordinate at a time.
-    var sparse: SparseSteps?
-    /// Minibatches whose gradients have only the coordinates of their rows.
-    var rows: SparseGradients?
-    /// The algorithm's own buffers, which its `prepare` allocates.
+    /// The state of a `StatefulAlgorithm`.
+    var keptState: (any AnyKeptState)?
+    /// For a rank of another process: the bytes of its algorithm's report. The first rank of a process also has the sum
+    /// of the error-feedback residuals of that process.
+    var reported: (state: [UInt8], residuals: [Double]) = ([], [])
+    /// Buffers without names, which `allocate` adds. A `StatefulAlgorithm` needs none.
     public var buffers: [Vector] = []
-    /// What the algorithm keeps about this rank for its `figures(of:)`.
+    /// Any value that `figures(of:)` needs. A `StatefulAlgorithm` has a typed state instead.
     public var state: (any Sendable)?
-
     /// The weights of all workers' models in an average; nil if they are equal.
     var modelWeights: ModelWeights? {
         didSet { for sampler in minibatches.samplers { sampler.weightOfModel = modelWeights?.values[rank] ?? 1 } }

@@ -16,7 +16,7 @@ public import Platform
 ///
 /// If faults may lose messages, workers send `RunningSums` instead, which are twice as long. The sums over all workers
 /// are then only constant if shares that are still in flight are included.
-public struct PushSum: MessageAlgorithm {
+public struct PushSum: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "push-sum",
         summary: "dsgd on directed graphs",
@@ -43,14 +43,26 @@ public struct PushSum: MessageAlgorithm {
         GraphSettings.shape(of: graph, elements: (plan.problem.parameterCount + 1) * (faults.isNone ? 1 : 2))
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        try worker.allocate(2, count: worker.x.count + 1)
-        if !faults.isNone { try RunningSums.prepare(worker, graph, count: worker.x.count + 1) }
+    public struct State {
+        /// u followed by w, and the same while they are mixed.
+        let sum, mixed: Vector
+        /// Those of `RunningSums`; empty without faults.
+        let messages: [Vector]
+        /// With faults: w plus the weight on the links from this worker.
+        var mass: Double?
     }
 
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        let count = worker.x.count + 1
+        return try State(
+            sum: worker.makeVector(count: count), mixed: worker.makeVector(count: count),
+            messages: faults.isNone ? [] : RunningSums.makeMessages(for: worker, graph, count: count))
+    }
+
+    public func report(of state: State) -> Double? { state.mass }
+
     /// The sum of the weights of all workers and links, divided by its initial value. Faults must not change it.
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
-        let weights = workers.compactMap { $0.state as? Double }
+    public func figures(from weights: [Double]) -> [AlgorithmFigure] {
         if weights.isEmpty { return [] }
         let mass = weights.reduce(0, +) / Double(weights.count)
         return [
@@ -62,22 +74,21 @@ public struct PushSum: MessageAlgorithm {
         ]
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let graph = graph
         func share(_ rank: Int, _ round: Int) -> Double { 1 / Double(1 + graph.targets(of: rank, round: round).count) }
         let neighbours = Neighbourhood(
             graph, rank: communicator.rank, own: { share(communicator.rank, $0) },
             weights: { round in graph.sources(of: communicator.rank, round: round).map { share($0, round) } })
         let d = worker.x.count
-        // The last element of each vector is the weight w.
-        let (sum, mixed) = (worker.buffers[0], worker.buffers[1])
+        let (sum, mixed) = (state.sum, state.mixed)
         sum.copy(at: 0, from: worker.x)
         sum[d] = 1
         var running =
             faults.isNone
             ? nil
             : RunningSums(
-                graph, rank: communicator.rank, count: d + 1, under: faults, worker.buffers.dropFirst(2))
+                graph, rank: communicator.rank, count: d + 1, under: faults, state.messages)
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             // u + (z - gamma g) - z, where z = u / w. In this form the step may have momentum and weight decay.
@@ -91,7 +102,7 @@ public struct PushSum: MessageAlgorithm {
                 sum.swap(with: mixed)
             } else {
                 try running?.exchange(sum, step: step.t, of: worker, over: communicator)
-                worker.state = running.map { Double(sum[d]) + $0.underWay(d) }
+                state.mass = running.map { Double(sum[d]) + $0.underWay(d) }
             }
             worker.x.copy(from: sum, at: 0)
             worker.x.scale(by: 1 / sum[d])

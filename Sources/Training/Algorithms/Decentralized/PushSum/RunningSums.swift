@@ -30,17 +30,17 @@ struct RunningSums {
     private let messages: [Vector]
     private let count: Int
 
-    /// Allocates the messages, as the last of `worker.buffers`, and counts the memory of the sums.
-    static func prepare(_ worker: RankWorker, _ graph: any Graph, count: Int) throws(InputError) {
+    /// Allocates a worker's messages, and counts the memory of its sums.
+    static func makeMessages(for worker: RankWorker, _ graph: any Graph, count: Int) throws(InputError) -> [Vector] {
         let degrees = (0..<graph.period).map { graph.targets(of: worker.rank, round: $0).count }
-        try worker.allocate(degrees.max() ?? 0, count: 2 * count)
         try MemoryCount.add(2 * MemoryLayout<Double>.stride * count, times: degrees.reduce(0, +))
+        return try worker.makeVectors(degrees.max() ?? 0, count: 2 * count)
     }
 
-    /// `messages` are those that `prepare` has allocated.
-    init(_ graph: any Graph, rank: Int, count: Int, under faults: Faults, _ messages: ArraySlice<Vector>) {
+    /// `messages` are those of `makeMessages`.
+    init(_ graph: any Graph, rank: Int, count: Int, under faults: Faults, _ messages: [Vector]) {
         self.faults = faults
-        self.messages = Array(messages)
+        self.messages = messages
         self.count = count
         let zeros = [Double](repeating: 0, count: count)
         rounds = (0..<graph.period).map { round in

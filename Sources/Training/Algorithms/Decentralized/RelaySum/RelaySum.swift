@@ -18,7 +18,7 @@ public import Platform
 ///
 /// The tree has the shortest paths from rank 0; other links of the graph are not used. On the ring it is a path with
 /// rank 0 in its middle.
-public struct RelaySum: MessageAlgorithm {
+public struct RelaySum: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "relay-sum",
         summary: "models are relayed along a tree, all with equal weight",
@@ -49,18 +49,21 @@ public struct RelaySum: MessageAlgorithm {
         tree.shape("relay", elements: plan.problem.parameterCount + 1)
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        try worker.allocate(2 * tree.neighbours[worker.rank].count, count: worker.x.count + 1)
+    public struct State {
+        /// m_(n->j), and m_(j->n) of the previous step, each with its count. Before the first step they are 0.
+        let outgoing, incoming: [Vector]
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let neighbours = tree.neighbours[communicator.rank]
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        let (links, count) = (tree.neighbours[worker.rank].count, worker.x.count + 1)
+        return try State(
+            outgoing: worker.makeVectors(links, count: count), incoming: worker.makeVectors(links, count: count))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let round = tree.round(of: communicator.rank)
         let d = worker.x.count
-        // m_(n->j), and m_(j->n) of the previous step, each with its count. Before the first step they are 0.
-        let (outgoing, incoming) = (
-            Array(worker.buffers.prefix(neighbours.count)), Array(worker.buffers.suffix(neighbours.count))
-        )
+        let (outgoing, incoming) = (state.outgoing, state.incoming)
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             worker.descend(step.size)

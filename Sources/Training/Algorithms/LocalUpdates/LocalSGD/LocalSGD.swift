@@ -12,7 +12,7 @@ public import Platform
 ///
 /// With `period=adaptive`, H falls in proportion to the norm of the gradient. With `participants`, only a random share
 /// of the workers computes in each period, and a server averages their models. That server also tolerates faults.
-public struct LocalSGD: MessageAlgorithm {
+public struct LocalSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "local-sgd", summary: "workers make H steps alone, then average their models",
         section: "6.4; Stich 2019", theorem: .decentralization,
@@ -57,24 +57,34 @@ public struct LocalSGD: MessageAlgorithm {
         return shape
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) { try worker.allocate(isAdaptive ? 1 : 0) }
+    public struct State {
+        var period: AdaptivePeriod
+        /// The average at which an adaptive period was chosen; empty for a fixed period.
+        let anchor: Vector
+    }
 
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
-        guard let period = workers[0].state as? AdaptivePeriod else { return [] }
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(period: AdaptivePeriod(first: average.period), anchor: try worker.makeVector(count: isAdaptive ? nil : 0))
+    }
+
+    public func report(of state: State) -> (steps: Int, averages: Int)? {
+        isAdaptive ? (state.period.steps, state.period.averages) : nil
+    }
+
+    public func figures(from reports: [(steps: Int, averages: Int)]) -> [AlgorithmFigure] {
+        guard let period = reports.first else { return [] }
         return [
             AlgorithmFigure(
                 "finalPeriod", period.steps, in: .exchange,
                 text:
-                    "the period went from \(period.first) to \(period.steps) steps in \(.count(period.averages)) averages"
+                    "the period went from \(average.period) to \(period.steps) steps in \(.count(period.averages)) averages"
             )
         ]
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         guard isAdaptive || federation != nil else { return try average.run(worker, over: communicator) }
-        var period = AdaptivePeriod(first: average.period)
-        defer { if isAdaptive { worker.state = period } }
-        if isAdaptive { worker.buffers[0].copy(from: worker.x) }
+        if isAdaptive { state.anchor.copy(from: worker.x) }
         var (round, alone): (UInt64, Int) = (0, 0)
         var sample = federation?.sample(round: 0)
         var stopped: [Int] = []
@@ -88,16 +98,16 @@ public struct LocalSGD: MessageAlgorithm {
                 worker.skipGradient()
                 if !worker.isStopped { worker.noteAbsence(at: step.t) }
             }
-            period.note(step: step.size)
+            state.period.note(step: step.size)
             alone += 1
-            guard alone == period.steps else { continue }
+            guard alone == state.period.steps else { continue }
             if let federation, let sample {
                 try federation.average(worker, of: sample, step: step.t, over: communicator)
                 stopped = federation.stoppedWorkers(for: worker, step: step.t)
             } else {
                 try average.average(worker, over: communicator)
             }
-            if isAdaptive { period.note(average: worker.x, anchor: worker.buffers[0]) }
+            if isAdaptive { state.period.note(average: worker.x, anchor: state.anchor) }
             (round, alone) = (round + 1, 0)
             sample = federation?.sample(round: round)
         }

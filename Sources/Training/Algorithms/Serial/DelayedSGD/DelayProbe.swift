@@ -63,10 +63,10 @@ final class DelayProbe: @unchecked Sendable {
         steps += 1
     }
 
-    /// Both sides of the lemma; none if the run ended before the first probe.
-    var figures: [AlgorithmFigure] {
+    /// Both sides of the lemma; nil if the run ended before the first probe.
+    var sides: DelayedSGD.Report? {
         let reached = probed.filter { $0 < steps }
-        if reached.isEmpty { return [] }
+        if reached.isEmpty { return nil }
         var (error, sum) = (0.0, 0.0)
         for t in reached {
             error += squaredDistance(gradient(at: models[t]!), gradient(at: models[read(t)]!))
@@ -82,11 +82,15 @@ final class DelayProbe: @unchecked Sendable {
         }
         let lipschitz = curvature(at: models[0]!)
         let (mean, bound) = (error / Double(reached.count), 2 * lipschitz * lipschitz * sum / Double(reached.count))
-        guard mean.isFinite, bound.isFinite else { return [] }
+        return mean.isFinite && bound.isFinite ? (mean, bound, lipschitz, reached.count) : nil
+    }
+
+    static func figures(of sides: DelayedSGD.Report) -> [AlgorithmFigure] {
+        let (mean, bound, lipschitz, steps) = sides
         return [
             AlgorithmFigure(
                 "delayError", mean,
-                text: "|f'(x_t) - f'(x_D(t))|^2 is \(.number(mean, digits: 3)), the mean of \(reached.count) steps"),
+                text: "|f'(x_t) - f'(x_D(t))|^2 is \(.number(mean, digits: 3)), the mean of \(steps) steps"),
             AlgorithmFigure(
                 "delayErrorBound", bound,
                 text: "Lemma 4.2.1 bounds it by \(.number(bound, digits: 3)), with L = \(.number(lipschitz, digits: 3))"

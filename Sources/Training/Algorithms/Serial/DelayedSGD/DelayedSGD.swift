@@ -9,7 +9,7 @@ public import Platform
 /// its past models.
 ///
 /// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past model, too.
-public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
+public struct DelayedSGD: StatefulAlgorithm, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "delayed-sgd", summary: "one worker applies gradients with prescribed delays",
         section: "4.2, eq. 4.1", theorem: .asynchrony,
@@ -57,26 +57,37 @@ public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
         1 + min(law.largest, plan.options.epochs.multiplied(by: plan.steps(of: self).perEpoch))
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
+    public struct State {
+        var probe: DelayProbe?
+        /// The gradients that wait or, if they are whole vectors, the past models.
+        var rows: SparseGradients?
+        var models: [Vector] = []
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        var state = State()
         if probes > 0 {
             let steps = plan.options.epochs.multiplied(by: plan.steps(of: self).perEpoch)
-            worker.state = try DelayProbe(count: probes, steps: steps, read: { $0 - delay($0) }, plan)
+            state.probe = try DelayProbe(count: probes, steps: steps, read: { $0 - delay($0) }, plan)
         }
         switch store {
         case .derivatives: break
-        case .coordinates(let problem): worker.rows = try SparseGradients(problem, plan, worker.sampler, slots: history)
-        case .vectors: try worker.allocate(history)
+        case .coordinates(let problem): state.rows = try SparseGradients(problem, plan, worker.sampler, slots: history)
+        case .vectors: state.models = try worker.makeVectors(history)
         }
+        return state
     }
 
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
-        (workers[0].state as? DelayProbe)?.figures ?? []
-    }
+    /// Both sides of Lemma 4.2.1 as means over some steps, and L.
+    public typealias Report = (error: Double, bound: Double, lipschitz: Double, steps: Int)
+
+    public func report(of state: State) -> Report? { state.probe?.sides }
+    public func figures(from reports: [Report]) -> [AlgorithmFigure] { reports.flatMap(DelayProbe.figures) }
 
     private func delay(_ t: UInt64) -> UInt64 { min(t, UInt64(law.delay(t, seed: plan.options.seed))) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let probe = worker.state as? DelayProbe
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let probe = state.probe
         func runSparse(_ rows: some PendingGradients) throws {
             guard let probe else { return try run(worker, rows, over: communicator) }
             try run(worker, ProbedGradients(rows: rows, probe: probe), over: communicator)
@@ -84,8 +95,8 @@ public struct DelayedSGD: MessageAlgorithm, StaleAlgorithm {
         if case .derivatives(let problem) = store {
             return try runSparse(LinearRowGradients(problem, x: worker.x, slots: history))
         }
-        if let rows = worker.rows { return try runSparse(rows) }
-        let models = worker.buffers
+        if let rows = state.rows { return try runSparse(rows) }
+        let models = state.models
         func place(_ t: UInt64) -> Int { Int(t % UInt64(models.count)) }
         /// The time at which each model was saved.
         var seconds = [Double](repeating: 0, count: models.count)

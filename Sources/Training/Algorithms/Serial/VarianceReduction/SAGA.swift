@@ -12,7 +12,7 @@ public import Platform
 /// The model must be linear, because the table then needs only K numbers for each row. Workers share memory without a
 /// lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of its own rows, and
 /// they sum their gradients by messages.
-public struct SAGA: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, StaleAlgorithm {
+public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",
         section: "6.6; Defazio et al. 2014", options: VarianceReduction.options, batchSize: 1
@@ -43,14 +43,19 @@ public struct SAGA: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, Sta
     public func ranks(workers: Int) -> Int { common.collective.ranks(workers: workers) }
     public var exchange: ExchangeShape { common.plan.shape(of: common.collective) }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        if worker.isServer { return }
-        worker.state = try GradientTable(rows, worker.sampler, batchSize: common.plan.options.batchSize)
+    public struct State {
+        /// Nil on a server.
+        fileprivate let table: GradientTable?
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        let batchSize = common.plan.options.batchSize
+        return State(table: worker.isServer ? nil : try GradientTable(rows, worker.sampler, batchSize: batchSize))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         while let step = try worker.nextStep() {
-            if let table = worker.state as? GradientTable {
+            if let table = state.table {
                 try worker.compute {
                     worker.x.withSpan { x in worker.gradient.withMutableSpan { table.gradient(at: x, into: &$0) } }
                 }

@@ -11,7 +11,7 @@ public import Platform
 ///
 /// An epoch makes an extra pass over the rows for f'(s). On a linear model, workers share memory without a lock. With
 /// minibatches, `--partition`, `--collective`, a modelled clock or another model, they sum their gradients by messages.
-public struct SVRG: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, StaleAlgorithm {
+public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",
         section: "6.6; Johnson and Zhang 2013", options: VarianceReduction.options, batchSize: 1
@@ -49,15 +49,20 @@ public struct SVRG: SharedAlgorithm, MessageAlgorithm, AutomaticStepChooser, Sta
         return shape
     }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        if !worker.isServer { worker.state = try Snapshot(common.plan, worker.sampler) }
+    public struct State {
+        /// Nil on a server.
+        fileprivate let snapshot: Snapshot?
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        State(snapshot: worker.isServer ? nil : try Snapshot(common.plan, worker.sampler))
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let period = UInt64(worker.schedule.stepsPerEpoch)
         let seconds = worker.schedule.computeSeconds.map { $0 * Self.minibatches }
         while let step = try worker.nextStep() {
-            if let snapshot = worker.state as? Snapshot {
+            if let snapshot = state.snapshot {
                 let isFinite = try communicator.compute(seconds: seconds) {
                     (step.t % period != 0 || snapshot.take(worker.x))
                         && snapshot.correctedGradient(at: worker.x, into: worker.gradient)

@@ -12,7 +12,7 @@ public import Platform
 ///
 /// With `approximate=yes`, the server waits for at most m answers, and steps along the mean gradient of the partitions
 /// whose groups have answered (Charles et al. 2017).
-public struct GradientCoding: MessageAlgorithm {
+public struct GradientCoding: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gradient-coding",
         summary: "exact gradients without waiting for the slowest workers",
@@ -56,16 +56,27 @@ public struct GradientCoding: MessageAlgorithm {
     /// The number of sums from the cyclic code that the server keeps until it can decode them.
     private var waiting: Int { max(0, code.cyclic - tolerated) }
 
-    public func prepare(_ worker: RankWorker) throws(InputError) {
-        if !worker.isServer { worker.minibatches.factors = code.coefficients(of: worker.rank) }
-        try fastest.prepare(worker, serverVectors: waiting)
+    public struct State {
+        let models: [Vector]
+        /// On the server: the sums that await decoding.
+        let sums: [Vector]
+        /// On the server of an approximate code: the mean share of the partitions that a step has used.
+        var coveredShare: Double?
     }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        if !worker.isServer { worker.minibatches.factors = code.coefficients(of: worker.rank) }
+        return try State(
+            models: fastest.makeModels(for: worker), sums: worker.makeVectors(worker.isServer ? waiting : 0))
+    }
+
+    public func report(of state: State) -> Double? { state.coveredShare }
 
     /// The factor by which decoding can amplify rounding errors; 1 if groups repeat gradients. For an approximate
     /// code, the mean share of the partitions that a step has used.
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+    public func figures(from shares: [Double]) -> [AlgorithmFigure] {
         if take != nil {
-            guard let share = workers[plan.workers].state as? Double else { return [] }
+            guard let share = shares.first else { return [] }
             return [
                 AlgorithmFigure(
                     "coveredShare", share, in: .exchange,
@@ -80,14 +91,14 @@ public struct GradientCoding: MessageAlgorithm {
         ]
     }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let sum = worker.gradient
-        let sums = worker.buffers.suffix(waiting)
+        let sums = state.sums
         /// `groups` are the groups that have delivered a sum. `owners` are the workers whose sums await decoding.
         var (groups, owners): (Set<Int>, [Int]) = ([], [])
         /// The answers of this step, the partitions in `sum`, and those of all steps so far.
         var (answers, covered, total) = (0, code.cyclic, 0)
-        try fastest.run(worker, over: communicator) { n, gradient in
+        try fastest.run(worker, models: state.models, over: communicator) { n, gradient in
             if groups.isEmpty && owners.isEmpty { sum.fill(with: 0) }
             if n < code.repeated {
                 if groups.insert(code.group(of: n)).inserted {
@@ -95,7 +106,7 @@ public struct GradientCoding: MessageAlgorithm {
                     covered += code.partitions(of: n).count
                 }
             } else if owners.count < waiting {
-                let own = sums[sums.startIndex + owners.count]
+                let own = sums[owners.count]
                 own.fill(with: 0)
                 own.add(times: gradient)
                 owners.append(n)
@@ -108,11 +119,11 @@ public struct GradientCoding: MessageAlgorithm {
                 guard let numbers = code.decoding(of: order.map { owners[$0] }) else {
                     preconditionFailure("workers \(owners) of \(plan.workers) are not enough")
                 }
-                for (i, number) in zip(order, numbers) { sum.add(Float(number), times: sums[sums.startIndex + i]) }
+                for (i, number) in zip(order, numbers) { sum.add(Float(number), times: sums[i]) }
             }
             worker.descend(step.size, share: 1 / Float(covered))
             total += covered
-            if take != nil { worker.state = Double(total) / (Double(step.t + 1) * Double(plan.workers)) }
+            if take != nil { state.coveredShare = Double(total) / (Double(step.t + 1) * Double(plan.workers)) }
             (groups, owners, answers, covered) = ([], [], 0, code.cyclic)
         }
     }

@@ -1,0 +1,76 @@
+// The protocol of algorithms whose ranks keep something from step to step. The coordinator's thread makes and reads the
+// state, and the thread of its rank uses it during the run.
+
+public import Measurement
+public import Messaging
+public import Platform
+
+/// A `MessageAlgorithm` that declares what each rank keeps, and what it reports about that after the run.
+public protocol StatefulAlgorithm: MessageAlgorithm {
+    /// What a rank keeps besides x and its gradient, such as named vectors.
+    associatedtype State
+    /// What the algorithm's figures need from a state: plain values, which can travel between processes. Nothing else
+    /// of a state leaves its process. Default: nothing.
+    associatedtype Report: BitwiseCopyable = Never
+
+    /// Allocates a rank's state before the run, such as with `RankWorker.makeVector`.
+    ///
+    /// It must not write to vectors: a run that does not fit into memory is refused after this, before they take any.
+    func makeState(for worker: RankWorker) throws(InputError) -> State
+
+    /// The program of one rank. Servers run it too, unless the parameters are in a window: then servers are passive.
+    func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws
+
+    /// What a rank reports after the run; nil for nothing.
+    func report(of state: State) -> Report?
+
+    /// Figures of the algorithm's own, which records and tables show by name. `reports` are in the order of the ranks.
+    func figures(from reports: [Report]) -> [AlgorithmFigure]
+}
+
+extension StatefulAlgorithm {
+    public func prepare(_ worker: RankWorker) throws(InputError) {
+        worker.keptState = KeptState(self, try makeState(for: worker))
+    }
+
+    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
+        try run(worker, &worker.keptState(of: Self.self).state, over: communicator)
+    }
+
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+        figures(
+            from: workers.compactMap { worker in
+                let bytes = worker.keptState?.report ?? worker.reported.state
+                return unsafe bytes.isEmpty ? nil : bytes.withUnsafeBytes { unsafe $0.loadUnaligned(as: Report.self) }
+            })
+    }
+}
+
+extension StatefulAlgorithm where Report == Never {
+    public func report(of state: State) -> Never? { nil }
+    public func figures(from reports: [Never]) -> [AlgorithmFigure] { [] }
+}
+
+/// The state of a rank, whatever its algorithm is.
+protocol AnyKeptState: AnyObject {
+    /// The bytes of the algorithm's report; empty without one.
+    var report: [UInt8] { get }
+}
+
+final class KeptState<Owner: StatefulAlgorithm>: AnyKeptState {
+    private let algorithm: Owner
+    var state: Owner.State
+
+    init(_ algorithm: Owner, _ state: Owner.State) { (self.algorithm, self.state) = (algorithm, state) }
+
+    var report: [UInt8] {
+        algorithm.report(of: state).map { report in unsafe withUnsafeBytes(of: report) { unsafe Array($0) } } ?? []
+    }
+}
+
+extension RankWorker {
+    func keptState<Owner>(of algorithm: Owner.Type) -> KeptState<Owner> {
+        guard let kept = keptState as? KeptState<Owner> else { preconditionFailure("rank \(rank) was not prepared") }
+        return kept
+    }
+}
