@@ -60,7 +60,7 @@ private struct CatalogueEntry: JSONRecord {
     init(_ facts: AlgorithmFacts) {
         (name, summary, section, settings) = (facts.name, facts.summary, facts.section, facts.settings)
         rule = facts.rule
-        options = facts.ownSettings.union(facts.options.map(\.setting)).map(\.description).sorted()
+        options = facts.listedSettings.map(\.description).sorted()
         example = "relaxed train \(Options.run.algorithm) \(facts.name)"
     }
 

@@ -243,24 +243,21 @@ struct TrainingPlan {
 extension GivenOptions {
     /// The options about messages between the workers of one of the `compared` algorithms.
     ///
-    /// Plain SGD, such as model-aggregation, takes the codec only if no other algorithm does. Otherwise it is the
-    /// uncompressed baseline of the comparison.
+    /// Some algorithms are the baselines of the others: see `AlgorithmFacts.takes`. Liars and the rule against them
+    /// apply to all.
     func exchangeOptions(of algorithm: Algorithm, among compared: [Algorithm]) throws(InputError) -> ExchangeOptions {
         var options = ExchangeOptions()
         options.collective = self.collective
         options.codec = try self.codec.map { text throws(InputError) in try CodecConfiguration(parsing: text) }
-        let compressing = compared.map(\.facts).filter { $0.options.contains(.codec) }
-        if algorithm.facts.theorem == .stochasticGradient,
-            compressing.contains(where: { $0.theorem != .stochasticGradient })
-        {
-            options.codec = nil
-        }
+        if !algorithm.facts.takes(.codec, among: compared) { options.codec = nil }
         options.hasErrorFeedback = self.errorFeedback != nil
         options.allowsBias = self.allowBias != nil
         options.sendsZeros = self.denseMessages != nil
         options.attack = try self.byzantine.map(ByzantineAttack.init(parsing:))
         options.aggregate = try self.aggregate.map(AggregationRule.init(parsing:))
         options.layerwise = self.overlap != nil ? .overlapping : self.layerwise.map { _ in .afterGradient }
+        if options.attack == nil && !algorithm.facts.takes(.aggregate, among: compared) { options.aggregate = nil }
+        if !algorithm.facts.takes(.layerwise, among: compared) { options.layerwise = nil }
         return options
     }
 

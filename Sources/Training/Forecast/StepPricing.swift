@@ -118,7 +118,8 @@ struct StepPricing {
             return rankCount == 1 ? (Double(workers) * factors[0] * busySeconds, 0) : nil
         }
         let period = Double(shape.period)
-        if isEven, let exchange = closedForm(programs) {
+        let compressed = programs.first as? CompressedPrograms
+        if isEven, programs.count == 1, let exchange = closedForm(compressed) {
             return (factors[0] * busySeconds + exchange.seconds / period, exchange.megabytes / period)
         }
         // Sometimes two messages reach a port at the same time. Rounding then decides which one is first, and the other
@@ -126,7 +127,7 @@ struct StepPricing {
         let count = straggler.isDrawn ? 1_000 : isEven ? max(48, 4_096 / workers) : 512
         let (all, computation) = (iterations(programs), computation)
         // Between neighbours, ranks do not wait for the slowest of all.
-        let waitsForAll = !shape.isInStep && (programs[0] is PatternPrograms || programs[0] is CompressedPrograms)
+        let waitsForAll = !shape.isInStep && (programs[0] is PatternPrograms || compressed != nil)
         let (seconds, megabytes) =
             straggler.isDrawn && waitsForAll
             ? all.steady(over: cost, iterations: count) { t in (0..<workers).reduce(0) { max($0, computation($1, t)) } }
@@ -134,9 +135,9 @@ struct StepPricing {
         return (seconds / period, megabytes / period)
     }
 
-    private func closedForm(_ programs: [any RankPrograms]) -> (seconds: Double, megabytes: Double)? {
-        guard programs.count == 1, cost.links == nil else { return nil }
-        if let compressed = programs[0] as? CompressedPrograms {
+    private func closedForm(_ compressed: CompressedPrograms?) -> (seconds: Double, megabytes: Double)? {
+        guard cost.links == nil else { return nil }
+        if let compressed {
             return compressed.closedForm(over: cost).map { ($0, compressed.megabytes) }
         }
         guard let pattern = shape.pattern, pattern.isEven(workers: workers) else { return nil }

@@ -10,9 +10,6 @@ internal import SwitchModel
 /// Fetching and updating take no modelled time by default. If the run keeps no timeline either, each function only
 /// runs its body.
 struct IterationStages {
-    /// The options that an algorithm with these stages has.
-    static let settings: Set<Setting> = [.fetchTime, .updateTime]
-
     /// Nil if there is nothing to record or to charge.
     private let communicator: Communicator?
     /// The modelled seconds to fetch a minibatch with the model, and to update all parameters.

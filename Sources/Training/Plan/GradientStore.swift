@@ -1,7 +1,5 @@
 // Chooses how a worker stores the gradients that are not applied yet. Any thread may use it.
 
-internal import Messaging
-
 /// The form in which gradients wait for their update.
 enum GradientStore: Sendable {
     /// One derivative for each row of a linear model.
@@ -43,13 +41,4 @@ extension RunPlan {
     var keepsRoundingErrors: Bool {
         !options.algorithm.facts.evaluates.countsUpdates && (problem.hasPenalty || options.stepRule.weightDecay > 0)
     }
-
-    /// Whether windows are vectors behind locks in shared memory. Otherwise each server is a rank of its own.
-    var hasLockedWindows: Bool { !options.clock.sendsMessages }
-
-    /// Whether mailboxes hold copies of the messages in flight.
-    var hasMailboxes: Bool { !options.clock.kind.isVirtual }
-
-    /// Whether messages wait for the ports of the switch model.
-    var hasPorts: Bool { options.clock.kind.isModel }
 }

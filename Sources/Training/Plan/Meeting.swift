@@ -22,6 +22,7 @@ extension RunPlan {
             let dividesRows = workers > 1 || options.partitioning != nil && options.algorithm.facts.canUse(.partition)
             let needsMessages =
                 dividesRows || !problem.hasSparseSteps || options.clock.sendsMessages || !options.stepRule.isPlain
+                || !reducerSettings.isEmpty
             if shared.sharesMemory ?? (!needsMessages || sender == nil) { return .inPlace(shared, problem) }
         }
         guard let sender else { preconditionFailure("\(options.algorithm) neither shares memory nor sends messages") }
@@ -31,7 +32,7 @@ extension RunPlan {
     /// Whether an algorithm on single rows has to exchange messages instead, because of the run's options.
     var rulesOutSingleRowsInPlace: Bool {
         options.batchSize > 1 || options.partitioning != nil || options.exchange.collective != nil
-            || options.clock.sendsMessages || !options.stepRule.isPlain
+            || options.clock.sendsMessages || !options.stepRule.isPlain || !reducerSettings.isEmpty
     }
 
     /// The number of threads that the ranks need. Nil if workers meet in place, for replays and under the virtual clock.

@@ -46,3 +46,16 @@ struct ComputeTime: Sendable {
     /// Whether it was measured on this machine, so that the seed does not determine it.
     var wasMeasured = false
 }
+
+extension RunPlan {
+    /// Whether windows are vectors behind locks in shared memory. Otherwise each server is a rank of its own.
+    var hasLockedWindows: Bool { !options.clock.sendsMessages }
+
+    /// Whether mailboxes hold copies of the messages in flight.
+    var hasMailboxes: Bool { !options.clock.kind.isVirtual }
+
+    var hasStragglers: Bool { options.clock.straggler != .none }
+
+    /// Whether messages wait for the ports of the switch model.
+    var hasPorts: Bool { options.clock.kind.isModel }
+}

@@ -20,7 +20,7 @@ struct TrainingPlanTests {
         for use in AlgorithmOption.allCases where use != .faults {
             let option = Options.named(use.setting.name)!
             #expect(AlgorithmOption(rawValue: option.name) == use)
-            for facts in Algorithm.builtIn.map({ $0.facts }) where !facts.options.contains(use) {
+            for facts in Algorithm.builtIn.map({ $0.facts }) where !facts.canUse(use.setting) {
                 var texts = [option.name: option.example, "algorithm": facts.name]
                 if use == .clock { texts[option.name] = "virtual" }
                 if use == .nesterov { texts["momentum"] = facts.options.contains(.momentum) ? "0.9" : nil }
@@ -42,7 +42,7 @@ struct TrainingPlanTests {
         #expect(refusal(["workers": "16", "bandwidth": "10Gbps", "clock": "virtual"]) == nil)
         #expect(refusal(["momentum": "0.9"]) == nil)
         let line = refusal(["codec": "sign"]) ?? ""
-        #expect(line.hasPrefix("--codec needs --algorithm model-aggregation, csgd, ec-sgd"), "\(line)")
+        #expect(line.hasPrefix("--codec needs --algorithm model-aggregation, signed-momentum, csgd, ec-sgd"), "\(line)")
     }
 
     @Test func `the default algorithm can use the options that are given`() throws {

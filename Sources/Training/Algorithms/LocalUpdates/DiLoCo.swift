@@ -18,7 +18,8 @@ public struct DiLoCo: StatefulAlgorithm {
             SettingFacts("momentum", default: "0.9", "mu, the outer momentum, from 0 to below 1"),
         ],
         options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean
-    ).with(rule: "after H local steps from x: D = x - mean of x_n; v = mu v + D; x -= eta (D + mu v)")
+    ).averaging(.rounds).with(
+        rule: "after H local steps from x: D = x - mean of x_n; v = mu v + D; x -= eta (D + mu v)")
 
     private let average: PeriodicAverage
     private let outerStep: Float
@@ -35,18 +36,21 @@ public struct DiLoCo: StatefulAlgorithm {
     public var exchange: ExchangeShape { average.exchange }
 
     public struct State {
+        let mean: any ModelAverage
         /// x_0 and v.
         let start, velocity: Vector
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        try State(start: worker.makeVector(), velocity: worker.makeVector())
+        try State(
+            mean: average.reducer.makeModelAverage(for: worker), start: worker.makeVector(),
+            velocity: worker.makeVector())
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let (x, start, velocity) = (worker.x, state.start, state.velocity)
         start.copy(from: x)
-        try average.run(worker, over: communicator) { _ in
+        try average.run(worker, state.mean, over: communicator) { _ in
             // x_0 - eta (Delta + mu v) = x_H + (1 - eta) Delta - eta mu v.
             start.add(-1, times: x)
             velocity.scale(by: momentum)

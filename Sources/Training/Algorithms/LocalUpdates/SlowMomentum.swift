@@ -19,7 +19,8 @@ public struct SlowMomentum: StatefulAlgorithm {
             SettingFacts("alpha", default: "1", "slow learning rate: multiplies the step at each average"),
         ],
         options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean
-    ).with(rule: "after H local steps from x: u = beta u + (x - mean of x_n) / gamma; x -= alpha gamma u")
+    ).averaging(.rounds).with(
+        rule: "after H local steps from x: u = beta u + (x - mean of x_n) / gamma; x -= alpha gamma u")
 
     private let average: PeriodicAverage
     private let beta: Float
@@ -36,18 +37,20 @@ public struct SlowMomentum: StatefulAlgorithm {
     public var exchange: ExchangeShape { average.exchange }
 
     public struct State {
+        let mean: any ModelAverage
         /// x_0 and u.
         let start, slow: Vector
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        try State(start: worker.makeVector(), slow: worker.makeVector())
+        try State(
+            mean: average.reducer.makeModelAverage(for: worker), start: worker.makeVector(), slow: worker.makeVector())
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let (x, start, slow) = (worker.x, state.start, state.slow)
         start.copy(from: x)
-        try average.run(worker, over: communicator) { gamma in
+        try average.run(worker, state.mean, over: communicator) { gamma in
             // x_0 - alpha gamma u = x_H + (1 - alpha) (x_0 - x_H) - alpha gamma beta u, with the old u on the right.
             start.add(-1, times: x)
             x.add(1 - alpha, times: start)

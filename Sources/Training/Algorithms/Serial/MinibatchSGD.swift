@@ -14,7 +14,7 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
         section: "1.2.3",
         theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.subtracting([.partition]).union([.clock]),
-        ownSettings: IterationStages.settings, isSerial: true,
+        ownSettings: [.fetchTime, .updateTime], isSerial: true,
         automaticStep: .forRows, order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)
     ).with(rule: "x -= gamma g(x), with g the mean over B rows")

@@ -1,6 +1,5 @@
 // adam: data-parallel Adam (Kingma and Ba 2015). The thread of each rank runs it.
 
-internal import Collectives
 public import Messaging
 public import Platform
 
@@ -13,37 +12,41 @@ public struct Adam: StatefulAlgorithm, AutomaticStepChooser {
         name: "adam", summary: "data-parallel Adam: a step size for each parameter", section: "Kingma and Ba 2015",
         settings: AdamMoments.Settings.facts,
         options: Set<AlgorithmOption>.steps.subtracting([.momentum, .nesterov]).union([.collective, .clock])
-    ).with(rule: "x -= gamma m / (sqrt(v) + epsilon), where m and v are moving averages of g(x) and of its square")
+    ).averaging(.gradients).with(
+        rule: "x -= gamma m / (sqrt(v) + epsilon), where m and v are moving averages of g(x) and of its square")
 
     private let settings: AdamMoments.Settings
-    private let collective: AllReduceAlgorithm
+    private let reducer: any Reducer
     private let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         self.settings = try AdamMoments.Settings(&settings)
-        collective = try run.allReduce()
+        reducer = try run.reducer()
         plan = run
     }
 
     func automaticStepSize() -> Double? { AdamMoments.usualStepSize }
 
-    public func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
-    public var exchange: ExchangeShape { plan.shape(of: collective) }
+    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
 
     public struct State {
+        let mean: any Reduction
         let adam: AdamMoments
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        State(adam: try AdamMoments(settings, count: worker.x.count, weightDecay: plan.options.stepRule.weightDecay))
+        try State(
+            mean: reducer.makeReduction(for: worker),
+            adam: AdamMoments(settings, count: worker.x.count, weightDecay: plan.options.stepRule.weightDecay))
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        let (adam, x, share) = (state.adam, worker.x, 1 / Float(worker.workers))
+        let (adam, x, share) = (state.adam, worker.x, reducer.share)
+        let stages = IterationStages(plan, worker, communicator)
         while let step = try worker.nextStep() {
-            try worker.computeGradient()
-            try communicator.allReduce(worker.gradient, by: collective)
-            adam.descend(x, along: worker.gradient, step.size, share: share, in: 0..<x.count)
+            try state.mean.computeAndReduce(worker, step, stages, over: communicator)
+            try stages.update { adam.descend(x, along: worker.gradient, step.size, share: share, in: 0..<x.count) }
         }
     }
 }

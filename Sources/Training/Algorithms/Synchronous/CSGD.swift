@@ -10,34 +10,39 @@ public import Platform
 ///
 /// Through servers, v_t = Q((1/N) sum_n Q(g_n)) (equation 3.2). On the ring, v_t = Q(... Q(Q(g_1) + g_2) ... + g_N) / N
 /// (equation 3.3). The third way is the codec's natural aggregation: see `CompressedCollective`.
-public struct CSGD: MessageAlgorithm {
+public struct CSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "csgd", summary: "data-parallel SGD with compressed gradients",
         section: "3.1.2, eq. 3.2, 3.3", theorem: .compression,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .errorFeedback, .allowBias, .clock])
     ).with(rule: "x -= gamma Q((1/N) sum_n Q(g_n(x))) through servers; a ring compresses at every hop")
 
-    private let compressed: CompressedExchange
+    private let reducer: CompressedMean
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let options = run.options.exchange
-        compressed = try CompressedExchange(
-            run, codec: "quantize:bits=4", collectives: CompressedCollective.allCases,
-            hasFeedback: options.hasErrorFeedback)
+        let (codec, options) = (try run.codec(default: "quantize:bits=4"), run.options.exchange)
+        reducer = try run.compressedMean(codec, hasFeedback: options.hasErrorFeedback)
         if options.hasErrorFeedback || options.allowsBias { return }
-        if try !compressed.codec.makeCodec(count: run.problem.parameterCount).isUnbiased {
+        if try !codec.makeCodec(count: run.problem.parameterCount).isUnbiased {
             throw InputError(
-                at: .codec, found: "\(compressed.codec), which is biased, for csgd",
+                at: .codec, found: "\(codec), which is biased, for csgd",
                 expected: "an unbiased one, ec-sgd, \(Setting.errorFeedback) or \(Setting.allowBias)")
         }
     }
 
-    public func ranks(workers: Int) -> Int { compressed.collective.ranks(workers: workers) }
-    public var exchange: ExchangeShape { compressed.shape() }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try compressed.prepare(worker) }
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { compressed.figures(of: workers) }
+    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    public var exchange: ExchangeShape { reducer.exchange }
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { reducer.figures(of: workers) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        try compressed.run(worker, over: communicator)
+    public func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
+        try ReducingState(reducer, for: worker)
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
+        while let step = try worker.nextStep() {
+            try worker.computeGradient()
+            try state.mean.reduceGradient(worker, step, over: communicator)
+            worker.descend(step.size)
+        }
     }
 }

@@ -8,28 +8,34 @@ public import Platform
 /// csgd in which every place that compresses adds the error of its previous message, delta_(t-1), and keeps the error
 /// of the current one (equations 3.8 to 3.12). The iterates therefore follow SGD without compression (Lemma 3.4.1),
 /// even if the codec is biased.
-public struct ECSGD: MessageAlgorithm {
+public struct ECSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "ec-sgd", summary: "csgd with error feedback wherever something is compressed",
         section: "3.3, eq. 3.8 to 3.12; Tang et al. 2019b", theorem: .errorCompensation,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .clock])
     ).with(rule: "as csgd, but each sender of v sends Q(v + e), and keeps the error e = v + e - Q(v + e)")
 
-    private let compressed: CompressedExchange
+    private let reducer: CompressedMean
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        compressed = try CompressedExchange(
-            run, codec: "sign", collectives: [.multiServer, .parameterServer, .natural],
-            insteadOfOthers: "; csgd with \(Setting.errorFeedback) supports every collective",
-            hasFeedback: true)
+        reducer = try run.compressedMean(
+            run.codec(default: "sign"), by: [.multiServer, .parameterServer, .natural],
+            insteadOfOthers: "; csgd with \(Setting.errorFeedback) supports every collective", hasFeedback: true)
     }
 
-    public func ranks(workers: Int) -> Int { compressed.collective.ranks(workers: workers) }
-    public var exchange: ExchangeShape { compressed.shape() }
-    public func prepare(_ worker: RankWorker) throws(InputError) { try compressed.prepare(worker) }
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { compressed.figures(of: workers) }
+    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    public var exchange: ExchangeShape { reducer.exchange }
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { reducer.figures(of: workers) }
 
-    public func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        try compressed.run(worker, over: communicator)
+    public func makeState(for worker: RankWorker) throws(InputError) -> ReducingState {
+        try ReducingState(reducer, for: worker)
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
+        while let step = try worker.nextStep() {
+            try worker.computeGradient()
+            try state.mean.reduceGradient(worker, step, over: communicator)
+            worker.descend(step.size)
+        }
     }
 }

@@ -21,39 +21,36 @@ public struct EF21: StatefulAlgorithm {
     ).with(rule: "m_n = beta m_n + (1 - beta) g_n(x); e_n += Q(m_n - e_n); x -= gamma (1/N) sum_n e_n")
 
     private let beta: Float
-    private let compressed: CompressedExchange
+    private let compressed: CompressedMean
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         beta = try settings.share("beta") ?? 0.9
-        var options = run.options
-        if let codec = options.exchange.codec {
-            guard case .gathered = try codec.makeCodec(count: run.problem.parameterCount).aggregation else {
-                throw InputError(
-                    at: .codec, found: "\(codec) for ef21",
-                    expected: "a codec whose messages go to all workers, such as top-k or threshold")
-            }
+        let codec = try run.codec(default: "top-k:fraction=0.01")
+        guard case .gathered = try codec.makeCodec(count: run.problem.parameterCount).aggregation else {
+            throw InputError(
+                at: .codec, found: "\(codec) for ef21",
+                expected: "a codec whose messages go to all workers, such as top-k or threshold")
         }
         // Other collectives compress the sum again. `--collective` is meant for the other algorithms of a comparison.
-        options.exchange.collective = nil
-        compressed = try CompressedExchange(
-            RunPlan(problem: run.problem, workers: run.workers, options: options), codec: "top-k:fraction=0.01",
-            collectives: [.natural], hasFeedback: false)
+        compressed = try CompressedMean(codec, by: .natural, hasFeedback: false, for: run)
     }
 
-    public var exchange: ExchangeShape { compressed.shape() }
+    public var exchange: ExchangeShape { compressed.exchange }
 
     public struct State {
+        let average: CompressedAverage
         /// m_n, e_n and the mean of all e_n.
         let momentum, own, mean: Vector
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        try compressed.prepare(worker)
-        return try State(momentum: worker.makeVector(), own: worker.makeVector(), mean: worker.makeVector())
+        try State(
+            average: compressed.makeAverage(for: worker), momentum: worker.makeVector(), own: worker.makeVector(),
+            mean: worker.makeVector())
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        guard let average = worker.average else { preconditionFailure("rank \(worker.rank) is unprepared") }
+        let average = state.average
         let (g, momentum, own, mean) = (worker.gradient, state.momentum, state.own, state.mean)
         while let step = try worker.nextStep() {
             try worker.computeGradient()

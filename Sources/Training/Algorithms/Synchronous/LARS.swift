@@ -1,7 +1,6 @@
 // lars: layer-wise adaptive rate scaling for large batches (section 6.6; You et al. 2017). The thread of each rank runs
 // it.
 
-internal import Collectives
 internal import Kernels
 public import Messaging
 public import Platform
@@ -22,54 +21,62 @@ public struct LARS: StatefulAlgorithm, AutomaticStepChooser {
             SettingFacts(
                 "rows", default: "256", "linear scaling: the step size is multiplied by N B / rows; `all` turns it off"),
         ], options: Set<AlgorithmOption>.steps.subtracting([.nesterov]).union([.collective, .clock])
-    ).with(rule: "for each layer: v = mu v + gamma (N B / rows) trust max(|x|, 1) g(x) / |g(x)|; x -= v")
+    ).averaging(.gradients).with(
+        rule: "for each layer: v = mu v + gamma (N B / rows) trust max(|x|, 1) g(x) / |g(x)|; x -= v")
 
     /// The share of its norm by which a layer moves at step size 1, after linear scaling.
     private let trust: Double
     private let layers: [Range<Int>]
-    private let collective: AllReduceAlgorithm
+    private let reducer: any Reducer
     private let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let batch = run.workers * run.options.batchSize
         let rows = try settings.integer("rows", default: 256, in: 1...1_000_000_000, orWord: "all", meaning: batch)
         trust = (try settings.positiveNumber("trust", upTo: 1) ?? 0.001) * Double(batch) / Double(rows)
-        collective = try run.allReduce()
+        reducer = try run.reducer()
         plan = run
         layers = run.capabilities.layers?.ranges ?? [0..<run.problem.parameterCount]
     }
 
     func automaticStepSize() -> Double? { 1 }
 
-    public func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
-    public var exchange: ExchangeShape { plan.shape(of: collective) }
+    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
 
     public struct State {
+        let mean: any Reduction
         let velocity: Vector
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        State(velocity: try worker.makeVector())
+        try State(mean: reducer.makeReduction(for: worker), velocity: worker.makeVector())
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        let (x, g, velocity, rule) = (worker.x, worker.gradient, state.velocity, plan.options.stepRule)
+        let (stages, rule, terms) = (IterationStages(plan, worker, communicator), plan.options.stepRule, reducer.terms)
         while let step = try worker.nextStep() {
-            try worker.computeGradient()
-            try communicator.allReduce(g, by: collective)
-            // g is the sum over the workers, so the weight decay counts N times.
-            let decay = rule.weightDecay * Double(worker.workers)
-            velocity.scale(by: Float(rule.momentum))
-            for layer in layers {
-                let size = norm(of: x, in: layer)
-                let slope = norm(of: g, in: layer) + decay * size
-                if slope < 1e-20 { continue }
-                if decay > 0 { g.add(Float(decay), times: x, in: layer) }
-                // A layer that starts at zero would never move without a lower bound on its norm.
-                let length = Double(step.size) * trust * max(size, 1)
-                velocity.add(Float(length / slope), times: g, in: layer)
+            try state.mean.computeAndReduce(worker, step, stages, over: communicator)
+            try stages.update {
+                state.velocity.scale(by: Float(rule.momentum))
+                // The gradient is `terms` times the mean, so the weight decay counts as often.
+                addSteps(of: worker, size: step.size, decay: rule.weightDecay * Double(terms), to: state.velocity)
+                worker.x.add(-1, times: state.velocity)
             }
-            x.add(-1, times: velocity)
+        }
+    }
+
+    /// Adds the step of each layer to `velocity`.
+    private func addSteps(of worker: RankWorker, size stepSize: Float, decay: Double, to velocity: Vector) {
+        let (x, g) = (worker.x, worker.gradient)
+        for layer in layers {
+            let size = norm(of: x, in: layer)
+            let slope = norm(of: g, in: layer) + decay * size
+            if slope < 1e-20 { continue }
+            if decay > 0 { g.add(Float(decay), times: x, in: layer) }
+            // A layer that starts at zero would never move without a lower bound on its norm.
+            let length = Double(stepSize) * trust * max(size, 1)
+            velocity.add(Float(length / slope), times: g, in: layer)
         }
     }
 

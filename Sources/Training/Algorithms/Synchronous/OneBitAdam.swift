@@ -25,23 +25,23 @@ public struct OneBitAdam: StatefulAlgorithm, AutomaticStepChooser {
 
     private let warmUpShare: Double
     private let settings: AdamMoments.Settings
-    private let compressed: CompressedExchange
+    private let compressed: CompressedMean
     private let weightDecay: Double
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         warmUpShare = try settings.positiveNumber("warm-up", upTo: 1) ?? 0.2
         self.settings = try AdamMoments.Settings(&settings)
-        compressed = try CompressedExchange(
-            run, codec: "sign", collectives: [.multiServer, .parameterServer], hasFeedback: true)
+        compressed = try run.compressedMean(
+            run.codec(default: "sign"), by: [.multiServer, .parameterServer], hasFeedback: true)
         weightDecay = run.options.stepRule.weightDecay
     }
 
     func automaticStepSize() -> Double? { AdamMoments.usualStepSize }
 
-    public func ranks(workers: Int) -> Int { compressed.collective.ranks(workers: workers) }
+    public func ranks(workers: Int) -> Int { compressed.ranks(workers: workers) }
 
     public var exchange: ExchangeShape {
-        var shape = compressed.shape()
+        var shape = compressed.exchange
         shape.note = "a predicted time and the compression ratio are those after the warm-up"
         return shape
     }
@@ -50,19 +50,18 @@ public struct OneBitAdam: StatefulAlgorithm, AutomaticStepChooser {
     public typealias Report = (steps: (warmUp: Int, rest: Int), bytes: (warmUp: Int, rest: Int))
 
     public struct State {
+        let average: CompressedAverage
         let adam: AdamMoments
         var sent: Report = ((0, 0), (0, 0))
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        try compressed.prepare(worker)
-        return State(adam: try AdamMoments(settings, count: worker.x.count, weightDecay: weightDecay))
+        try State(
+            average: compressed.makeAverage(for: worker),
+            adam: AdamMoments(settings, count: worker.x.count, weightDecay: weightDecay))
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        guard let average = worker.average else {
-            preconditionFailure("rank \(worker.rank) is unprepared")
-        }
         let (x, g, adam) = (worker.x, worker.gradient, state.adam)
         let plain: AllReduceAlgorithm = compressed.collective == .multiServer ? .multiServer : .parameterServer
         let all = Double(worker.schedule.epochs) * Double(worker.schedule.stepsPerEpoch)
@@ -80,7 +79,7 @@ public struct OneBitAdam: StatefulAlgorithm, AutomaticStepChooser {
                 if weightDecay > 0 { g.add(Float(weightDecay), times: x) }
                 adam.mean.scale(by: settings.beta1)
                 adam.mean.add(1 - settings.beta1, times: g)
-                try unsafe average.average(adam.mean.floats, step: step.t, over: communicator)
+                try unsafe state.average.average(adam.mean.floats, step: step.t, over: communicator)
                 descend(x, along: adam.mean, over: adam.meanSquare, step.size)
                 state.sent.steps.rest += 1
                 state.sent.bytes.rest += communicator.sent.bytes - before

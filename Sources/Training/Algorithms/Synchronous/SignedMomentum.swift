@@ -1,7 +1,6 @@
 // signed-momentum: steps along the sign of the momentum (Signum, Bernstein et al. 2018). The thread of each rank runs
 // it, or one worker's thread on the shared model.
 
-internal import Collectives
 internal import Datasets
 internal import Kernels
 public import Measurement
@@ -21,22 +20,25 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
         options: [.batchSize, .partition, .clipGradient, .warmUp, .collective, .clock],
         // `auto` is far too large: parameters move by gamma, however small their gradients are.
         stepSize: StepSize(0.003, power: .inverse, growth: 0.01)
-    ).with(rule: "m = beta m + (1 - beta) (1/N) sum_n g_n(x); x -= gamma sign(m)")
+    ).averaging(.gradients).with(rule: "m = beta m + (1 - beta) (1/N) sum_n g_n(x); x -= gamma sign(m)")
 
     private let beta: Float
-    private let collective: AllReduceAlgorithm
+    private let reducer: any Reducer
+    /// See `Reducer.terms`.
+    private let terms: Int
     private let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         beta = try settings.share("beta") ?? 0.9
-        collective = try run.allReduce()
+        reducer = try run.reducer()
+        terms = reducer.terms
         plan = run
     }
 
     /// Updates the momentum and x with the sum of the workers' gradients. x has as many floats as the vectors.
     fileprivate func update(_ x: UnsafeMutablePointer<Float>, momentum: Vector, sum: Vector, stepSize: Float) {
         let (m, g) = unsafe (momentum.floats, sum.floats)
-        let (beta, share) = (self.beta, (1 - self.beta) / Float(plan.workers))
+        let (beta, share) = (self.beta, (1 - self.beta) / Float(terms))
         for j in 0..<momentum.count {
             let next: Float = unsafe beta * m[j] + share * g[j]
             // Rounding stops the decay of a subnormal momentum, so its parameter would move indefinitely.
@@ -64,25 +66,26 @@ public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
 
     // MARK: By messages
 
-    public func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
-    public var exchange: ExchangeShape { plan.shape(of: collective) }
+    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+    public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }
 
     public struct State {
+        let mean: any Reduction
         let momentum: Vector
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        State(momentum: try worker.makeVector())
+        try State(mean: reducer.makeReduction(for: worker), momentum: worker.makeVector())
     }
 
     public func report(of state: State) -> Double? { Self.movingShare(state.momentum) }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let x = unsafe worker.x.floats.baseAddress!
+        let stages = IterationStages(plan, worker, communicator)
         while let step = try worker.nextStep() {
-            try worker.computeGradient()
-            try communicator.allReduce(worker.gradient, by: collective)
-            unsafe update(x, momentum: state.momentum, sum: worker.gradient, stepSize: step.size)
+            try state.mean.computeAndReduce(worker, step, stages, over: communicator)
+            try stages.update { unsafe update(x, momentum: state.momentum, sum: worker.gradient, stepSize: step.size) }
         }
     }
 

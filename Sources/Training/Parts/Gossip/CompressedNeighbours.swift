@@ -26,8 +26,7 @@ public struct CompressedNeighbours: Sendable {
     ) throws(InputError) {
         graph = try GraphSettings(&settings, for: run)
         try graph.requireSymmetric(for: settings.name, at: settings.place)
-        codec =
-            if let codec = run.options.exchange.codec { codec } else { try CodecConfiguration(parsing: standard) }
+        codec = try run.codec(default: standard)
         plan = run
         self.hasFeedback = hasFeedback
         let made = try codec.makeCodec(count: run.problem.parameterCount)
@@ -68,7 +67,7 @@ public struct CompressedNeighbours: Sendable {
         shape.varies = true
         shape.codec = codec.description
         shape.programs = { worker, coding in
-            guard let messages = worker?.coded as? CompressedGossip ?? (try? messages(rank: 0)) else { return [] }
+            guard let messages = worker.map(messages(of:)) ?? (try? messages(rank: 0)) else { return [] }
             func code(_ times: (_ rank: Int) -> Int) -> any RankPrograms {
                 CodingPrograms(
                     seconds: (0..<graph.workers).map { rank in

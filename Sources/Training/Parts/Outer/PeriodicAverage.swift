@@ -4,7 +4,7 @@
 public import Messaging
 public import Platform
 
-/// x_n = x_n - gamma g_n(x_n) on worker n. After every H-th step, each x_n becomes (1/N) sum_n x_n, by any collective.
+/// x_n = x_n - gamma g_n(x_n) on worker n. After every H-th step, each x_n becomes (1/N) sum_n x_n, by any reducer.
 /// If the workers have different numbers of rows, the mean is weighted by them.
 ///
 /// The run evaluates and keeps the mean of the workers' current models, also between two averages. The theory is about
@@ -17,25 +17,21 @@ public struct PeriodicAverage: Sendable {
     public static let setting = SettingFacts("period", default: "8", "H, steps between two averages")
 
     let period: Int
-    private let collective: Summation
-    private let plan: RunPlan
+    let reducer: any Reducer
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let period = try settings.integer("period", default: 8, in: 1...1_000_000)
-        self.init(period: period, collective: try Summation(for: run), for: run)
+        self.init(period: period, reducer: try run.reducerOfRounds())
     }
 
-    init(period: Int, collective: Summation, for run: RunPlan) {
-        self.period = period
-        self.collective = collective
-        plan = run
-    }
+    init(period: Int, reducer: any Reducer) { (self.period, self.reducer) = (period, reducer) }
 
-    public func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
+    public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
+
     /// The ranks learn of a stop request at the next average, so an interrupted run continues for H steps.
     public var stopLatency: UInt64? { UInt64(period) }
     public var exchange: ExchangeShape {
-        var shape = collective.shape(for: plan)
+        var shape = reducer.exchange
         (shape.period, shape.weighsModels) = (period, true)
         return shape
     }
@@ -44,6 +40,15 @@ public struct PeriodicAverage: Sendable {
     public func run(
         _ worker: RankWorker, over communicator: Communicator, changing change: (_ gamma: Float) -> Void = { _ in }
     ) throws {
+        try run(worker, reducer.makeModelAverage(for: worker), over: communicator, changing: change)
+    }
+
+    /// The same with this rank's part in the reducer, which `makeState` has allocated.
+    func run(
+        _ worker: RankWorker, _ mean: any ModelAverage, over communicator: Communicator,
+        changing change: (_ gamma: Float) -> Void = { _ in }
+    ) throws {
+        mean.beginRound(at: worker.x)
         while let step = try worker.nextStep() {
             let alone = step.t % UInt64(period)
             try worker.computeGradient()
@@ -52,17 +57,9 @@ public struct PeriodicAverage: Sendable {
                 worker.recordStaleness(UInt64(worker.workers - 1) * alone)
             }
             guard alone == UInt64(period - 1) else { continue }
-            try average(worker, over: communicator)
+            try mean.average(worker, step, over: communicator)
             change(step.size)
+            mean.beginRound(at: worker.x)
         }
-    }
-
-    /// Replaces x by the mean of the workers' models.
-    func average(_ worker: RankWorker, over communicator: Communicator) throws {
-        if let weights = worker.modelWeights, !worker.isServer {
-            worker.x.scale(by: Float(weights.values[worker.rank]))
-        }
-        try collective.sum(worker.x, over: communicator)
-        worker.x.scale(by: 1 / Float(worker.workers))
     }
 }

@@ -10,42 +10,49 @@ internal import SwitchModel
 ///
 /// The overlap is in the modelled time. The processor computes the whole gradient first, and the clock lets each
 /// exchange begin when its layer would have been ready: see `LayerSizes`.
-struct LayerwiseSum: Sendable {
-    /// The options that an algorithm with this exchange has.
-    static let settings: Set<Setting> = [.overlap, .layerwise]
-
+struct LayerwiseSum: Reducer, Reduction {
     private let ranges: [Range<Int>]
     private let shares: [Double]
     private let overlaps: Bool
-    private let summation: Summation
-    private let plan: RunPlan
+    private let whole: PlainSum
 
-    /// Nil if the run has none of `options`. Throws if the model has only one layer.
-    init?(_ summation: Summation, for plan: RunPlan) throws(InputError) {
-        guard let option = plan.options.exchange.layerwise?.setting else { return nil }
-        if let other = plan.options.exchange.robustSetting {
-            throw InputError(at: option.description, "cannot be combined with \(other)")
-        }
-        guard let layers = plan.capabilities.layers, layers.parameters.count > 1 else {
-            throw InputError(at: option.description, "needs a model with several layers: \(Setting.hidden)")
-        }
-        overlaps = plan.options.exchange.layerwise == .overlapping
-        (self.summation, self.plan) = (summation, plan)
+    init(_ whole: PlainSum, layers: LayerSizes, overlaps: Bool) {
+        (self.whole, self.overlaps) = (whole, overlaps)
         (ranges, shares) = (layers.ranges, layers.shares(overlaps: overlaps))
     }
 
-    var shape: ExchangeShape {
-        var shape = summation.shape(for: plan)
-        let parts = ranges.compactMap { summation.shape(for: plan, elements: $0.count).programs }
+    var terms: Int { whole.terms }
+    var isExact: Bool { true }
+    func ranks(workers: Int) -> Int { whole.ranks(workers: workers) }
+    func makeReduction(for worker: RankWorker) -> any Reduction { self }
+
+    var exchange: ExchangeShape {
+        var shape = whole.exchange
+        let parts = ranges.compactMap { whole.shape(elements: $0.count).programs }
         if !parts.isEmpty { shape.programs = { worker, coding in parts.flatMap { $0(worker, coding) } } }
         shape.computeShares = shares
         shape.note = "\(ranges.count) layers are exchanged one by one, \(overlaps ? "during" : "after") backpropagation"
         return shape
     }
 
-    /// Computes the worker's gradient, and replaces it by the sum of all workers' gradients.
-    func computeAndSum(_ worker: RankWorker, _ stages: IterationStages, over communicator: Communicator) throws {
-        func sum(_ part: Int) throws { try summation.sum(worker.gradient, in: ranges[part], over: communicator) }
+    func reduce(
+        _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
+    ) throws {
+        for range in ranges { try whole.sum(vector, in: range, over: communicator) }
+    }
+
+    func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try whole.reduceToServers(worker, step, over: communicator)
+    }
+
+    func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try whole.averageModels(worker, step, over: communicator)
+    }
+
+    func computeAndReduce(
+        _ worker: RankWorker, _ step: RankWorker.Step, _ stages: IterationStages, over communicator: Communicator
+    ) throws {
+        func sum(_ part: Int) throws { try whole.sum(worker.gradient, in: ranges[part], over: communicator) }
         guard overlaps, !worker.isServer else {
             try stages.computeGradient(of: worker)
             return try stages.communicate("sum gradients") { try ranges.indices.forEach(sum) }

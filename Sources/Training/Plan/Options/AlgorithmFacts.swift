@@ -45,6 +45,16 @@ public struct AlgorithmFacts: Sendable {
     /// Whether workers weight their rows by the size of the problem, so that a process cannot have only some of them.
     private(set) var needsAllRows = false
 
+    /// What the algorithm passes to its reducer, if it takes every reducer that suits such vectors.
+    private(set) var averaged: AveragedVectors?
+
+    /// The same facts for an algorithm that averages `vectors`.
+    func averaging(_ vectors: AveragedVectors) -> Self {
+        var facts = self
+        facts.averaged = vectors
+        return facts
+    }
+
     /// The same facts with `needsAllRows`.
     func needingAllRows() -> Self {
         var facts = self

@@ -37,7 +37,7 @@ package struct SettingUse: Sendable {
     }()
 
     package func suits(_ facts: AlgorithmFacts) -> Bool {
-        !facts.options.isDisjoint(with: options) || facts.ownSettings.contains(setting)
+        options.contains { facts.listedSettings.contains($0.setting) } || facts.listedSettings.contains(setting)
     }
 
     /// Whether a comparison of `algorithms` can use the setting.
@@ -46,7 +46,41 @@ package struct SettingUse: Sendable {
     }
 }
 
+/// What an algorithm averages. This decides which reducers make sense for it.
+enum AveragedVectors {
+    /// The workers' minibatch gradients, as `RankWorker.computeGradient` makes them.
+    case gradients
+    /// Parts of a gradient that only mean something as a sum, so that no rule could tell a wrong one.
+    case terms
+    /// Models after several local steps.
+    case rounds
+
+    fileprivate var settings: Set<Setting> {
+        switch self {
+        case .gradients: [.codec, .aggregate, .byzantine, .overlap, .layerwise, .fetchTime, .updateTime]
+        case .terms: [.codec]
+        case .rounds: [.codec, .aggregate, .byzantine]
+        }
+    }
+}
+
 extension AlgorithmFacts {
+    /// The settings of `options` and `ownSettings`, and those that come with the algorithm's reducer.
+    package var listedSettings: Set<Setting> {
+        ownSettings.union(options.map(\.setting)).union(averaged?.settings ?? [])
+    }
+
+    /// Whether `setting` applies to this algorithm in a comparison. It goes to the algorithms that need it most, and the
+    /// others are their baselines: `csgd` before `model-aggregation`, and that before `local-sgd`.
+    package func takes(_ setting: Setting, among compared: [Algorithm]) -> Bool {
+        compared.allSatisfy { $0.facts.need(for: setting) <= need(for: setting) }
+    }
+
+    private func need(for setting: Setting) -> Int {
+        if averaged?.settings.contains(setting) == true { return 1 }
+        return !canUse(setting) ? 0 : theorem == .stochasticGradient ? 2 : 3
+    }
+
     /// Whether the algorithm can use `setting`. True for the settings of every run, such as the step size.
     public func canUse(_ setting: Setting) -> Bool {
         SettingUse.all.first { $0.setting == setting }?.suits(self) ?? true

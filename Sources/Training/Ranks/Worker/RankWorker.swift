@@ -32,6 +32,8 @@ public final class RankWorker: @unchecked Sendable {
     /// The messages that this rank sends through a codec, compressed or without zeros. The algorithm's `prepare` sets
     /// this; it is nil if plain vectors are sent.
     public var coded: CodedMessages?
+    /// `coded`, if it averages vectors.
+    var average: CompressedAverage?
     /// The state of a `StatefulAlgorithm`.
     var keptState: (any AnyKeptState)?
     /// For a rank of another process: the bytes of its algorithm's report. The first rank of a process also has the sum

@@ -68,8 +68,8 @@ extension GossipTests {
         change(&options)
         let run = try trainingRun(TargetProblem(rows: workers, width: 4), workers: workers, options)
         let result = try run.run()
-        let models = try #require((run.runner as? RankRunner)?.own).all
-        return (result, models.isEmpty ? run.replicas : models)
+        let models = try #require(run.runner as? RankRunner).own?.all
+        return (result, models ?? run.replicas)
     }
 
     func mixed(_ w: SquareMatrix, _ x: Models) -> Models {

@@ -158,7 +158,8 @@ import Testing
                     ($0.exchange.attack, $0.batchSize, $0.exchange.collective) = (attack, 4, nil)
                 }
                 _ = try training.run()
-                return training.ranks[3].buffers[..<3].map(\.elements)
+                let server = training.ranks[3].keptState(of: GradientAggregation.self).state.mean
+                return (server as! RobustReduction).received.map(\.elements)
             }
             let (plain, flipped) = (try received(honest, "0:zero"), try received(wrong, "0:zero"))
             #expect(plain[2] != flipped[2])

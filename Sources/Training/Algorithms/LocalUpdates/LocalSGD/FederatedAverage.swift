@@ -20,6 +20,9 @@ struct FederatedAverage: Sendable {
     init?(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let share = try settings.positiveNumber("participants", upTo: 1) ?? 1
         if share == 1 && run.options.faults.isNone { return nil }
+        if let other = run.reducerSettings.first {
+            throw InputError(at: other, "cannot be combined with \(share < 1 ? "participants" : "\(Setting.faults)")")
+        }
         if let other = run.options.exchange.collective, other != AllReduceAlgorithm.parameterServer.rawValue {
             throw InputError(
                 at: .collective,

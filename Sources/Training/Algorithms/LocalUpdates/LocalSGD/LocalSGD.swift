@@ -24,7 +24,7 @@ public struct LocalSGD: StatefulAlgorithm {
         ],
         options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut, .faults]), evaluates: .mean,
         underFaults: "a server averages the models that arrive, and a worker that misses the mean keeps its own model"
-    ).with(rule: "x_n -= gamma g_n(x_n); every H steps: x_n = mean of all x_n")
+    ).averaging(.rounds).with(rule: "x_n -= gamma g_n(x_n); every H steps: x_n = mean of all x_n")
 
     /// With an adaptive period, it has the first and longest one.
     private let average: PeriodicAverage
@@ -41,7 +41,8 @@ public struct LocalSGD: StatefulAlgorithm {
             isAdaptive ? "first" : "period", default: isAdaptive ? 32 : 8, in: 1...1_000_000)
         federation = try FederatedAverage(&settings, for: run)
         average = PeriodicAverage(
-            period: period, collective: federation == nil ? try Summation(for: run) : .flat(.parameterServer), for: run)
+            period: period, reducer: federation == nil ? try run.reducer() : PlainSum(.flat(.parameterServer), for: run)
+        )
     }
 
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
@@ -58,13 +59,16 @@ public struct LocalSGD: StatefulAlgorithm {
     }
 
     public struct State {
+        let mean: any ModelAverage
         var period: AdaptivePeriod
         /// The average at which an adaptive period was chosen; empty for a fixed period.
         let anchor: Vector
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        State(period: AdaptivePeriod(first: average.period), anchor: try worker.makeVector(count: isAdaptive ? nil : 0))
+        try State(
+            mean: average.reducer.makeModelAverage(for: worker), period: AdaptivePeriod(first: average.period),
+            anchor: worker.makeVector(count: isAdaptive ? nil : 0))
     }
 
     public func report(of state: State) -> (steps: Int, averages: Int)? {
@@ -83,8 +87,9 @@ public struct LocalSGD: StatefulAlgorithm {
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        guard isAdaptive || federation != nil else { return try average.run(worker, over: communicator) }
+        guard isAdaptive || federation != nil else { return try average.run(worker, state.mean, over: communicator) }
         if isAdaptive { state.anchor.copy(from: worker.x) }
+        state.mean.beginRound(at: worker.x)
         var (round, alone): (UInt64, Int) = (0, 0)
         var sample = federation?.sample(round: 0)
         var stopped: [Int] = []
@@ -105,9 +110,10 @@ public struct LocalSGD: StatefulAlgorithm {
                 try federation.average(worker, of: sample, step: step.t, over: communicator)
                 stopped = federation.stoppedWorkers(for: worker, step: step.t)
             } else {
-                try average.average(worker, over: communicator)
+                try state.mean.average(worker, step, over: communicator)
             }
             if isAdaptive { state.period.note(average: worker.x, anchor: state.anchor) }
+            state.mean.beginRound(at: worker.x)
             (round, alone) = (round + 1, 0)
             sample = federation?.sample(round: round)
         }

@@ -1,7 +1,6 @@
 // saga: SGD with a table of past gradients (section 6.6; Defazio et al. 2014). All workers run it on one shared model,
 // or the thread of each rank runs it.
 
-internal import Collectives
 internal import Datasets
 public import Messaging
 public import Platform
@@ -16,7 +15,7 @@ public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, St
     public static let facts = AlgorithmFacts(
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",
         section: "6.6; Defazio et al. 2014", options: VarianceReduction.options, batchSize: 1
-    ).with(rule: "x -= gamma (g_i(x) - t_i + mean of all t); t_i = g_i(x), for the row i")
+    ).averaging(.terms).with(rule: "x -= gamma (g_i(x) - t_i + mean of all t); t_i = g_i(x), for the row i")
 
     private let common: VarianceReduction
     private let rows: LinearRows
@@ -40,28 +39,32 @@ public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, St
 
     // MARK: By messages
 
-    public func ranks(workers: Int) -> Int { common.collective.ranks(workers: workers) }
-    public var exchange: ExchangeShape { common.plan.shape(of: common.collective) }
+    public func ranks(workers: Int) -> Int { common.reducer.ranks(workers: workers) }
+    public var exchange: ExchangeShape { common.reducer.exchange }
 
     public struct State {
+        let mean: any Reduction
         /// Nil on a server.
         fileprivate let table: GradientTable?
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
         let batchSize = common.plan.options.batchSize
-        return State(table: worker.isServer ? nil : try GradientTable(rows, worker.sampler, batchSize: batchSize))
+        return try State(
+            mean: common.reducer.makeReduction(for: worker),
+            table: worker.isServer ? nil : GradientTable(rows, worker.sampler, batchSize: batchSize))
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let share = common.reducer.share
         while let step = try worker.nextStep() {
             if let table = state.table {
                 try worker.compute {
                     worker.x.withSpan { x in worker.gradient.withMutableSpan { table.gradient(at: x, into: &$0) } }
                 }
             }
-            try communicator.allReduce(worker.gradient, by: common.collective)
-            worker.descend(step.size, share: 1 / Float(worker.workers))
+            try state.mean.reduceGradient(worker, step, over: communicator)
+            worker.descend(step.size, share: share)
         }
     }
 }

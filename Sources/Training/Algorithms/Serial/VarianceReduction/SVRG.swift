@@ -1,7 +1,6 @@
 // svrg: stochastic variance-reduced gradient (section 6.6; Johnson and Zhang 2013). All workers run it on one shared
 // model, or the thread of each rank runs it.
 
-internal import Collectives
 internal import Datasets
 public import Messaging
 public import Platform
@@ -15,7 +14,8 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, St
     public static let facts = AlgorithmFacts(
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",
         section: "6.6; Johnson and Zhang 2013", options: VarianceReduction.options, batchSize: 1
-    ).needingAllRows().with(rule: "x -= gamma (g(x) - g(s) + f'(s)), with s = x at the start of the epoch")
+    ).needingAllRows().averaging(.terms).with(
+        rule: "x -= gamma (g(x) - g(s) + f'(s)), with s = x at the start of the epoch")
 
     /// A step computes two minibatch gradients. A modelled clock charges a third for its share of f'(s).
     private static let minibatches = 3.0
@@ -40,27 +40,31 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, St
 
     // MARK: By messages
 
-    public func ranks(workers: Int) -> Int { common.collective.ranks(workers: workers) }
+    public func ranks(workers: Int) -> Int { common.reducer.ranks(workers: workers) }
 
     public var exchange: ExchangeShape {
-        var shape = common.plan.shape(of: common.collective)
+        var shape = common.reducer.exchange
         shape.minibatches = Self.minibatches
         shape.note = "a step computes as much as three minibatches: at x, at the snapshot, and for the full gradient"
         return shape
     }
 
     public struct State {
+        let mean: any Reduction
         /// Nil on a server.
         fileprivate let snapshot: Snapshot?
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        State(snapshot: worker.isServer ? nil : try Snapshot(common.plan, worker.sampler))
+        try State(
+            mean: common.reducer.makeReduction(for: worker),
+            snapshot: worker.isServer ? nil : Snapshot(common.plan, worker.sampler))
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let period = UInt64(worker.schedule.stepsPerEpoch)
         let seconds = worker.schedule.computeSeconds.map { $0 * Self.minibatches }
+        let share = common.reducer.share
         while let step = try worker.nextStep() {
             if let snapshot = state.snapshot {
                 let isFinite = try communicator.compute(seconds: seconds) {
@@ -69,8 +73,8 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, St
                 }
                 worker.note(finite: isFinite)
             }
-            try communicator.allReduce(worker.gradient, by: common.collective)
-            worker.descend(step.size, share: 1 / Float(worker.workers))
+            try state.mean.reduceGradient(worker, step, over: communicator)
+            worker.descend(step.size, share: share)
         }
     }
 }

@@ -1,7 +1,6 @@
 // Chooses between shared memory and messages for variance-reduced SGD. The coordinator and the ranks read these plain
 // values.
 
-internal import Collectives
 internal import Datasets
 internal import Messaging
 internal import Platform
@@ -13,13 +12,13 @@ struct VarianceReduction: Sendable {
     let plan: RunPlan
     /// Nil if the model is not linear.
     let rows: LinearRows?
-    let collective: AllReduceAlgorithm
+    let reducer: any Reducer
 
     init(_ run: RunPlan) throws(InputError) {
         try run.refuseImportance()
         plan = run
         rows = run.capabilities.linearRows
-        collective = try run.allReduce()
+        reducer = try run.reducer()
     }
 
     /// Workers on a linear model share memory, unless one of `options` asks for messages.

@@ -1,0 +1,56 @@
+// Averages the workers' models after a round of local steps. The thread of each rank uses its own.
+
+internal import Messaging
+internal import Platform
+
+/// One rank's part in the averages of a run with local steps. Models count by their workers' numbers of rows.
+protocol ModelAverage {
+    /// Call this with the model from which all workers start a round.
+    func beginRound(at x: Vector)
+
+    /// Replaces x by the mean of the workers' models. `step` is the last one of the round.
+    func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
+}
+
+extension Reducer {
+    func makeModelAverage(for worker: RankWorker) throws(InputError) -> any ModelAverage {
+        let mean = try makeReduction(for: worker)
+        if isExact { return MeanOfModels(mean: mean) }
+        return MeanOfChanges(mean: mean, share: share, start: try worker.makeVector())
+    }
+}
+
+private struct MeanOfModels: ModelAverage {
+    let mean: any Reduction
+
+    func beginRound(at x: Vector) {}
+
+    func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        worker.weighModel()
+        try mean.averageModels(worker, step, over: communicator)
+    }
+}
+
+/// Combines what has changed since the round began. The error of a codec then shrinks with the steps.
+private struct MeanOfChanges: ModelAverage {
+    let mean: any Reduction
+    let share: Float
+    let start: Vector
+
+    func beginRound(at x: Vector) { start.copy(from: x) }
+
+    func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        worker.x.add(-1, times: start)
+        worker.weighModel()
+        try mean.reduce(worker.x, of: worker, step: step.t, stepSize: 1, over: communicator)
+        if share != 1 { worker.x.scale(by: share) }
+        worker.x.add(times: start)
+    }
+}
+
+extension RankWorker {
+    /// Multiplies x by N times this worker's share of the rows.
+    fileprivate func weighModel() {
+        if let modelWeights, !isServer { x.scale(by: Float(modelWeights.values[rank])) }
+    }
+}

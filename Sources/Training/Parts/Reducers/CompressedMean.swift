@@ -1,0 +1,97 @@
+// Averages vectors through a codec, also sparse gradients without their zeros. The coordinator's thread prepares the
+// exchange, and the thread of each rank runs it.
+
+public import Collectives
+internal import Compression
+internal import Measurement
+internal import Messaging
+internal import Platform
+internal import SwitchModel
+
+/// A codec, and the collective that averages compressed vectors.
+struct CompressedMean: Reducer {
+    let collective: CompressedCollective
+    let codec: CodecConfiguration
+    private let hasFeedback: Bool
+    private let plan: RunPlan
+
+    /// Throws if the codec does not suit the collective.
+    init(
+        _ codec: CodecConfiguration, by collective: CompressedCollective, hasFeedback: Bool, for plan: RunPlan
+    ) throws(InputError) {
+        (self.codec, self.collective, self.hasFeedback, self.plan) = (codec, collective, hasFeedback, plan)
+        if collective == .natural { _ = try average(rank: 0) }
+    }
+
+    var terms: Int { 1 }
+    var isExact: Bool { false }
+    func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
+
+    private func average(rank: Int) throws(InputError) -> CompressedAverage {
+        try CompressedAverage(
+            collective, codec: codec, hasFeedback: hasFeedback, elements: plan.problem.parameterCount, rank: rank,
+            workers: plan.workers, seed: plan.options.seed, codecTime: plan.options.clock.codecTime)
+    }
+
+    func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction { try makeAverage(for: worker) }
+
+    /// The same, for algorithms that need more than a `Reduction` offers.
+    func makeAverage(for worker: RankWorker) throws(InputError) -> CompressedAverage {
+        let average = try average(rank: worker.rank)
+        (worker.coded, worker.average) = (average, average)
+        // Omega in double precision, for `figures`.
+        if hasFeedback && worker.rank == 0 { try MemoryCount.add(8, times: plan.problem.parameterCount) }
+        return average
+    }
+
+    /// norm(Omega_t)^2 after the last step (Lemma 3.4.1). x is gamma Omega away from the sequence that follows plain SGD.
+    func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+        guard hasFeedback else { return [] }
+        var omega = [Double](repeating: 0, count: plan.problem.parameterCount)
+        for worker in workers { worker.average?.addResiduals(to: &omega) }
+        for other in workers.map(\.reported.residuals) where !other.isEmpty { omega = zip(omega, other).map(+) }
+        let squares = omega.reduce(0) { $0 + $1 * $1 }
+        guard squares.isFinite else { return [] }
+        return [
+            AlgorithmFigure(
+                "omegaNormSquared", squares, in: .exchange,
+                text: "error feedback carries |Omega|^2 = \(.number(squares, digits: 3)) after the last step")
+        ]
+    }
+
+    var exchange: ExchangeShape { shape(isPush: false, then: []) }
+
+    func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { shape(isPush: true, then: [pull]) }
+
+    private func shape(isPush: Bool, then rest: [any RankPrograms]) -> ExchangeShape {
+        var shape = ExchangeShape(name: collective.rawValue, pattern: collective.pattern ?? .ringAllReduce)
+        shape.bytes = (try? average(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
+        shape.varies = true
+        shape.codec = codec.description
+        shape.programs = { worker, coding in
+            guard let average = worker?.average ?? (try? average(rank: 0)) else { return rest }
+            let programs = average.programs(
+                isPush: isPush, codecSecondsPerMegabyte: coding.secondsPerMegabyte, factors: coding.factors,
+                isTypical: worker == nil)
+            return [programs] + rest
+        }
+        return shape
+    }
+}
+
+extension CompressedAverage: Reduction {
+    func reduce(
+        _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
+    ) throws {
+        try unsafe average(vector.floats, step: t, stepSize: Double(stepSize), over: communicator)
+    }
+
+    func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try unsafe reduceToServers(
+            worker.gradient.floats, step: step.t, stepSize: Double(step.size), over: communicator)
+    }
+
+    func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try unsafe average(worker.x.floats, step: step.t, over: communicator)
+    }
+}

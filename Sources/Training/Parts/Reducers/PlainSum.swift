@@ -1,0 +1,74 @@
+// Sums a vector of all workers by the collective that `--collective` names. The thread of each rank uses it.
+
+internal import Collectives
+internal import Messaging
+internal import Platform
+internal import SwitchModel
+
+/// The sum of whole vectors, by one of the AllReduce algorithms or by the hierarchical exchange.
+struct PlainSum: Reducer, Reduction {
+    enum Collective {
+        case flat(AllReduceAlgorithm)
+        case hierarchical(Hierarchy)
+    }
+
+    private let collective: Collective
+    private let elements: Int
+    /// N.
+    let terms: Int
+    var isExact: Bool { true }
+
+    init(_ collective: Collective, for plan: RunPlan) {
+        (self.collective, elements, terms) = (collective, plan.problem.parameterCount, plan.workers)
+    }
+
+    var name: String { if case .flat(let algorithm) = collective { algorithm.rawValue } else { Hierarchy.name } }
+
+    func ranks(workers: Int) -> Int {
+        if case .flat(let algorithm) = collective { algorithm.ranks(workers: workers) } else { workers }
+    }
+
+    var exchange: ExchangeShape { shape(elements: elements) }
+
+    func shape(elements: Int) -> ExchangeShape {
+        let workers = terms
+        switch collective {
+        case .flat(let algorithm): return .plain(name, algorithm.pattern, elements: elements, workers: workers)
+        case .hierarchical(let hierarchy):
+            var shape = ExchangeShape(name: name, bytes: 4 * elements)
+            shape.pairs = 2 * workers
+            shape.programs = { _, _ in [hierarchy.programs(VectorChunks(elements: elements, count: workers))] }
+            return shape
+        }
+    }
+
+    func makeReduction(for worker: RankWorker) -> any Reduction { self }
+
+    /// Replaces the floats in `range` by their sums over all workers.
+    @inline(__always) func sum(_ vector: Vector, in range: Range<Int>, over communicator: Communicator) throws {
+        let floats = unsafe FloatVector(rebasing: vector.floats[range])
+        switch collective {
+        case .flat(let algorithm): try unsafe communicator.allReduce(floats, by: algorithm)
+        case .hierarchical(let hierarchy): try unsafe communicator.hierarchicalAllReduce(floats, in: hierarchy)
+        }
+    }
+
+    func reduce(
+        _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
+    ) throws {
+        try sum(vector, in: 0..<vector.count, over: communicator)
+    }
+
+    func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        if case .flat(.parameterServer) = collective {
+            try unsafe communicator.parameterServerReduce(worker.gradient.floats)
+        } else {
+            try unsafe communicator.multiServerReduceScatter(worker.gradient.floats)
+        }
+    }
+
+    func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try sum(worker.x, in: 0..<worker.x.count, over: communicator)
+        worker.x.scale(by: share)
+    }
+}

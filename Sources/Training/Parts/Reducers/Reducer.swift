@@ -1,0 +1,77 @@
+// Defines how the workers' vectors are combined into one. The coordinator's thread prepares this, and the thread of each
+// rank runs it.
+
+internal import Measurement
+internal import Messaging
+internal import Platform
+internal import SwitchModel
+
+/// A way to combine one vector of each worker. `RunPlan.reducer` chooses it, so that an algorithm's loop is the same
+/// for plain, compressed, robust and layerwise means.
+protocol Reducer: Sendable {
+    /// What the ranks send.
+    var exchange: ExchangeShape { get }
+    /// The result is this many times the mean: N for a sum, 1 for a mean. A step divides by it, which saves a pass.
+    var terms: Int { get }
+    /// Whether the result is the true sum, up to rounding. Otherwise its error grows with the vectors, so that an
+    /// algorithm should combine changes rather than models.
+    var isExact: Bool { get }
+
+    /// The number of ranks for N workers, a server included.
+    func ranks(workers: Int) -> Int
+
+    /// What the ranks send if they call `Reduction.reduceToServers`, and the servers answer by `pull`. Default: `exchange`.
+    func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape
+
+    /// One rank's part. It must not write to its buffers before the run.
+    func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction
+}
+
+extension Reducer {
+    func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { exchange }
+
+    /// The factor that turns a result into the mean.
+    var share: Float { 1 / Float(terms) }
+}
+
+/// One rank's part in a `Reducer`. All ranks make the same calls.
+protocol Reduction {
+    /// Replaces `vector` by the result on all ranks. `stepSize` is the factor with which the result will move x.
+    func reduce(
+        _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator)
+        throws
+
+    /// Replaces the worker's gradient by the result, but only on the servers: each gets its chunk.
+    func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
+
+    /// Computes the worker's gradient, and replaces it by the result. Default: one after the other.
+    func computeAndReduce(
+        _ worker: RankWorker, _ step: RankWorker.Step, _ stages: IterationStages, over communicator: Communicator)
+        throws
+
+    /// Replaces x by the mean of the workers' x, which have all made `step` from the same model.
+    func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
+}
+
+extension Reduction {
+    /// Replaces the worker's gradient by the result.
+    func reduceGradient(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try reduce(worker.gradient, of: worker, step: step.t, stepSize: step.size, over: communicator)
+    }
+
+    func computeAndReduce(
+        _ worker: RankWorker, _ step: RankWorker.Step, _ stages: IterationStages, over communicator: Communicator
+    ) throws {
+        try stages.computeGradient(of: worker)
+        try stages.communicate("sum gradients") { try reduceGradient(worker, step, over: communicator) }
+    }
+}
+
+/// The state of a rank that keeps nothing but its part in a reducer.
+@_documentation(visibility: internal) public struct ReducingState {
+    let mean: any Reduction
+
+    init(_ reducer: any Reducer, for worker: RankWorker) throws(InputError) {
+        mean = try reducer.makeReduction(for: worker)
+    }
+}

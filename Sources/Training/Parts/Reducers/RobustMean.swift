@@ -1,0 +1,94 @@
+// Exchanges gradients through a server that sees each of them, for `--byzantine` and `--aggregate`. The thread of each
+// rank runs it.
+
+internal import Collectives
+internal import Messaging
+internal import Platform
+
+/// The workers send whole vectors to a dedicated server, which combines them by an `AggregationRule`. Other
+/// collectives add vectors on the way, so that no rank could tell a wrong one from the others.
+///
+/// The rule itself takes no modelled time.
+struct RobustMean: Reducer {
+    private let attack: ByzantineAttack?
+    private let aggregate: AggregationRule
+    private let rule: any RobustRule
+    private let poisoned: (any MinibatchProblem)?
+    private let plan: RunPlan
+
+    /// Throws if the attack is not possible, or if the rule promises nothing against it.
+    init(_ aggregate: AggregationRule, against attack: ByzantineAttack?, for plan: RunPlan) throws(InputError) {
+        try attack?.check(workers: plan.workers)
+        rule = try aggregate.make(workers: plan.workers, liars: attack?.liars ?? 0)
+        poisoned = try attack?.poisoned(plan.problem)
+        (self.aggregate, self.attack, self.plan) = (aggregate, attack, plan)
+    }
+
+    var terms: Int { 1 }
+    var isExact: Bool { false }
+    func ranks(workers: Int) -> Int { workers + 1 }
+
+    /// The messages of a parameter server, with a note for the tables on the rule and the liars.
+    var exchange: ExchangeShape {
+        var shape = plan.shape(of: .parameterServer)
+        shape.note = "the server aggregates by \(aggregate)" + (attack.map { "; lying workers: \($0)" } ?? "")
+        return shape
+    }
+
+    func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction {
+        if let attack, let poisoned, (plan.workers - attack.liars..<plan.workers).contains(worker.rank) {
+            worker.minibatches.source = try poisoned.makeGradients(batchSize: plan.options.batchSize)
+        }
+        return try RobustReduction(
+            rule: rule, attack: attack, seed: plan.options.seed,
+            received: worker.makeVectors(worker.isServer ? plan.workers : 0),
+            result: worker.makeVector(count: worker.isServer ? nil : 0))
+    }
+}
+
+/// One rank's part in a `RobustMean`.
+struct RobustReduction: Reduction {
+    let rule: any RobustRule
+    let attack: ByzantineAttack?
+    let seed: UInt64
+    /// On the server: the workers' vectors, and the latest aggregate.
+    let received: [Vector]
+    let result: Vector
+
+    func reduce(
+        _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
+    ) throws {
+        try aggregate(vector, of: worker, step: t, over: communicator) { _ in }
+        if worker.isServer { communicator.unpriced { vector.copy(from: result) } }
+        try unsafe communicator.parameterServerBroadcast(vector.floats)
+    }
+
+    func reduceToServers(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try aggregate(worker.gradient, of: worker, step: step.t, over: communicator) { _ in }
+        if worker.isServer { communicator.unpriced { worker.gradient.copy(from: result) } }
+    }
+
+    func averageModels(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        // The server still has x_t, so it can tell along which direction each worker has stepped.
+        try aggregate(worker.x, of: worker, step: step.t, over: communicator) { model in
+            model.add(-1, times: worker.x)
+            model.scale(by: -1 / step.size)
+        }
+        if worker.isServer { worker.x.descend(step.size, along: result) }
+        try unsafe communicator.parameterServerBroadcast(worker.x.floats)
+    }
+
+    /// Sends each worker's `vector` to the server, which applies `convert` to it and updates `result`.
+    private func aggregate(
+        _ vector: Vector, of worker: RankWorker, step t: UInt64, over communicator: Communicator,
+        convert: (Vector) -> Void
+    ) throws {
+        guard worker.isServer else { return try unsafe communicator.parameterServerReduce(vector.floats) }
+        for (rank, own) in received.enumerated() { try communicator.receive(into: own, from: rank) }
+        communicator.unpriced {
+            for own in received { convert(own) }
+            attack?.forge(received, step: t, seed: seed)
+            if !rule.apply(to: received, updating: result, scratch: worker.gradient) { worker.unconvergedSteps += 1 }
+        }
+    }
+}

@@ -1,0 +1,30 @@
+// Chooses how the switch model prices a round on a graph. Any thread may use it.
+
+internal import Graphs
+internal import SwitchModel
+
+extension GraphSettings {
+    /// A round in which each rank sends `elements` floats to its targets. Only the ring has a closed form.
+    static func shape(of graph: any Graph, elements: Int) -> ExchangeShape {
+        let (ranks, bytes) = (0..<graph.workers, 4 * elements)
+        var shape =
+            graph is Ring
+            ? ExchangeShape.plain("ring-exchange", .ringExchange, elements: elements, workers: graph.workers)
+            : ExchangeShape(name: "\(graph.name)-exchange", bytes: bytes)
+        shape.isInStep = true
+        if graph is Ring { return shape }
+        if let file = graph as? FileGraph, !file.notes.isEmpty { shape.note = file.notes.joined(separator: "; ") }
+        var pairs: Set<[Int]> = []
+        for round in 0..<graph.period {
+            for rank in ranks {
+                for target in graph.targets(of: rank, round: round) { pairs.insert([rank, target]) }
+            }
+        }
+        shape.pairs = pairs.count
+        guard graph.period == 1 else { return shape }
+        shape.programs = { _, _ in
+            [NeighbourPrograms(graph, round: 0, megabytes: Double(bytes) / 1e6)]
+        }
+        return shape
+    }
+}

@@ -1,0 +1,130 @@
+// Chooses how the workers' vectors are combined. The coordinator's thread uses it.
+
+public import Collectives
+internal import Compression
+internal import Messaging
+public import Platform
+internal import SwitchModel
+
+extension RunPlan {
+    /// The reducer that the options ask for, as far as the algorithm can use them.
+    ///
+    /// With `needsServers`, it has one server or a chunk on each worker, so that it can `reduceToServers`.
+    func reducer(needsServers: Bool = false) throws(InputError) -> any Reducer {
+        let (facts, exchange, asked) = (options.algorithm.facts, options.exchange, reducerSettings)
+        if asked.count > 1 { throw InputError(at: asked[0], "cannot be combined with \(asked[1])") }
+        switch asked.first {
+        case .codec?: return try chosen(exchange.codec!)
+        case .byzantine?, .aggregate?:
+            if let other = exchange.collective, other != AllReduceAlgorithm.parameterServer.rawValue {
+                throw InputError(
+                    at: .collective, found: "\(other) with \(asked[0])",
+                    expected: "parameter-server, where one rank sees each worker's vector")
+            }
+            return try RobustMean(exchange.aggregate ?? .mean, against: exchange.attack, for: self)
+        case .overlap?, .layerwise?:
+            let whole = try plainSum()
+            guard let layers = capabilities.layers, layers.parameters.count > 1 else {
+                throw InputError(at: asked[0], "needs a model with several layers: \(Setting.hidden)")
+            }
+            return LayerwiseSum(whole, layers: layers, overlaps: exchange.layerwise == .overlapping)
+        default:
+            let plain =
+                needsServers
+                ? PlainSum(
+                    .flat(try collective(of: [.multiServer, .parameterServer], default: .multiServer)), for: self)
+                : try plainSum()
+            guard facts.options.contains(.denseMessages), problem.hasSparseGradients, !exchange.sendsZeros,
+                let collective = CompressedCollective(rawValue: plain.name)
+            else { return plain }
+            // This codec loses nothing.
+            return try CompressedMean(
+                CodecConfiguration(parsing: "nonzeros"), by: collective, hasFeedback: false, for: self)
+        }
+    }
+
+    /// The settings that ask for another reducer than the plain sum.
+    var reducerSettings: [Setting] {
+        let exchange = options.exchange
+        return [exchange.codec.map { _ in .codec }, exchange.layerwise?.setting, exchange.robustSetting]
+            .compactMap(\.self).filter(options.algorithm.facts.canUse)
+    }
+
+    /// The reducer for rounds of local steps. An algorithm of another package may have its own use for a codec.
+    func reducerOfRounds() throws(InputError) -> any Reducer {
+        options.algorithm.facts.averaged == nil ? try plainSum() : try reducer()
+    }
+
+    /// The plain sum by the collective that the options name. The default and the errors are those of `allReduce`.
+    private func plainSum() throws(InputError) -> PlainSum {
+        let hierarchy = try Hierarchy(
+            parsing: options.exchange.collective ?? "", workers: workers, links: options.clock.kind.cost?.links,
+            at: "\(Setting.collective)")
+        if let hierarchy { return PlainSum(.hierarchical(hierarchy), for: self) }
+        return PlainSum(.flat(try allReduce()), for: self)
+    }
+
+    /// The codec of the options, for an algorithm that also works without one. A biased codec gets error feedback,
+    /// unless the algorithm compresses whole models, whose errors do not add up.
+    private func chosen(_ codec: CodecConfiguration) throws(InputError) -> CompressedMean {
+        let isBiased = try !codec.makeCodec(count: problem.parameterCount).isUnbiased
+        return try compressedMean(codec, hasFeedback: isBiased && options.algorithm.facts.averaged != nil)
+    }
+
+    /// The codec of the options, or else the one that `standard` names.
+    func codec(default standard: String) throws(InputError) -> CodecConfiguration {
+        if let codec = options.exchange.codec { codec } else { try CodecConfiguration(parsing: standard) }
+    }
+
+    /// The mean through `codec`, by the collective that the options name. Default: the first of `collectives`. If they
+    /// name another one, the error ends with `insteadOfOthers`.
+    func compressedMean(
+        _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
+        insteadOfOthers: String = "", hasFeedback: Bool
+    ) throws(InputError) -> CompressedMean {
+        let collective = try named(
+            options.exchange.collective, among: collectives, default: collectives[0], or: insteadOfOthers)
+        return try CompressedMean(codec, by: collective, hasFeedback: hasFeedback, for: self)
+    }
+
+    /// The choice with the name `name`, or the default if `name` is nil.
+    private func named<Choice: RawRepresentable<String>>(
+        _ name: String?, among choices: [Choice], default standard: Choice, or: String = ""
+    ) throws(InputError) -> Choice {
+        guard let name else { return standard }
+        guard let choice = choices.first(where: { $0.rawValue == name }) else {
+            let error = InputError(
+                at: "\(Setting.collective)", unknown: name, expected: choices.map(\.rawValue))
+            throw InputError(
+                at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + or)
+        }
+        return choice
+    }
+
+    /// The choice that `--collective` names. Default: `standard`. Throws if it names anything else.
+    public func collective(
+        of choices: [AllReduceAlgorithm], default standard: AllReduceAlgorithm
+    ) throws(InputError) -> AllReduceAlgorithm {
+        try named(options.exchange.collective, among: choices, default: standard)
+    }
+
+    /// The AllReduce algorithm that `--collective` names.
+    ///
+    /// Default: the one in shared memory or, on a modelled clock, the ring. Throws if there is no collective with that
+    /// name, and for the one in shared memory on a modelled clock.
+    public func allReduce() throws(InputError) -> AllReduceAlgorithm {
+        let isModel = options.clock.kind.isModel
+        let found = try collective(of: AllReduceAlgorithm.allCases, default: isModel ? .ring : .direct)
+        if found == .direct && isModel {
+            throw InputError(
+                at: .collective, found: "direct, which sends no messages, on a modelled clock",
+                expected: "another collective, such as ring-allreduce")
+        }
+        return found
+    }
+
+    /// The exchange of x or a gradient, d floats, through `collective`.
+    public func shape(of collective: AllReduceAlgorithm) -> ExchangeShape {
+        .plain(collective.rawValue, collective.pattern, elements: problem.parameterCount, workers: workers)
+    }
+}
