@@ -20,6 +20,7 @@ public enum BundledData {
     private static func path(_ name: String) throws(InputError) -> String {
         // The source folder serves programs that were copied out of the build folder.
         let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
+            .deletingLastPathComponent()
             .appendingPathComponent("CBundledData/Resources")
         // If the program was started through the dynamic loader, /proc/self/exe is the loader.
         let programs = CommandLine.arguments.prefix(1).filter { $0.contains("/") } + ["/proc/self/exe"]

@@ -40,6 +40,14 @@ package enum Decimal {
         unsafe UInt64(littleEndian: UnsafeRawPointer(p).loadUnaligned(as: UInt64.self)) ^ 0x3030_3030_3030_3030
     }
 
+    /// The value of a text that is exactly one plain number; otherwise nil.
+    static func value(of text: UnsafeBufferPointer<UInt8>, point: UInt8) -> Double? {
+        guard var p = text.baseAddress, !text.isEmpty else { return nil }
+        let end = unsafe p + text.count
+        let value = unsafe parseDouble(&p, powers: powers, point: point)
+        return unsafe p == end && !value.isNaN ? value : nil
+    }
+
     /// A number as parsed: `mantissa` times ten to the `exponent`.
     private struct Written {
         var isNegative: Bool

@@ -71,7 +71,7 @@ struct WrittenNumber {
         self.unit = unit
         let (value, remainder) = unsafe plain.span.withUnsafeBufferPointer { plain -> (Double?, Int16?) in
             let digits = unsafe UnsafeBufferPointer(rebasing: plain[..<count])
-            guard let value = unsafe CSVSyntax.number(digits, point: UInt8(ascii: ".")) else { return (nil, nil) }
+            guard let value = unsafe Decimal.value(of: digits, point: UInt8(ascii: ".")) else { return (nil, nil) }
             return (value, unsafe Decimal.remainder(of: digits, from: value))
         }
         guard let value else { return nil }
@@ -216,5 +216,13 @@ struct WrittenNumber {
             count = start
             unsafe self = unsafe before
         }
+    }
+}
+
+extension WrittenNumber {
+    /// Whether a text is a number with this decimal mark.
+    static func isOne(_ text: String, _ decimal: DecimalMark) -> Bool {
+        var text = text
+        return text.withUTF8 { unsafe WrittenNumber($0, decimal: decimal) != nil }
     }
 }

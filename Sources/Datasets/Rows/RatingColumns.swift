@@ -107,11 +107,3 @@ struct RatingColumns {
             expected: remedy)
     }
 }
-
-extension WrittenNumber {
-    /// Whether a text is a number with this decimal mark.
-    static func isOne(_ text: String, _ decimal: DecimalMark) -> Bool {
-        var text = text
-        return text.withUTF8 { unsafe WrittenNumber($0, decimal: decimal) != nil }
-    }
-}

@@ -36,7 +36,7 @@ struct CSVSyntax {
 
     /// The value of a plain number, infinite beyond the range of Double; nil for any other field.
     func number(_ field: CSVField) -> Double? {
-        unsafe Self.number(field.text, point: field.isQuoted ? point : barePoint)
+        unsafe Decimal.value(of: field.text, point: field.isQuoted ? point : barePoint)
     }
 
     /// Whether a field is a number in any notation.
@@ -51,13 +51,6 @@ struct CSVSyntax {
         let isSigned = first == UInt8(ascii: "-") || first == UInt8(ascii: "+")
         let word = unsafe String(decoding: field.text.dropFirst(isSigned ? 1 : 0), as: UTF8.self)
         return ["inf", "infinity", "nan"].contains(word.lowercased())
-    }
-
-    static func number(_ text: UnsafeBufferPointer<UInt8>, point: UInt8) -> Double? {
-        guard var p = text.baseAddress, !text.isEmpty else { return nil }
-        let end = unsafe p + text.count
-        let value = unsafe Decimal.parseDouble(&p, powers: Decimal.powers, point: point)
-        return unsafe p == end && !value.isNaN ? value : nil
     }
 }
 

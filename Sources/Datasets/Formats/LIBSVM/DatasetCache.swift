@@ -153,21 +153,6 @@ struct DatasetCache {
     }
 }
 
-/// The size and the modification time of a source file. A cache is valid while they stay the same.
-struct SourceStamp: Equatable {
-    let bytes: Int
-    let seconds: Int
-    let nanoseconds: Int
-}
-
-extension SourceStamp {
-    init(_ status: stat) {
-        bytes = Int(status.st_size)
-        seconds = Int(status.st_mtim.tv_sec)
-        nanoseconds = Int(status.st_mtim.tv_nsec)
-    }
-}
-
 /// The header of a cache file.
 private struct CacheHeader {
     static let magic = UInt64(littleEndian: 0x3152_5343_4152_4C52)  // "RLRACSR1"

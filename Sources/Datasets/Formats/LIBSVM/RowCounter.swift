@@ -105,8 +105,3 @@ struct RowCounts: Equatable {
         return counts
     }
 }
-
-/// Whether a byte is a space, a tab or a carriage return, which may separate the parts of a line.
-@inline(__always) func isSpace(_ byte: UInt8) -> Bool {
-    byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") || byte == UInt8(ascii: "\r")
-}
