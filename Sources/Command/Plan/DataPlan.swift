@@ -123,7 +123,7 @@ struct DataPlan {
         return [
             (data.label.facts, dense), (data.array.facts, [.npz]), (data.header.facts, [.csv, .ratings]),
             (data.ignore.facts, [.csv]), (data.category.facts, [.csv]), (data.missing.facts, [.csv]),
-            (data.decimal.facts, [.csv]), (data.separator.facts, [.csv]),
+            (data.decimal.facts, [.csv, .ratings]), (data.separator.facts, [.csv, .ratings]),
             (data.zeroBased.facts, [.libsvm]), (data.columns.facts, [.ratings]), (data.testLabel.facts, dense),
             (data.testArray.facts, dense), (data.holdOut.facts, dense + [.ratings]), (data.standardise.facts, dense),
             (data.positive.facts, [.libsvm]), (data.cache.facts, [.libsvm]), (data.cacheFile.facts, [.libsvm]),
@@ -167,6 +167,8 @@ struct DataPlan {
         var options = RatingsReader.Options()
         options.columns = given.columns.map { _ in Self.list(given.columns) }
         options.header = given.header.flatMap(DenseReader.Header.init) ?? .automatic
+        options.separator = separator
+        options.decimal = given.decimal.flatMap(DecimalMark.init)
         options.needsRatings = needsRatings
         return options
     }

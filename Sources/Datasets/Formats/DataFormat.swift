@@ -40,7 +40,7 @@ public enum DataFormat: String, Sendable, CaseIterable {
             }
             let isNamedSo = stem.hasSuffix(".csv") || stem.hasSuffix(".tsv")
             self =
-                RatingsLayout.hasDoubleColons(head.prefix { $0 != UInt8(ascii: "\n") })
+                TextSample.hasDoubleColons(head.prefix { $0 != UInt8(ascii: "\n") })
                 ? .ratings : isNamedSo || Self.looksLikeCSV(head) ? .csv : .libsvm
         }
     }

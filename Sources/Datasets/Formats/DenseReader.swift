@@ -11,6 +11,9 @@ public struct DenseReader: Sendable {
         case automatic = "auto"
         case present = "yes"
         case absent = "no"
+
+        /// Nil for `automatic`.
+        var hasNames: Bool? { self == .automatic ? nil : self == .present }
     }
 
     /// How to interpret the file.
@@ -105,17 +108,8 @@ public struct DenseReader: Sendable {
     private func readCSV(_ input: DataInput) throws(InputError) -> Result {
         let text = try WholeText(input)
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: chunkBytes)
-        do throws(InputError) {
-            let (dataset, notes) = unsafe try reader.read(text.text)
-            return (dataset, unsafe text.text.count, notes)
-        } catch {
-            // Older Windows programs do not save text as UTF-8.
-            guard unsafe error.expected == CSVField.encoding, let converted = unsafe try WesternText(text.text) else {
-                throw error
-            }
-            let (dataset, notes) = unsafe try reader.read(converted.text)
-            return (dataset, unsafe text.text.count, notes + [WesternText.note])
-        }
+        let (dataset, notes) = unsafe try reader.read(text.text)
+        return (dataset, unsafe text.text.count, notes)
     }
 
     private func readArray(_ input: DataInput) throws(InputError) -> Result {

@@ -68,8 +68,7 @@ extension DenseDataset {
 
     /// The error for data without labels.
     private func unlabelled() -> InputError {
-        let names = fileColumns ?? []
-        let isRatings = RatingColumns(names).isLikely(names, rating: nil)
+        let isRatings = RatingColumns(fileColumns ?? []).areKnown
         return InputError(
             at: name, found: "rows without labels",
             expected: "\(Setting.label) to say where the labels are"

@@ -63,17 +63,8 @@ struct RatingColumns {
         }
     }
 
-    /// Whether the first line of a file has column names: some of them are known, or there is text in the place of a rating.
-    func isLikely(_ fields: [String], rating wanted: String?) -> Bool {
-        let isNumber = { (text: String) in
-            Double(text) != nil || DecimalMark.allCases.contains { WrittenNumber.isOne(text, $0) }
-        }
-        if let place = wanted.flatMap({ Int($0) }), fields.indices.contains(place - 1) {
-            return !isNumber(fields[place - 1])
-        }
-        if fields.count > 2 && !isNumber(fields[2]) && !fields.contains(where: isNumber) { return true }
-        return !fields.contains(where: isNumber) && (user != nil && item != nil || user != nil && rating != nil)
-    }
+    /// Whether the names suggest ratings: they have a user, and an item or a rating.
+    var areKnown: Bool { user != nil && (item != nil || rating != nil) }
 
     /// The columns of the user, the item and, if there is one, the rating.
     func columns(_ fields: [String], needsRatings: Bool, name: String) throws(InputError) -> [Int] {

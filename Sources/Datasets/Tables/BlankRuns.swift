@@ -3,7 +3,7 @@
 internal import Platform
 
 /// A copy of a text in which a single tab separates fields. Line numbers are unchanged.
-struct BlankRuns: ~Copyable {
+@safe final class BlankRuns {
     private let buffer: PageBuffer<UInt8>
     private let count: Int
 

@@ -10,19 +10,19 @@ struct CSVSyntax {
     let decimal: DecimalMark?
     /// The decimal mark of plain numbers.
     private let point: UInt8
-    /// Additional fields that mean a missing value (`DenseReader.Options.missing`).
+    /// Additional fields that mean a missing value (`TableOptions.missing`).
     private let missing: Set<[UInt8]>
     /// The numbers among `missing`.
     let missingNumbers: [Double]
 
     private static let never: UInt8 = 0xFF
 
-    init(separator: UInt8, decimal: DecimalMark?, options: DenseReader.Options) {
+    init(separator: UInt8, decimal: DecimalMark?, missing: [String]) {
         self.separator = separator
         self.decimal = decimal
         point = (decimal ?? .point).byte
-        missing = Set(options.missing.map { Array($0.utf8) })
-        missingNumbers = options.missing.compactMap { Double($0) }
+        self.missing = Set(missing.map { Array($0.utf8) })
+        missingNumbers = missing.compactMap { Double($0) }
     }
 
     /// Whether a field means a missing value, according to `CSVField.isMissing` or to the options.

@@ -7,6 +7,8 @@ struct TableForm {
     let syntax: CSVSyntax
     /// Whether runs of blanks separate the fields. `BlankRuns` replaces them with tabs.
     let hasBlankRuns: Bool
+    /// Whether `::` separates the fields. Parsers see two separators with an empty field between them.
+    let hasDoubleColons: Bool
     /// The number of fields in a row.
     let fieldCount: Int
     let sample: TextSample
@@ -15,12 +17,13 @@ struct TableForm {
     /// Notes for the user on how numbers are read.
     private(set) var notes: [String] = []
 
-    /// Determines the form of a text. `separator` is known if `BlankRuns` has written the text.
-    init(
-        _ text: UnsafeBufferPointer<UInt8>, name: String, options: DenseReader.Options, separator known: UInt8? = nil
-    ) throws(InputError) {
+    /// The step from one column to the next, in the fields that a parser sees.
+    var fieldsPerColumn: Int { hasDoubleColons ? 2 : 1 }
+
+    init(_ text: UnsafeBufferPointer<UInt8>, name: String, options: TableOptions) throws(InputError) {
         var start = unsafe try ByteOrderMark.length(in: text, name: name)
-        var told = known ?? options.separator
+        for _ in 0..<options.linesAbove { start = unsafe endOfLine(in: text, from: start) }
+        var told = options.separator
         // Spreadsheets accept a first line such as `sep=;`, which names the separator.
         let first = unsafe Array(text[start..<endOfLine(in: text, from: start)].filter { !isSpace($0) && $0 != 10 })
         if first.count < 6, String(decoding: first, as: UTF8.self).lowercased().hasPrefix("sep=") {
@@ -30,15 +33,22 @@ struct TableForm {
         }
         sample = unsafe TextSample(text, from: start)
         let found = unsafe sample.separator(in: text)
-        let separator = told ?? found?.separator.byte ?? UInt8(ascii: ",")
+        let colon = FieldSeparator.colon.byte
+        hasDoubleColons =
+            unsafe options.pairsColons && (told ?? colon) == colon
+            && sample.hasDoubleColons(in: text, found: found?.separator)
+        var detected = hasDoubleColons ? .colon : found?.separator
+        if options.pairsColons && !hasDoubleColons && detected == .colon { detected = nil }
+        if options.needsSeveralValues && detected == nil { detected = sample.separatorOfLastRow }
+        let separator = told ?? detected?.byte ?? UInt8(ascii: ",")
         hasBlankRuns = separator == UInt8(ascii: " ")
-        if let told, found?.separator.byte != told {
-            fieldCount = unsafe Self.fieldCount(text, sample, separator)
-        } else {
-            fieldCount = found?.fields ?? 1
-        }
+        let count =
+            if let found, found.separator.byte == separator { found.fields } else {
+                unsafe Self.fieldCount(text, sample, separator)
+            }
+        fieldCount = hasDoubleColons ? (count + 1) / 2 : count
         let evidence = unsafe Self.decimal(in: text, sample, separator)
-        syntax = CSVSyntax(separator: separator, decimal: options.decimal ?? evidence.mark, options: options)
+        syntax = CSVSyntax(separator: separator, decimal: options.decimal ?? evidence.mark, missing: options.missing)
         isDecimalKnown = options.decimal != nil || evidence.isKnown
         if options.decimal == nil && evidence.mark == .comma {
             notes.append(
@@ -64,19 +74,6 @@ struct TableForm {
         return example
     }
 
-    private init(_ form: TableForm, syntax: CSVSyntax) {
-        self.syntax = syntax
-        hasBlankRuns = form.hasBlankRuns
-        fieldCount = form.fieldCount
-        sample = form.sample
-        isDecimalKnown = true
-    }
-
-    /// A copy that uses the decimal mark detected in later lines.
-    func with(decimal: DecimalMark, _ options: DenseReader.Options) -> TableForm {
-        TableForm(self, syntax: CSVSyntax(separator: syntax.separator, decimal: decimal, options: options))
-    }
-
     /// The number of fields in the last line of the sample.
     private static func fieldCount(
         _ text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, _ separator: UInt8
@@ -97,14 +94,14 @@ struct TableForm {
     /// The decimal mark of the numbers in the first lines, and whether these lines determine it.
     ///
     /// The mark is nil if both marks occur, or if all numbers with a comma are ambiguous, such as 1,036. But if commas
-    /// separate the fields, the mark is a point in these cases.
-    private static func decimal(
-        in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, _ separator: UInt8
-    ) -> (mark: DecimalMark?, isKnown: Bool) {
+    /// separate the fields, the mark is a point in these cases. Either way the result is doubtful.
+    static func decimal(
+        in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, _ separator: UInt8, onlyField: Int? = nil
+    ) -> (mark: DecimalMark?, isKnown: Bool, isDoubtful: Bool) {
         let usual: DecimalMark? = separator == UInt8(ascii: ",") ? .point : nil
         var found: Set<DecimalMark> = []
         var hasCommas = false
-        for line in sample.lines.prefix(200) {
+        for line in sample.lines.prefix(200) where line.range.lowerBound < text.count {
             guard unsafe text[line.range].contains(UInt8(ascii: ",")) || found.contains(.comma),
                 let base = text.baseAddress
             else { continue }
@@ -112,8 +109,11 @@ struct TableForm {
             if usual == .point, unsafe !text[line.range].contains(UInt8(ascii: "\"")) { continue }
             var cursor = unsafe CSVCursor(
                 base: base, end: base + line.range.upperBound, separator: separator, p: base + line.range.lowerBound)
+            var place = -1
             repeat {
                 guard let field = unsafe try? cursor.field() else { break }
+                place += 1
+                guard place == onlyField ?? place else { continue }
                 guard unsafe field.text.contains(where: { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ".") }) else {
                     continue
                 }
@@ -122,7 +122,7 @@ struct TableForm {
                 hasCommas = unsafe hasCommas || !readings.isEmpty && field.text.contains(UInt8(ascii: ","))
             } while unsafe !cursor.endRecord()
         }
-        if found.count == 1 { return (found.first, true) }
-        return hasCommas ? (usual, true) : (.point, false)
+        if found.count == 1 { return (found.first, true, false) }
+        return hasCommas ? (usual, true, true) : (.point, false, false)
     }
 }

@@ -6,6 +6,8 @@ internal import Platform
 @safe struct TableHead {
     /// The names of the columns, some of which may be empty; nil if the table has none.
     private(set) var names: [String]?
+    /// Whether `names` are from a line that begins with `#` or `%`. Such a line may also be prose.
+    private(set) var areNamesInComment = false
     /// Where the rows begin in the text.
     private(set) var dataStart = 0
     /// The first number among the fields of the first line; nil if there is none. A line with a number has no column
@@ -17,66 +19,110 @@ internal import Platform
     private(set) var hasEmptyEnd = false
     /// Notes for the user on lines that were left out.
     private(set) var notes: [String] = []
-    private let hasSeveralColumns: Bool
 
     private let text: UnsafeBufferPointer<UInt8>
     private let syntax: CSVSyntax
+    private let options: TableOptions
+    private let fieldCount: Int
+    private let fieldsPerColumn: Int
+    /// The first lines of the text that have any value.
+    private let lines: [TextSample.Line]
+    /// The number of `lines` that may be above the table: any comments, and a few titles.
+    private let mostLinesAbove: Int
 
-    /// Examines the first lines of `sample`. Its rows have `fieldCount` fields.
-    init(
-        _ text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, fieldCount: Int, syntax: CSVSyntax,
-        header: DenseReader.Header
-    ) throws(CSVFault) {
+    /// Examines the first lines of the text, of which at least one has a value.
+    init(_ text: UnsafeBufferPointer<UInt8>, _ form: TableForm, options: TableOptions) throws(CSVFault) {
         unsafe self.text = unsafe text
-        self.syntax = syntax
-        hasSeveralColumns = fieldCount > 1
-        let lines = sample.lines.filter { !$0.isBare }
-        guard let first = lines.first else { return }
-        dataStart = first.range.lowerBound
+        self.options = options
+        syntax = form.syntax
+        fieldCount = form.fieldCount
+        fieldsPerColumn = form.fieldsPerColumn
+        lines = form.sample.lines.filter { !$0.isBare }
+        mostLinesAbove = (lines.firstIndex { !$0.isComment } ?? 0) + TextSample.mostLinesAbove
         var comment: [String]?
-        var k = header == .absent ? 0 : skipTitles(lines, fieldCount)
+        var k = options.hasNames == false ? 0 : skipTitles()
         // Skip lines that are not rows: comments, titles and other lines with fewer fields.
-        while k < min(lines.count - 1, TextSample.mostLinesAbove) {
+        while k < min(lines.count - 1, mostLinesAbove) {
             if unsafe lines[k].isRemark(in: text) {
-                comment = commentNames(lines[k], fieldCount)
+                comment = commentNames(lines[k])
                 k += 1
                 continue
             }
             // The reader reports what is wrong with such a line.
-            guard let fields = try? self.fields(of: lines[k]), fields.count != fieldCount else { break }
-            if fields.count == fieldCount - 1, fieldCount > 2, !fields.contains(where: isNumber) {
-                dataStart = lines[k + 1].range.lowerBound
-                // R writes no name for the column of row names. Other programs end each row with a separator.
-                hasEmptyEnd = endsWithSeparator(lines)
-                names = hasEmptyEnd ? fields + [""] : [""] + fields
-                firstFields = fields
+            guard let fields = try? self.fields(of: lines[k]) else { break }
+            if isTightComment(k, fields) {
+                comment = commentNames(lines[k])
+                notes.append("line \(line(lines[k])) is left out: it is a comment")
+                k += 1
+                continue
+            }
+            let isSingle = fields.count { !$0.isEmpty } <= 1
+            let isTooShort = options.needsSeveralValues && isSingle && !fields.contains(where: isNumber)
+            if fields.count == fieldCount && !isTooShort { break }
+            if fields.count == fieldCount - 1, fieldCount > 2, !isTooShort, !fields.contains(where: isNumber) {
+                takeNames(lackingOne: fields, at: k)
                 return
             }
             // The line has column names, or is a row with the wrong number of fields. The reader reports it.
-            if fields.count(where: { !$0.isEmpty }) > 1 { break }
-            notes.append("line \(line(lines[k])) is left out: \(TextLines.shown(fields[0])) is not a row")
+            if !isSingle { break }
+            notes.append("line \(line(lines[k])) is left out: \(TextLines.shown(fields.joined())) is not a row")
             k += 1
         }
         firstFields = try fields(of: lines[k])
         dataStart = lines[k].range.lowerBound
         number = firstFields.first(where: isNumber)
-        if header == .present || header == .automatic && areNames(above: lines[(k + 1)...]) {
-            names = firstFields
+        let known = options.areNames(firstFields)
+        let isNamedAbove = known != true && number != nil && comment.flatMap(options.areNames) == true
+        if !isNamedAbove && (options.hasNames ?? known ?? areNames(above: lines[(k + 1)...])) {
+            (names, areNamesInComment) = (firstFields, lines[k].isComment)
             dataStart = lines[k].range.upperBound + 1
-            if k + 2 < lines.count, try hasUnits(lines[k + 1], above: lines[k + 2]) {
+            if k + 2 < lines.count, try areUnits(fields(of: lines[k + 1]), above: fields(of: lines[k + 2])) {
                 notes.append("line \(line(lines[k + 1])) is left out: it has units")
                 dataStart = lines[k + 1].range.upperBound + 1
             }
-        } else if header == .automatic, let comment {
-            names = comment
+        } else if options.hasNames != false, let comment {
+            (names, areNamesInComment) = (comment, true)
         }
-        if fieldCount > 1, names?.last?.isEmpty ?? true {
-            hasEmptyEnd = endsWithSeparator(lines)
+        if fieldCount > 1, names?.last?.isEmpty ?? true { hasEmptyEnd = endsWithSeparator() }
+    }
+
+    /// Whether line `k` is a comment without a blank after its mark. It may also be a header such as `#id,weight`, or a
+    /// row such as `#ff0000,1`.
+    private func isTightComment(_ k: Int, _ fields: [String]) -> Bool {
+        guard lines[k].isComment else { return false }
+        guard fields.count == fieldCount || fields.count == fieldCount - 1 else { return true }
+        let rows = lines.filter { !$0.isComment }.suffix(20)
+        guard !rows.isEmpty, rows.allSatisfy({ (try? self.fields(of: $0)).map { isNumber($0[0]) } ?? false }) else {
+            return false
+        }
+        return lines[k + 1].isComment || options.hasNames != true && fields.contains(where: isNumber)
+    }
+
+    /// Takes the names from line `k`, which has one field less than the rows.
+    ///
+    /// R writes no name for the first column, which has the names of the rows. Other programs end each row with a
+    /// separator, or leave out the last name.
+    private mutating func takeNames(lackingOne fields: [String], at k: Int) {
+        dataStart = lines[k + 1].range.lowerBound
+        hasEmptyEnd = endsWithSeparator()
+        (firstFields, areNamesInComment) = (fields, lines[k].isComment)
+        let rows = lines[(k + 1)...].filter { !$0.isComment }.prefix(200)
+        let firsts = rows.compactMap { try? self.fields(of: $0)[0] }
+        let areDistinct = Set(firsts).count == firsts.count
+        // Row numbers have gaps after filtering. R quotes them, unlike other numbers.
+        let areRowNumbers =
+            firsts.enumerated().allSatisfy { $1 == "\($0 + 1)" }
+            || rows.allSatisfy { unsafe text[$0.range.lowerBound] == UInt8(ascii: "\"") }
+                && firsts.allSatisfy { Int($0) != nil }
+        let hasRowNames = !hasEmptyEnd && areDistinct && (areRowNumbers || !options.allowsExtraFields)
+        names = hasRowNames ? [""] + fields : fields + [""]
+        if !hasRowNames && !hasEmptyEnd && !options.allowsExtraFields {
+            notes.append("one name is missing, and the first column repeats values; the last column is read as unnamed")
         }
     }
 
     /// Whether every row ends with a separator.
-    private func endsWithSeparator(_ lines: [TextSample.Line]) -> Bool {
+    private func endsWithSeparator() -> Bool {
         lines.filter { $0.range.lowerBound >= dataStart }.allSatisfy { line in
             unsafe text[line.range].last { $0 == syntax.separator || !isSpace($0) } == syntax.separator
         }
@@ -105,11 +151,11 @@ internal import Platform
             }
             unsafe fields.append(field.string)
         } while unsafe !cursor.endRecord()
-        return fields
+        return stride(from: 0, to: fields.count, by: fieldsPerColumn).map { fields[$0] }
     }
 
     /// The column names in a comment such as `# height weight`; nil if it has a different number of words or fields.
-    private func commentNames(_ line: TextSample.Line, _ fieldCount: Int) -> [String]? {
+    private func commentNames(_ line: TextSample.Line) -> [String]? {
         let start = unsafe text[line.range].firstIndex {
             $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: "%") && !isSpace($0)
         }
@@ -124,12 +170,14 @@ internal import Platform
     /// Returns the index of the header line if titles of the table or of column groups precede it; otherwise 0.
     ///
     /// Titles do not fill all columns. The header does, and has no numbers.
-    private mutating func skipTitles(_ lines: [TextSample.Line], _ fieldCount: Int) -> Int {
+    private mutating func skipTitles() -> Int {
         var titles: [(line: Int, words: [String])] = []
-        for k in lines.indices.dropLast(2).prefix(TextSample.mostLinesAbove) where unsafe !lines[k].isRemark(in: text) {
+        for k in lines.indices.dropLast(2).prefix(mostLinesAbove) where unsafe !lines[k].isRemark(in: text) {
             guard let fields = try? self.fields(of: lines[k]) else { return 0 }
             let words = fields.filter { !$0.isEmpty }
-            if fields.count != fieldCount || fields.last == "" || 2 * words.count <= fieldCount {
+            if fields.count != fieldCount || fields.last == "" || 2 * words.count <= fieldCount
+                || namesGroups(k, fields)
+            {
                 // A first line that begins with a number is a row.
                 if titles.isEmpty && isNumber(fields[0]) { return 0 }
                 titles.append((line(lines[k]), words))
@@ -146,6 +194,15 @@ internal import Platform
             return k
         }
         return 0
+    }
+
+    /// Whether line `k` has titles for groups of columns: it has gaps, and the next line has the column names.
+    private func namesGroups(_ k: Int, _ fields: [String]) -> Bool {
+        guard fields.contains(""), !fields.contains(where: isNumber), let next = try? self.fields(of: lines[k + 1]),
+            let row = try? self.fields(of: lines[k + 2]), !next.contains(where: isNumber)
+        else { return false }
+        // pandas and R leave the first name empty.
+        return options.areNames(next) ?? (fields.dropFirst().contains("") && !areUnits(next, above: row))
     }
 
     /// Whether `firstFields` are column names. Usually they are if none is a number. Doubtful cases get a note.
@@ -183,14 +240,15 @@ internal import Platform
         return false
     }
 
-    /// Whether a line below the column names has units, such as `[kg]`. Each field must be empty, a dash, or a short
-    /// text in a column that has a number in the next line.
-    private func hasUnits(_ line: TextSample.Line, above next: TextSample.Line) throws(CSVFault) -> Bool {
-        let (units, row) = (try fields(of: line), try fields(of: next))
-        guard units.count == row.count, units.contains(where: { !$0.isEmpty }) else { return false }
+    /// Whether the fields below the column names are units, such as `[kg]`. Each must be empty, a dash, or a text in a
+    /// column that has a number in the next line. Texts must be short, unless several fields are empty.
+    private func areUnits(_ units: [String], above row: [String]) -> Bool {
+        let fits = units.count == row.count || options.allowsExtraFields && units.count < row.count
+        guard fits, units.contains(where: { !$0.isEmpty }) else { return false }
+        let isBlank = { (unit: String) in unit.isEmpty || unit == "-" }
+        let mostBytes = units.count(where: isBlank) > 1 ? Int.max : 11
         return zip(units, row).allSatisfy { unit, value in
-            unit.isEmpty || unit == "-"
-                || isNumber(value) && !isNumber(unit) && unit.utf8.count < 12 && !isMissing(unit)
+            isBlank(unit) || isNumber(value) && !isNumber(unit) && unit.utf8.count <= mostBytes && !isMissing(unit)
         }
     }
 
@@ -213,7 +271,8 @@ extension TextSample.Line {
 
 extension TableHead {
     /// The end of the rows. Comments below them and a last line with totals are left out.
-    func end(of text: UnsafeBufferPointer<UInt8>, syntax: CSVSyntax) -> (end: Int, note: String?) {
+    func end() -> (end: Int, note: String?) {
+        let text = unsafe text
         var end = text.count
         while end > dataStart {
             let last = unsafe text[end - 1]
@@ -226,7 +285,7 @@ extension TableHead {
             let fields = unsafe line.split(separator: syntax.separator)
             guard start > dataStart, let first = unsafe fields.first.map({ unsafe String(decoding: $0, as: UTF8.self) })
             else { break }
-            if unsafe fields.count == 1 && hasSeveralColumns && line.first == UInt8(ascii: "#") {
+            if unsafe fields.count == 1 && fieldCount > 1 && line.first == UInt8(ascii: "#") {
                 end = start
                 continue
             }

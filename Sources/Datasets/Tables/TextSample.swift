@@ -123,6 +123,31 @@ struct TextSample {
         return Self.mostAgreed(rows)
     }
 
+    /// Whether `::` separates the fields. `found` is the result of `separator`.
+    func hasDoubleColons(in text: UnsafeBufferPointer<UInt8>, found: FieldSeparator?) -> Bool {
+        let rows = rows
+        // The first line may be a title.
+        return [rows.first, found == .colon ? rows.last : nil].contains { line in
+            line.map { unsafe Self.hasDoubleColons(text[$0.range]) } ?? false
+        }
+    }
+
+    /// Whether a line has `::`.
+    static func hasDoubleColons(_ line: some Sequence<UInt8>) -> Bool {
+        var previous: UInt8 = 0
+        for byte in line {
+            if byte == UInt8(ascii: ":") && previous == byte { return true }
+            previous = byte
+        }
+        return false
+    }
+
+    /// The first separator other than a colon that the last row has, for rows with different numbers of fields.
+    var separatorOfLastRow: FieldSeparator? {
+        guard let last = rows.last else { return nil }
+        return FieldSeparator.allCases.first { $0 != .colon && last.counts[$0.rawValue] > 0 }
+    }
+
     /// The greatest number of lines above a table that are skipped.
     static let mostLinesAbove = 10
 

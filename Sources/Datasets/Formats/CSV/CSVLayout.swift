@@ -8,9 +8,8 @@ struct CSVLayout {
     let syntax: CSVSyntax
     /// The names of all columns. A column without a name is called by its number, from 1.
     let names: [String]
-    /// The rows are at `dataStart ..< dataEnd` of the text.
+    /// Where the rows begin in the text.
     let dataStart: Int
-    let dataEnd: Int
     /// The column with the label, if there is one.
     private(set) var label: Int?
     /// The columns that become features, in their order.
@@ -29,25 +28,10 @@ struct CSVLayout {
     /// Notes for the user on how the first lines were read.
     let notes: [String]
 
-    /// Determines the columns from the first lines of `text`, which is not empty.
-    init(
-        _ text: UnsafeBufferPointer<UInt8>, _ form: TableForm, name: String, options: DenseReader.Options
-    ) throws(InputError) {
-        syntax = form.syntax
-        guard form.sample.lines.contains(where: { !$0.isBare }) else {
-            throw InputError(
-                at: name, found: "no rows", expected: "rows of fields separated by commas, semicolons or tabs")
-        }
-        let head: TableHead
-        do throws(CSVFault) {
-            unsafe head = try TableHead(
-                text, form.sample, fieldCount: form.fieldCount, syntax: form.syntax, header: options.header)
-        } catch {
-            throw unsafe InputError(error, in: text, of: name)
-        }
-        let (dataEnd, endNote) = unsafe head.end(of: text, syntax: form.syntax)
-        self.dataEnd = dataEnd
-        var notes = head.notes + [endNote].compactMap(\.self)
+    init(_ table: Table, name: String, options: DenseReader.Options) throws(InputError) {
+        syntax = table.form.syntax
+        let head = table.head
+        var notes = table.notes
         dataStart = head.dataStart
         let fields = head.firstFields
         let written = Set(head.names ?? [])
@@ -76,12 +60,7 @@ struct CSVLayout {
         }
         self.headerHint = headerHint
         let known = names.prefix(100).joined(separator: ", ") + (names.count > 100 ? ", …" : "")
-        func named(_ wanted: String) -> Int? {
-            if let k = names.firstIndex(of: wanted) { return k }
-            // Spreadsheets and people change the case of names.
-            let alike = names.indices.filter { names[$0].lowercased() == wanted.lowercased() }
-            return alike.count == 1 ? alike[0] : nil
-        }
+        func named(_ wanted: String) -> Int? { Table.column(wanted, among: names) }
         func column(_ wanted: String) -> Int? {
             named(wanted) ?? Int(wanted).flatMap { names.indices.contains($0 - 1) ? $0 - 1 : nil }
         }

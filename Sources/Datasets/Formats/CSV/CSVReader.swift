@@ -19,45 +19,33 @@ struct CSVReader {
     /// The rows, and notes for the user on how they were read.
     typealias Result = (dataset: DenseDataset, notes: [String])
 
-    func read(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) -> Result {
-        guard !text.isEmpty else {
-            throw InputError(
-                at: name, found: "no text", expected: "rows of fields separated by commas, semicolons or tabs")
+    func read(_ file: UnsafeBufferPointer<UInt8>) throws(InputError) -> Result {
+        let (result, notes) = unsafe try Table.decoding(file) { text throws(InputError) in
+            unsafe try read(text, decimal: options.decimal)
         }
-        let form = unsafe try TableForm(text, name: name, options: options)
-        if form.hasBlankRuns {
-            let tabbed = unsafe try BlankRuns(text)
-            let text = unsafe tabbed.text
-            let tabs = unsafe try TableForm(text, name: name, options: options, separator: 9)
-            return unsafe try read(text, tabs)
-        }
-        return unsafe try read(text, form)
+        return (result.dataset, result.notes + notes)
     }
 
-    private func read(_ whole: UnsafeBufferPointer<UInt8>, _ form: TableForm) throws(InputError) -> Result {
-        var layout = unsafe try CSVLayout(whole, form, name: name, options: options)
-        var notes = form.notes + layout.notes
-        let table = unsafe UnsafeBufferPointer(rebasing: whole[..<layout.dataEnd])
-        var chunks = unsafe CSVChunk.cut(table, from: layout.dataStart, chunkBytes: chunkBytes, team: team)
-        var room = 0
-        for k in chunks.indices {
-            chunks[k].rows = room..<room + chunks[k].lines
-            room += chunks[k].lines
-        }
-        if room > Int(UInt32.max) {
-            throw InputError(at: name, found: "more than \(UInt32.max) rows", expected: "a smaller file")
-        }
+    private func read(_ file: UnsafeBufferPointer<UInt8>, decimal: DecimalMark?) throws(InputError) -> Result {
+        let known = TableOptions(
+            expected: "rows of fields separated by commas, semicolons or tabs", hasNames: options.header.hasNames,
+            separator: options.separator, decimal: decimal, missing: options.missing)
+        let table = unsafe try Table(file, name: name, options: known)
+        defer { withExtendedLifetime(table) {} }
+        var layout = try CSVLayout(table, name: name, options: options)
+        var notes = table.form.notes + layout.notes
+        var (chunks, room) = try table.chunks(ofBytes: chunkBytes, team: team)
         let width = layout.features.count
         var values = try PageBuffer<Double>(count: room * width, hugePages: true)
         var labels = try PageBuffer<Double>(count: room)
         var target = unsafe CSVTarget(slots: layout.slots, width: width, values: values.pointer, labels: labels.pointer)
 
-        unsafe try parse(table, &chunks, layout, target)
+        unsafe try parse(table.text, &chunks, layout, target)
         let unlabelled = chunks.flatMap(\.unlabelled)
         let rest = unsafe try handle(
-            unlabelled, in: table, rowCount: chunks.map(\.rows.count).reduce(0, +), &layout, &notes)
+            unlabelled, in: table.text, rowCount: chunks.map(\.rows.count).reduce(0, +), &layout, &notes)
         defer { withExtendedLifetime(rest) {} }
-        let text = unsafe rest?.text ?? table
+        let text = unsafe rest?.text ?? table.text
         let slots = layout.slots
         if !unlabelled.isEmpty {
             // The first pass has judged the types of the columns by fields that no longer count.
@@ -68,9 +56,9 @@ struct CSVReader {
         if slots.indices.contains(where: { unsafe textColumns[$0] && slots[$0] != CSVTarget.ignored }) {
             unsafe try categorise(text, &chunks, layout, target, textColumns)
             let marks = unsafe try decimalMarks(of: chunks, in: text, layout, textColumns, &notes)
-            if !form.isDecimalKnown && marks.contains(.comma) {
+            if !table.form.isDecimalKnown && marks.contains(.comma) {
                 // With decimal commas, 1.234 in another column means 1234, so the text is parsed again.
-                return unsafe try read(table, form.with(decimal: .comma, options))
+                return unsafe try read(file, decimal: .comma)
             }
             if marks.contains(where: { $0 != nil }) { unsafe try convert(text, &chunks, layout, target, marks) }
             for column in marks.indices where marks[column] != nil { textColumns[column] = false }
@@ -163,7 +151,7 @@ struct CSVReader {
         let (given, syntax) = (textColumns, layout.syntax)
         // The slots are only read, and each chunk writes to its own rows.
         nonisolated(unsafe) let target = unsafe target
-        unsafe try share(&chunks, text) { base, _, chunk throws(CSVFault) in
+        unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
             chunk.textColumns = given
             chunk.remainders = []
             let parser = unsafe CSVParser(
@@ -184,7 +172,7 @@ struct CSVReader {
         let syntax = layout.syntax
         // As in `parse`.
         nonisolated(unsafe) let target = unsafe target
-        unsafe try share(&chunks, text) { base, _, chunk throws(CSVFault) in
+        unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
             chunk.tables = textColumns.map { _ in CategoryTable() }
             chunk.tallies = textColumns.map { _ in FieldTally() }
             let parser = unsafe CSVParser(
@@ -203,30 +191,12 @@ struct CSVReader {
         let syntax = layout.syntax
         // As in `parse`.
         nonisolated(unsafe) let target = unsafe target
-        unsafe try share(&chunks, text) { base, _, chunk throws(CSVFault) in
+        unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
             let parser = unsafe CSVParser(
                 base: base, begin: base + chunk.text.lowerBound, end: base + chunk.text.upperBound, syntax: syntax)
             unsafe try parser.convert(
                 into: target, firstRow: chunk.rows.lowerBound, marks: marks, remainders: &chunk.remainders)
         }
-    }
-
-    /// Runs a pass over all chunks; throws the earliest fault, with its line number.
-    private func share(
-        _ chunks: inout [CSVChunk], _ text: UnsafeBufferPointer<UInt8>,
-        _ body: @Sendable (UnsafePointer<UInt8>, Int, inout CSVChunk) throws(CSVFault) -> Void
-    ) throws(InputError) {
-        let earliest = Locked<CSVFault?>(nil)
-        // The text is only read, and does not change before the team has finished.
-        nonisolated(unsafe) let base = text.baseAddress!
-        team.share(&chunks) { k, chunk in
-            do throws(CSVFault) {
-                unsafe try body(base, k, &chunk)
-            } catch {
-                earliest.withLock { if $0 == nil || error.position < $0!.position { $0 = error } }
-            }
-        }
-        if let fault = earliest.withLock({ $0 }) { throw unsafe InputError(fault, in: text, of: name) }
     }
 
     /// The decimal mark of each text column whose fields are all numbers in some notation, such as `1,036` or `$5`; nil for other columns.
@@ -384,14 +354,5 @@ struct CSVReader {
                 "column \"\(layout.names[column])\": \(count) row\(count == 1 ? " has" : "s have") texts that "
                     + "the training data do not have, such as \(TextLines.shown(example)); their indicators are all 0")
         }
-    }
-}
-
-extension InputError {
-    /// A fault in a text, with its line number.
-    init(_ fault: CSVFault, in text: UnsafeBufferPointer<UInt8>, of name: String) {
-        var line = 1
-        for k in 0..<fault.position where unsafe text[k] == UInt8(ascii: "\n") { line += 1 }
-        self.init(at: "\(name):\(line)", found: fault.found, expected: fault.expected)
     }
 }

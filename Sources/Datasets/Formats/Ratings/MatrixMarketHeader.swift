@@ -8,6 +8,8 @@ struct MatrixMarketHeader {
 
     /// The number of entries that the file must list.
     let entries: Int
+    /// The number of lines above the entries.
+    let lineCount: Int
     /// `general`, `symmetric` or `skew-symmetric`. The last two list only one half of the matrix.
     private let symmetry: String
     /// Where the entries begin in the text.
@@ -40,6 +42,7 @@ struct MatrixMarketHeader {
                 expected: "the numbers of rows, columns and entries")
         }
         entries = size[2]
+        lineCount = line
         symmetry = kind[3]
         dataStart = position
         self.name = name

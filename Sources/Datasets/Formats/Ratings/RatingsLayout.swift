@@ -1,205 +1,100 @@
-// Determines the separator and the columns of a file of ratings from its first lines. The reading thread uses it.
+// Determines which columns of a table have the users, the items and the ratings. The reading thread uses it.
 
 internal import Platform
 
-/// The form of a file of ratings.
+/// The columns of a file of ratings and how each is used.
 struct RatingsLayout {
     /// The use of a field.
     enum Role: UInt8 { case ignored, user, item, rating }
 
-    /// The byte between fields. `::` counts as two separators with an empty field between them.
-    let separator: UInt8
-    /// The decimal mark of the ratings.
-    let decimal: DecimalMark
+    /// The separator, and the decimal mark of the ratings.
+    let syntax: CSVSyntax
     /// The role of each field, up to the last one that is used.
     let roles: [Role]
-    /// Where the ratings begin in the text.
-    let dataStart: Int
     /// The columns of the user, the item and the rating: their names, or their numbers in a file without names.
     let columnNames: [String]
-
-    var hasRatings: Bool { roles.contains(.rating) }
+    /// Notes for the user on how the ratings are read.
+    private(set) var notes: [String] = []
 
     static let expected = "a user, an item and a rating in each line"
 
-    /// Whether `::` separates the fields, as in MovieLens.
-    static func hasDoubleColons(_ line: some Sequence<UInt8>) -> Bool {
-        var previous: UInt8 = 0
-        for byte in line {
-            if byte == UInt8(ascii: ":") && previous == byte { return true }
-            previous = byte
+    /// What is known about a table of ratings before it is read.
+    static func tableOptions(_ options: RatingsReader.Options) -> TableOptions {
+        TableOptions(
+            expected: expected, hasNames: options.header.hasNames, separator: options.separator,
+            decimal: options.decimal, needsSeveralValues: true, allowsExtraFields: true, pairsColons: true,
+            areNames: { areNames($0, wanted: options.columns) })
+    }
+
+    /// Whether the fields of a line are column names; nil if nothing in them shows it.
+    private static func areNames(_ fields: [String], wanted: [String]?) -> Bool? {
+        func isNumber(_ text: String) -> Bool { DecimalMark.allCases.contains { WrittenNumber.isOne(text, $0) } }
+        if hasAny(of: wanted, fields) { return true }
+        if let place = wanted?.last.flatMap({ Int($0) }), wanted?.count == 3, (1...fields.count).contains(place) {
+            return !isNumber(fields[place - 1])
         }
-        return false
+        if fields.contains(where: isNumber) { return nil }
+        if RatingColumns(fields).areKnown { return true }
+        // A pair to score has no number either.
+        return fields.count > 2 ? nil : false
     }
 
-    /// Whether the text has a colon that is not part of `::`, as in `Alien: Resurrection` or `12:30:00`.
-    static func hasSingleColon(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
-        guard let bytes = text.baseAddress, text.count > 2 else { return false }
-        // Without branches, so that the compiler vectorises the loop.
-        func colon(_ k: Int) -> UInt8 { unsafe bytes[k] == UInt8(ascii: ":") ? 1 : 0 }
-        var found: UInt8 = 0
-        for k in 0..<text.count - 2 { found |= ~colon(k) & colon(k &+ 1) & ~colon(k &+ 2) }
-        return found != 0
-    }
-
-    /// The separator of a file; a blank for runs of blanks and tabs.
-    static func separator(in text: UnsafeBufferPointer<UInt8>) -> UInt8 {
-        let sample = unsafe TextSample(text)
-        let line = sample.lines.first { !$0.isBare && !$0.isComment }
-        if let line, unsafe hasDoubleColons(text[line.range]) { return UInt8(ascii: ":") }
-        if let found = unsafe sample.separator(in: text)?.separator { return found.byte }
-        // If lines have different numbers of fields, names without quotes may contain the separator. Fall back to the
-        // first separator in `usual` that the line contains.
-        let usual = [UInt8(ascii: "\t"), UInt8(ascii: ";"), UInt8(ascii: ","), UInt8(ascii: " ")]
-        return usual.first { byte in line.map { unsafe text[$0.range].contains(byte) } ?? false } ?? UInt8(ascii: ",")
+    /// Whether the fields have one of the columns that the user has chosen by name.
+    private static func hasAny(of wanted: [String]?, _ fields: [String]) -> Bool {
+        wanted?.contains { Int($0) == nil && Table.column($0, among: fields) != nil } ?? false
     }
 
     /// Throws if there is no column for the ratings, unless `needsRatings` is false.
-    init(
-        _ text: UnsafeBufferPointer<UInt8>, separator: UInt8, name: String, options: RatingsReader.Options
-    ) throws(InputError) {
-        let start = unsafe try ByteOrderMark.length(in: text, name: name)
-        let isDouble = separator == UInt8(ascii: ":")
-        let lines = unsafe FirstLines(text, from: start, separator: separator, step: isDouble ? 2 : 1)
-        guard let first = lines.rows.first else {
-            throw InputError(at: name, found: "no lines", expected: Self.expected)
+    init(_ table: Table, name: String, options: RatingsReader.Options) throws(InputError) {
+        // Prose such as `# MovieLens user ratings` names no columns.
+        let names = table.head.names.flatMap { names in
+            let isProse = table.head.areNamesInComment && !RatingColumns.areNamed(by: names)
+            return isProse && !Self.hasAny(of: options.columns, names) ? nil : names
         }
-        if let fault = lines.fault { throw unsafe InputError(fault, in: text, of: name) }
-        var fields = first.fields
-        // R writes no name for the column of row numbers. Other programs leave out the last name.
-        let others = lines.rows.dropFirst()
-        let lacksName = others.first?.fields.count == fields.count + 1 && fields.allSatisfy { Double($0) == nil }
-        // Row numbers have gaps after filtering, but never repeat. R quotes them, unlike other numbers.
-        let hasRowNumbers =
-            others.enumerated().allSatisfy { $1.fields.first == "\($0 + 1)" }
-            || Set(others.map(\.fields.first)).count == others.count
-                && others.allSatisfy { unsafe text[$0.start] == UInt8(ascii: "\"") && Int($0.fields[0]) != nil }
-        let hasEmptyEnd = others.allSatisfy { $0.fields.last?.isEmpty ?? true }
-        if lacksName { fields.insert("", at: hasRowNumbers && !hasEmptyEnd ? 0 : fields.count) }
-
-        let named = RatingColumns(fields)
-        let hasNames =
-            switch options.header {
-            case .present: true
-            case .absent: false
-            case .automatic:
-                lacksName
-                    || options.columns.map { names in names.contains { fields.contains($0) && Int($0) == nil } }
-                        ?? false
-                    || named.isLikely(fields, rating: options.columns == nil ? nil : options.columns?.last)
-            }
-        let columns: [Int]
-        if let wanted = options.columns {
-            columns = try wanted.map { wanted throws(InputError) in
-                // Tries the numbers of columns before their names: in a file without a header, a field may be the same
-                // number.
-                if let number = Int(wanted), fields.indices.contains(number - 1) { return number - 1 }
-                if let place = fields.firstIndex(of: wanted) { return place }
-                throw InputError(
-                    at: .columns, found: "\"\(wanted)\"",
-                    expected: "one of the \(fields.count) columns of \(name): \(fields.joined(separator: ", "))")
-            }
-        } else if hasNames, fields.count > 1 {
-            columns = try named.columns(fields, needsRatings: options.needsRatings, name: name)
-        } else {
-            columns = Array(fields.indices.prefix(3))
-        }
+        let fields = names ?? table.head.firstFields
+        let columns = try Self.columns(fields, areNames: names != nil, name: name, options: options)
         guard columns.count == 3 || columns.count == 2 && !options.needsRatings else {
             throw InputError(
                 at: "\(name):1", found: "\(fields.count) field\(fields.count == 1 ? "" : "s")", expected: Self.expected)
         }
-
-        let step = isDouble ? 2 : 1
-        var roles = [Role](repeating: .ignored, count: step * columns.max()! + 1)
-        for (column, role) in zip(columns, [Role.user, .item, .rating]) { roles[step * column] = role }
-        guard roles.count(where: { $0 != .ignored }) == columns.count else {
+        guard Set(columns).count == columns.count else {
             throw InputError(at: .columns, found: "one column twice", expected: "distinct columns")
         }
-        self.separator = separator
+        let step = table.form.fieldsPerColumn
+        var roles = [Role](repeating: .ignored, count: step * columns.max()! + 1)
+        for (column, role) in zip(columns, [Role.user, .item, .rating]) { roles[step * column] = role }
         self.roles = roles
-        columnNames = columns.map { hasNames && !fields[$0].isEmpty ? fields[$0] : "\($0 + 1)" }
-        dataStart = hasNames ? first.end : first.start
-        let ratings =
-            columns.count == 3
-            ? lines.rows.compactMap { $0.fields.count > columns[2] ? $0.fields[columns[2]] : nil } : []
-        decimal = ratings.contains { $0.contains(",") } ? .comma : .point
-    }
-}
+        columnNames = columns.map { names != nil && !fields[$0].isEmpty ? fields[$0] : "\($0 + 1)" }
 
-/// The first lines of a file of ratings that are neither blank nor comments.
-private struct FirstLines {
-    struct Row {
-        let start: Int
-        let end: Int
-        let fields: [String]
-    }
-
-    private(set) var rows: [Row] = []
-    private(set) var fault: CSVFault?
-
-    private static let mostRows = 100
-
-    init(_ text: UnsafeBufferPointer<UInt8>, from start: Int, separator: UInt8, step: Int) {
-        let base = text.baseAddress!
-        var cursor = unsafe CSVCursor(base: base, end: base + text.count, separator: separator, p: base + start)
-        // A Matrix Market file has its size on a line that looks like a row.
-        var skipsSize = false
-        var comment: Row?
-        while unsafe rows.count < Self.mostRows && cursor.startRecord() {
-            let begin = unsafe cursor.p - base
-            let first = unsafe String(decoding: text[begin...].prefix(4), as: UTF8.self).lowercased()
-            if rows.isEmpty && (first.hasPrefix("%") || first.hasPrefix("#") || first == "sep=") {
-                if unsafe String(decoding: text[begin...].prefix(14), as: UTF8.self) == "%%MatrixMarket" {
-                    skipsSize = true
-                }
-                let end = unsafe endOfLine(in: text, from: begin)
-                let words = unsafe String(decoding: text[begin + 1..<end], as: UTF8.self).split {
-                    $0.isWhitespace || ",;|:".contains($0)
-                }
-                comment = Row(start: begin, end: end, fields: words.map(String.init))
-                unsafe cursor.p = unsafe base + end
-                continue
-            }
-            var fields: [String] = []
-            do throws(CSVFault) {
-                repeat { unsafe fields.append(try cursor.field().string) } while unsafe !cursor.endRecord()
-            } catch {
-                // The reader reports errors in later lines.
-                if rows.isEmpty { fault = error }
-                return
-            }
-            if skipsSize {
-                (skipsSize, comment) = (false, nil)
-                continue
-            }
-            if step > 1 { fields = stride(from: 0, to: fields.count, by: step).map { fields[$0] } }
-            rows.append(Row(start: begin, end: unsafe cursor.p - base, fields: fields))
-        }
-        skipTitles()
-        // A line of units below the header leaves the columns of names empty.
-        if rows.count > 2, rows[1].fields.count(where: { $0.isEmpty || $0 == "-" }) > 1,
-            rows.prefix(2).allSatisfy({ !$0.fields.joined().contains(where: \.isNumber) })
-        {
-            rows[0...1] = [Row(start: rows[0].start, end: rows[1].end, fields: rows[0].fields)]
-        }
-        // NumPy writes the header as a comment.
-        if let comment, let first = rows.first, comment.fields.count == first.fields.count,
-            RatingColumns.areNamed(by: comment.fields),
-            !RatingColumns(first.fields).isLikely(first.fields, rating: nil)
-        {
-            rows.insert(Row(start: first.start, end: first.start, fields: comment.fields), at: 0)
+        // Only the ratings show the decimal mark, because names may look like numbers.
+        let shown = columns.count == 3 ? table.decimal(ofColumn: columns[2]) : (mark: .point, isDoubtful: false)
+        let decimal = options.decimal ?? shown.mark ?? .comma
+        syntax = CSVSyntax(separator: table.form.syntax.separator, decimal: decimal, missing: [])
+        if options.decimal == nil && shown.isDoubtful {
+            notes.append(
+                "commas in ratings are read as \(decimal == .comma ? "decimal marks" : "thousands separators"); "
+                    + "\(Setting.decimal) \(decimal.other.rawValue) changes that")
         }
     }
 
-    /// Leaves out titles above the column names. A title is a line with a single text, or a line that has empty fields
-    /// while the line below it has none.
-    private mutating func skipTitles() {
-        func hasNumber(_ row: Row) -> Bool { row.fields.contains { Double($0) != nil } }
-        while rows.count > 2, let usual = rows.last?.fields.count, usual > 1, !hasNumber(rows[0]) {
-            let isSingle = rows[0].fields.count(where: { !$0.isEmpty }) == 1
-            let hasGaps = rows[0].fields.contains("") && !rows[1].fields.contains("") && !hasNumber(rows[1])
-            guard isSingle || hasGaps else { return }
-            rows.removeFirst()
+    /// The indices of the user, the item and, if there is one, the rating.
+    private static func columns(
+        _ fields: [String], areNames: Bool, name: String, options: RatingsReader.Options
+    ) throws(InputError) -> [Int] {
+        if let wanted = options.columns {
+            return try wanted.map { wanted throws(InputError) in
+                // Tries the numbers of columns before their names: in a file without a header, a field may be the same
+                // number.
+                if let number = Int(wanted), (1...fields.count).contains(number) { return number - 1 }
+                if let place = Table.column(wanted, among: fields) { return place }
+                throw InputError(
+                    at: .columns, found: "\"\(wanted)\"",
+                    expected: "one of the \(fields.count) columns of \(name): \(fields.joined(separator: ", "))")
+            }
         }
+        guard areNames, fields.count > 1 else { return Array(fields.indices.prefix(3)) }
+        // pandas numbers unnamed columns from 0, after an empty field for the index.
+        if fields.starts(with: ["", "0", "1"]) { return Array(fields.indices.dropFirst().prefix(3)) }
+        return try RatingColumns(fields).columns(fields, needsRatings: options.needsRatings, name: name)
     }
 }

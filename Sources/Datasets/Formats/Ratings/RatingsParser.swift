@@ -19,8 +19,8 @@ import Platform
         unrated: inout [Range<Int>]
     ) throws(CSVFault) -> Int {
         let roles = unsafe layout.roles
-        let separators = unsafe Word.all(layout.separator)
-        let (separator, powers, point) = unsafe (layout.separator, Decimal.powers, layout.decimal.byte)
+        let separators = unsafe Word.all(layout.syntax.separator)
+        let (separator, powers, point) = unsafe (layout.syntax.separator, Decimal.powers, layout.syntax.barePoint)
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
         var row = 0
         var (lastKey, lastUser): (UInt64, UInt32) = (0, 0)
@@ -173,7 +173,7 @@ import Platform
             case .item: rating.item = unsafe try number(field, at: place, "item", &items)
             case .rating where unsafe field.isMissing: isUnrated = true
             case .rating:
-                guard let value = unsafe WrittenNumber(field.text, decimal: layout.decimal)?.value,
+                guard let value = unsafe WrittenNumber(field.text, decimal: layout.syntax.decimal ?? .point)?.value,
                     Float(value).isFinite
                 else {
                     throw unsafe fault(
@@ -204,8 +204,11 @@ import Platform
 
     /// Checks that a name is valid text on a single line, as the file of a model requires.
     private func checkText(_ field: CSVField, at place: UnsafePointer<UInt8>) throws(CSVFault) {
-        if let found = unsafe field.fault ?? (field.text.contains(10) ? "a name with a line break" : nil) {
-            throw unsafe fault(place, "\(quoted(Array(field.text))), \(found)", "text in UTF-8 on one line")
+        if let found = unsafe field.fault {
+            throw unsafe fault(place, "\(quoted(Array(field.text))), \(found)", CSVField.encoding)
+        }
+        if unsafe field.text.contains(10) {
+            throw unsafe fault(place, "\(quoted(Array(field.text))), a name with a line break", "a name on one line")
         }
     }
 

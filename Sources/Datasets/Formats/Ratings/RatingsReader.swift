@@ -13,6 +13,10 @@ public struct RatingsReader: Sendable {
         /// their usual names. In a file without names, they are the first three.
         public var columns: [String]?
         public var header = DenseReader.Header.automatic
+        /// The separator of the fields: an ASCII character; a blank for runs of blanks and tabs. Default: detected.
+        public var separator: UInt8?
+        /// The decimal mark of the ratings. Default: detected.
+        public var decimal: DecimalMark?
         /// Whether the file must have a column of ratings. If so, lines with a missing rating are left out. If not, every line
         /// becomes a row, so a missing rating in such a column is refused.
         public var needsRatings = true
@@ -58,66 +62,46 @@ public struct RatingsReader: Sendable {
     /// throws if a Matrix Market file does not match its header.
     public func read(_ input: DataInput) throws(InputError) -> Loaded {
         let start = monotonicNanoseconds()
-        let (result, textBytes) = try input.unchanged { () throws(InputError) in
-            let text = try WholeText(input)
-            return (unsafe try read(file: text.text, name: input.name), unsafe text.text.count)
+        let (found, textBytes) = try input.unchanged { () throws(InputError) in
+            let whole = try WholeText(input)
+            defer { withExtendedLifetime(whole) {} }
+            let found = unsafe try Table.decoding(whole.text) { text throws(InputError) in
+                unsafe try read(file: text, name: input.name)
+            }
+            return (found, unsafe whole.text.count)
         }
         return Loaded(
-            dataset: result.dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9,
-            notes: result.notes)
+            dataset: found.result.dataset, textBytes: textBytes, seconds: Double(monotonicNanoseconds() - start) / 1e9,
+            notes: found.result.notes + found.notes)
     }
 
     private func read(file text: UnsafeBufferPointer<UInt8>, name: String) throws(InputError) -> Result {
+        var known = RatingsLayout.tableOptions(options)
         guard let header = unsafe try MatrixMarketHeader(text, name: name, needsValues: options.needsRatings) else {
-            return unsafe try read(text, name: name)
+            return unsafe try read(Table(text, name: name, options: known), name: name)
         }
         let half = unsafe try header.otherHalf(of: text)
         let whole = half.count == 0 ? nil : unsafe try EditedText(text, appending: half.text)
         defer { withExtendedLifetime(whole) {} }
-        // Rows of the file and added ones may differ in their blanks.
-        let tabbed = unsafe try BlankRuns(whole?.text ?? text)
-        var result = unsafe try read(tabbed.text, separator: 9, name: name)
+        (known.linesAbove, known.hasNames, known.separator) = (header.lineCount, false, UInt8(ascii: " "))
+        var result = unsafe try read(Table(whole?.text ?? text, name: name, options: known), name: name)
         try header.check(entries: result.dataset.rowCount + result.leftOut - half.count)
         if half.count > 0 { result.notes.append("the file lists one half of its matrix; the other half is added") }
         return result
     }
 
-    private func read(_ text: UnsafeBufferPointer<UInt8>, name: String) throws(InputError) -> Result {
-        guard !text.isEmpty else { throw InputError(at: name, found: "no text", expected: RatingsLayout.expected) }
-        let separator = unsafe RatingsLayout.separator(in: text)
-        if separator == UInt8(ascii: " ") {
-            let tabbed = unsafe try BlankRuns(text)
-            return unsafe try read(tabbed.text, separator: 9, name: name)
-        }
-        if separator == UInt8(ascii: ":"), unsafe RatingsLayout.hasSingleColon(text) {
-            // The parser splits at every colon, so a single one would shift the fields after it.
-            let tabbed = unsafe try BlankRuns(doubleColonsIn: text)
-            return unsafe try read(tabbed.text, separator: 9, name: name)
-        }
-        return unsafe try read(text, separator: separator, name: name)
-    }
-
-    private func read(
-        _ text: UnsafeBufferPointer<UInt8>, separator: UInt8, name: String
-    ) throws(InputError) -> Result {
-        let layout = unsafe try RatingsLayout(text, separator: separator, name: name, options: options)
-        let chunkBytes =
-            chunkBytes ?? max(1 << 16, (text.count - layout.dataStart) / (team.count == 1 ? 1 : 4 * team.count) + 1)
-        var chunks = unsafe CSVChunk.cut(text, from: layout.dataStart, chunkBytes: chunkBytes, team: team)
-            .map { Chunk(text: $0) }
-        var room = 0
-        for k in chunks.indices {
-            chunks[k].text.rows = room..<room + chunks[k].text.lines
-            room += chunks[k].text.lines
-        }
+    private func read(_ table: Table, name: String) throws(InputError) -> Result {
+        defer { withExtendedLifetime(table) {} }
+        let text = unsafe table.text
+        let layout = try RatingsLayout(table, name: name, options: options)
+        let chunkBytes = chunkBytes ?? max(1 << 16, text.count / (team.count == 1 ? 1 : 4 * team.count) + 1)
+        let (parts, room) = try table.chunks(ofBytes: chunkBytes, team: team)
+        var chunks = parts.map { Chunk(text: $0) }
         if room == 0 { throw InputError(at: name, found: "no ratings", expected: RatingsLayout.expected) }
-        if room > Int(UInt32.max) {
-            throw InputError(at: name, found: "more than \(UInt32.max) lines", expected: "a smaller file")
-        }
         var ratings = try PageBuffer<Rating>(count: room, hugePages: true)
         unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
         let unrated = chunks.flatMap(\.text.unlabelled)
-        var notes: [String] = []
+        var notes = table.notes + layout.notes
         if let first = unrated.first {
             guard options.needsRatings else {
                 let fault = CSVFault(
@@ -146,25 +130,17 @@ public struct RatingsReader: Sendable {
         _ text: UnsafeBufferPointer<UInt8>, _ chunks: inout [Chunk], _ layout: RatingsLayout,
         into ratings: UnsafeMutablePointer<Rating>, _ name: String
     ) throws(InputError) {
-        let earliest = Locked<CSVFault?>(nil)
-        // The text is only read, and each chunk writes to its own rows.
-        nonisolated(unsafe) let base = text.baseAddress!
+        // Each chunk writes to its own rows.
         nonisolated(unsafe) let ratings = unsafe ratings
-        team.share(&chunks) { _, chunk in
+        unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
             let parser = unsafe RatingsParser(
                 base: base, begin: base + chunk.text.text.lowerBound, end: base + chunk.text.text.upperBound,
                 layout: layout)
             let first = chunk.text.rows.lowerBound
-            do throws(CSVFault) {
-                let count = unsafe try parser.parse(
-                    into: ratings + first, users: &chunk.users, items: &chunk.items, unrated: &chunk.text.unlabelled)
-                chunk.text.rows = first..<first + count
-            } catch {
-                earliest.withLock { if $0 == nil || error.position < $0!.position { $0 = error } }
-            }
+            let count = unsafe try parser.parse(
+                into: ratings + first, users: &chunk.users, items: &chunk.items, unrated: &chunk.text.unlabelled)
+            chunk.text.rows = first..<first + count
         }
-        guard let fault = earliest.withLock({ $0 }) else { return }
-        throw unsafe InputError(fault, in: text, of: name)
     }
 
     /// Renumbers users and items so that all chunks agree.

@@ -1,0 +1,135 @@
+// Finds the rows of a table in a text, for all formats that are tables. The reading thread uses it.
+
+internal import Platform
+
+/// A text whose separator, column names and rows have been found.
+@safe final class Table {
+    /// The text up to the end of the rows, with one separator between fields. It has the line numbers of the file, and
+    /// is valid as long as `self` and the file's text exist.
+    let text: UnsafeBufferPointer<UInt8>
+    let form: TableForm
+    let head: TableHead
+    /// Notes for the user on lines that were left out.
+    let notes: [String]
+    private let name: String
+    /// Owns `text` if the separators had to be replaced.
+    private let copy: BlankRuns?
+
+    /// Throws if the text has no rows, or if its first lines are not valid.
+    init(_ file: UnsafeBufferPointer<UInt8>, name: String, options: TableOptions) throws(InputError) {
+        guard !file.isEmpty else { throw InputError(at: name, found: "no text", expected: options.expected) }
+        var form = unsafe try TableForm(file, name: name, options: options)
+        var copy: BlankRuns?
+        if form.hasBlankRuns {
+            copy = unsafe try BlankRuns(file)
+        } else if form.hasDoubleColons, unsafe Self.hasSingleColon(file) {
+            // Parsers split at every colon, so a single one would shift the fields after it.
+            copy = unsafe try BlankRuns(doubleColonsIn: file)
+        }
+        let whole = unsafe copy?.text ?? file
+        if copy != nil {
+            var tabs = options
+            tabs.separator = UInt8(ascii: "\t")
+            form = unsafe try TableForm(whole, name: name, options: tabs)
+        }
+        guard form.sample.lines.contains(where: { !$0.isBare }) else {
+            throw InputError(at: name, found: "no rows", expected: options.expected)
+        }
+        let head: TableHead
+        do throws(CSVFault) {
+            head = unsafe try TableHead(whole, form, options: options)
+        } catch {
+            throw unsafe InputError(error, in: whole, of: name)
+        }
+        let (end, endNote) = head.end()
+        unsafe text = unsafe UnsafeBufferPointer(rebasing: whole[..<end])
+        notes = head.notes + [endNote].compactMap(\.self)
+        self.form = form
+        self.head = head
+        self.name = name
+        self.copy = copy
+    }
+
+    /// Returns what `read` makes of a file's text. If the text is not UTF-8, calls `read` again with the text converted
+    /// from Windows-1252, in which older Windows programs save it, and returns a note on that.
+    static func decoding<Result>(
+        _ file: UnsafeBufferPointer<UInt8>, _ read: (UnsafeBufferPointer<UInt8>) throws(InputError) -> Result
+    ) throws(InputError) -> (result: Result, notes: [String]) {
+        do throws(InputError) {
+            return (unsafe try read(file), [])
+        } catch {
+            guard unsafe error.expected == CSVField.encoding, let converted = unsafe try WesternText(file) else {
+                throw error
+            }
+            return (unsafe try read(converted.text), [WesternText.note])
+        }
+    }
+
+    /// Cuts the rows into chunks of about `bytes`. Each chunk gets room for a row in each of its lines.
+    func chunks(ofBytes bytes: Int, team: WorkerTeam) throws(InputError) -> (chunks: [CSVChunk], room: Int) {
+        var chunks = unsafe CSVChunk.cut(text, from: min(head.dataStart, text.count), chunkBytes: bytes, team: team)
+        var room = 0
+        for k in chunks.indices {
+            chunks[k].rows = room..<room + chunks[k].lines
+            room += chunks[k].lines
+        }
+        if room > Int(UInt32.max) {
+            throw InputError(at: name, found: "more than \(UInt32.max) rows", expected: "a smaller file")
+        }
+        return (chunks, room)
+    }
+
+    /// The decimal mark that the first numbers of one column show; see `TableForm.decimal`.
+    func decimal(ofColumn column: Int) -> (mark: DecimalMark?, isDoubtful: Bool) {
+        let found = unsafe TableForm.decimal(
+            in: text, form.sample, form.syntax.separator, onlyField: column * form.fieldsPerColumn)
+        return (found.mark, found.isDoubtful)
+    }
+
+    /// The index of the column `wanted`. Spreadsheets and people change the case of names, so it counts only if several
+    /// names match.
+    static func column(_ wanted: String, among names: [String]) -> Int? {
+        if let k = names.firstIndex(of: wanted) { return k }
+        let alike = names.indices.filter { names[$0].lowercased() == wanted.lowercased() }
+        return alike.count == 1 ? alike[0] : nil
+    }
+
+    /// Whether the text has a colon that is not part of `::`, as in `Alien: Resurrection` or `12:30:00`.
+    private static func hasSingleColon(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
+        guard let bytes = text.baseAddress, text.count > 2 else { return false }
+        // Without branches, so that the compiler vectorises the loop.
+        func colon(_ k: Int) -> UInt8 { unsafe bytes[k] == UInt8(ascii: ":") ? 1 : 0 }
+        var found: UInt8 = 0
+        for k in 0..<text.count - 2 { found |= ~colon(k) & colon(k &+ 1) & ~colon(k &+ 2) }
+        return found != 0
+    }
+}
+
+extension WorkerTeam {
+    /// Runs a pass over all chunks of a text; throws the earliest fault, with its line number.
+    func parse<Chunk>(
+        _ chunks: inout [Chunk], of text: UnsafeBufferPointer<UInt8>, name: String,
+        _ body: @Sendable (_ base: UnsafePointer<UInt8>, inout Chunk) throws(CSVFault) -> Void
+    ) throws(InputError) {
+        let earliest = Locked<CSVFault?>(nil)
+        // The text is only read, and does not change before the team has finished.
+        nonisolated(unsafe) let base = text.baseAddress!
+        share(&chunks) { _, chunk in
+            do throws(CSVFault) {
+                unsafe try body(base, &chunk)
+            } catch {
+                earliest.withLock { if $0 == nil || error.position < $0!.position { $0 = error } }
+            }
+        }
+        if let fault = earliest.withLock({ $0 }) { throw unsafe InputError(fault, in: text, of: name) }
+    }
+}
+
+extension InputError {
+    /// A fault in a text, with its line number.
+    init(_ fault: CSVFault, in text: UnsafeBufferPointer<UInt8>, of name: String) {
+        var line = 1
+        for k in 0..<fault.position where unsafe text[k] == UInt8(ascii: "\n") { line += 1 }
+        self.init(at: "\(name):\(line)", found: fault.found, expected: fault.expected)
+    }
+}
