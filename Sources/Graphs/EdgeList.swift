@@ -40,6 +40,11 @@ struct EdgeList {
         let table = TextLines(text.lines.map(Self.withoutAttributes).joined(separator: "\n"), name: text.name)
         let columns = TableColumns(of: table, named: Self.columns, acceptsOtherNames: true)
         var rows = Array(table.rows)
+        if columns == nil, GraphFileFormat.isAdjacencyList(rows) {
+            throw InputError(
+                at: text.name, found: "an adjacency list, with a node and its neighbours in each line",
+                expected: "\(Self.form), as NetworkX's write_edgelist writes it")
+        }
         if GraphFileFormat.isMatrix(rows, hasHeader: columns != nil) {
             throw InputError(
                 at: text.name, found: "a matrix of \(rows.count) lines",
@@ -116,6 +121,10 @@ struct EdgeList {
         guard words.count == 2 || words.count == 3 && !isOneWay, let from = Self.number(words[0]),
             let to = Self.number(words[1])
         else {
+            if Self.hasNamedNodes(words) {
+                throw refusal(
+                    row.line, "nodes that are numbers, as NetworkX's convert_node_labels_to_integers makes them")
+            }
             throw refusal(row.line, "two ranks and an optional weight, such as 0,1 or 0>1")
         }
         guard from != to else { throw refusal(row.line, "two different ranks") }
@@ -127,6 +136,13 @@ struct EdgeList {
             throw refusal(row.line, "weights in all lines or in none")
         }
         return Edge(line: row.line, from: from, to: to, isOneWay: isOneWay, weight: weight)
+    }
+
+    /// Whether the fields of an edge begin with two names, or with a pair such as `(0, 1)` from a grid.
+    private static func hasNamedNodes(_ fields: [String]) -> Bool {
+        let nodes = fields.prefix(2)
+        let isName = { (field: String) in Double(field) == nil && field.contains { $0.isLetter || "().".contains($0) } }
+        return nodes.count == 2 && nodes.allSatisfy(isName)
     }
 
     /// The numbers of nodes and edges, if the first row has them; nil if it is an edge. Throws if it may be either.

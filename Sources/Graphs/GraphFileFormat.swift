@@ -26,6 +26,21 @@ enum GraphFileFormat {
         return lines.contains { $0.hasPrefix("p edge ") || $0.hasPrefix("p sp ") } ? "DIMACS" : nil
     }
 
+    /// Whether each row has a node and its neighbours, as NetworkX's `write_adjlist` writes them. If all rows have two
+    /// fields, they are edges as well.
+    static func isAdjacencyList(_ rows: [TextLines.Row]) -> Bool {
+        // The first two rows may have the numbers of nodes and edges.
+        guard
+            rows.contains(where: { $0.fields.count > 2 }) || rows.dropFirst(2).contains(where: { $0.fields.count == 1 })
+        else { return false }
+        let names = rows.map { ($0.fields.first ?? "").filter { $0 != ":" } }
+        let nodes = Set(names)
+        return nodes.count == rows.count
+            && zip(names, rows).allSatisfy { name, row in
+                row.fields.dropFirst().allSatisfy { $0 != name && nodes.contains($0) }
+            }
+    }
+
     /// Whether the rows are a square matrix, possibly with a row and a column of names.
     static func isMatrix(_ rows: [TextLines.Row], hasHeader: Bool) -> Bool {
         guard rows.count > 2, let width = rows.last?.fields.count, width == rows.count || width == rows.count + 1

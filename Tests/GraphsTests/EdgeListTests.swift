@@ -78,6 +78,12 @@ import Testing
         ("0,1,0.5\n1,0,0.25\n", "the same weight"), ("0,1\n1>0\n", "each edge once"),
         ("3\n0 1\n1 3\n", "one of 3 nodes"), ("4 4\n0 1\n1 2\n2 3\n", "found 3 edges, expected 4"),
         ("0 1 {'weight': 0.2", "end with }"), ("0,1\n1,64\n", "at most 64 workers"),
+        ("#ring.py\n# GMT Mon May  1 10:00:00 2023\n# \n0 1 3\n1 2\n2 3\n3\n", "an adjacency list"),
+        ("0 1\n1 2\n2\n", "an adjacency list"), ("0: 1 2\n1: 0 2\n2: 0 1\n", "an adjacency list"),
+        ("a b c\nb c\nc\n", "an adjacency list"), ("alice bob {}\nbob carol {}\n", "nodes that are numbers"),
+        ("source,target\ngpu0,gpu1\ngpu1,gpu2\n", "nodes that are numbers"),
+        ("(0, 0) (0, 1) {}\n(0, 1) (1, 1) {}\n", "nodes that are numbers"),
+        ("10.0.0.1 10.0.0.2\n", "nodes that are numbers"),
     ]) func `other formats and contradictions are refused by name`(text: String, words: String) {
         let error = #expect(throws: InputError.self) { try read(text) }
         #expect(error?.description.contains(words) == true, "\(String(describing: error))")
