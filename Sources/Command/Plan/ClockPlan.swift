@@ -161,7 +161,7 @@ extension NetworkCost {
         return "\(baseName(links.name)) (\(parts.compactMap(\.self).joined(separator: "; ")))"
     }
 
-    /// Notes on a network file that does not name the ranks of a run: its servers, or ranks that the run lacks.
+    /// Notes on a network file that does not name the ranks of a run: its servers, ranks that count from 1, or ranks that the run lacks.
     func notes(workers: Int, servers: Int) -> [String] {
         guard let links = placingServers(after: workers).links else { return [] }
         let name = baseName(links.name)
@@ -172,7 +172,9 @@ extension NetworkCost {
                     + "\(Quantity.bitRate(8e6 / link.secondsPerMegabyte)), latency \(Quantity.seconds(link.latencySeconds))"
             )
         }
-        if let last = links.namedRanks.max(), last >= workers + servers {
+        if links.namedRanks == Set(1..<workers + 1) {
+            notes.append("\(name) names ranks 1 to \(workers), but the workers are ranks 0 to \(workers - 1)")
+        } else if let last = links.namedRanks.max(), last >= workers + servers {
             notes.append(
                 "\(name) names ranks up to \(last), but the run has \(Quantity.plural(workers, "worker"))"
                     + (servers == 0 ? "" : "; servers take the ranks from \(workers) on"))

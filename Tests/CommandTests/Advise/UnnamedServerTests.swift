@@ -19,5 +19,6 @@ import Testing
         #expect(found.errors.contains("the commonest link of the workers: 100 Mbps, latency 1 ms"))
         #expect(expected.errors.contains("net names ranks up to 15, but the run has 2 workers"))
         #expect(!found.errors.contains("names ranks") && !expected.errors.contains("commonest"))
+        #expect(try outcome(group: "1-2").errors.contains("net names ranks 1 to 2, but the workers are ranks 0 to 1"))
     }
 }
