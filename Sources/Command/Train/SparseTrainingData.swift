@@ -11,6 +11,11 @@ import Training
 /// The losses for sparse rows, with their names on the command line.
 enum SparseLoss: String, CaseIterable {
     case logistic, hinge, squared, softmax
+
+    /// The default loss for the labels of `rows`.
+    init(for rows: SparseDataset) {
+        self = rows.hasManyClasses ? .softmax : rows.labelSummary().isOneMeasurement ? .squared : .logistic
+    }
 }
 
 /// Sparse rows, and a linear model or a softmax to train on them.
@@ -59,8 +64,7 @@ struct SparseTrainingData: TrainingRows {
             labelled = union.labelled ?? train
         }
         let loss =
-            plan.sparseLoss ?? start?.sparseLoss
-            ?? (plan.positive == nil && labelled.hasManyClasses ? .softmax : .logistic)
+            plan.sparseLoss ?? start?.sparseLoss ?? (plan.positive == nil ? SparseLoss(for: labelled) : .logistic)
         self.loss = loss
         switch loss {
         case .logistic, .hinge:

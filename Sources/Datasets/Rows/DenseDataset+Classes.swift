@@ -48,11 +48,8 @@ extension DenseDataset {
     /// or 1. False if there are no labels.
     public var hasClassLabels: Bool {
         if classNames != nil { return true }
-        let summary = labelSummary()
-        if case .distinct(let counts) = summary, counts.count == 1 {
-            return [-1, 0, 1].contains(counts[0].label.value)
-        }
-        return summary?.areClasses(few: 2, first: 0...1, rowCount: rowCount) ?? false
+        guard let summary = labelSummary(), !summary.isOneMeasurement else { return false }
+        return summary.areClasses(few: 2, first: 0...1, rowCount: rowCount)
     }
 
     /// The same rows, after a check that their labels are numbers.

@@ -67,6 +67,12 @@ extension LabelSummary {
 }
 
 extension LabelSummary {
+    /// Whether all rows have the same label, and it is not -1, 0 or 1, which look like a class.
+    package var isOneMeasurement: Bool {
+        guard case .distinct(let counts) = self, counts.count == 1 else { return false }
+        return ![-1, 0, 1].contains(counts[0].label.value)
+    }
+
     /// Whether the labels are classes rather than counts, years or measurements.
     ///
     /// Up to `few` distinct labels are always classes. More labels are classes if they are at most 100 integers, the

@@ -130,6 +130,14 @@ struct DataReadingTests {
 
     // MARK: One class
 
+    @Test func `a constant LIBSVM label that is no class is fitted with the squared loss`() throws {
+        try workspace.write("rows", String(repeating: "2.5 1:1\n2.5 2:1\n", count: 4))
+        let line = "train rows --workers 1 --model-out"
+        #expect(try workspace.relaxed("\(line) found").code == 0)
+        #expect(try workspace.relaxed("\(line) named --objective squared").code == 0)
+        #expect(try workspace.text("found") == workspace.text("named"))
+    }
+
     @Test(arguments: ["libsvm", "csv", "held out"]) func `rows of one class are refused in every format`(kind: String)
         throws
     {
