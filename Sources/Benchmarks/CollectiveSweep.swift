@@ -49,13 +49,15 @@ package struct CollectiveSweep: Sendable {
 
         init() {}
 
-        init(from letter: inout Letter) {
-            (starts, ends, copySeconds, wrong) = (letter.takeAll(), letter.takeAll(), letter.takeAll(), letter.take())
+        init(from message: inout ControlMessage) {
+            (starts, ends, copySeconds, wrong) = (
+                message.takeAll(), message.takeAll(), message.takeAll(), message.take()
+            )
         }
 
-        func add(to letter: inout Letter) {
-            for values in [starts, ends, copySeconds] { letter.add(all: values) }
-            letter.add(wrong)
+        func add(to message: inout ControlMessage) {
+            for values in [starts, ends, copySeconds] { message.add(all: values) }
+            message.add(wrong)
         }
     }
 
@@ -123,11 +125,11 @@ package struct CollectiveSweep: Sendable {
             return times
         }
         if let group = processes?.group {
-            var letter = Letter(times.count)
-            for time in times.joined() { time.add(to: &letter) }
-            times = try group.gather(letter).flatMap { letter in
-                var letter = letter
-                return (0..<letter.take(Int.self)).map { _ in sizes.map { _ in Times(from: &letter) } }
+            var message = ControlMessage(times.count)
+            for time in times.joined() { time.add(to: &message) }
+            times = try group.gather(message).flatMap { message in
+                var message = message
+                return (0..<message.take(Int.self)).map { _ in sizes.map { _ in Times(from: &message) } }
             }
             if !group.isLeader { return ([], nil) }
         }

@@ -314,7 +314,7 @@ internal import SwitchModel
         try call { () throws(FabricError) in try transport.beginTogether() }
     }
 
-    /// Pauses the run until the coordinator lets it continue; see `FabricRun.advance`. No clock moves meanwhile, and messages stay in flight.
+    /// Pauses the run until the coordinator lets it continue; see `PausableRun.advance`. No clock moves meanwhile, and messages stay in flight.
     ///
     /// On the virtual clock one rank calls this, and all ranks pause where they are at this instant. On the native and the wall clock all ranks that
     /// have not ended must call it, and they wait for each other.

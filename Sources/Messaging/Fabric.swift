@@ -165,16 +165,16 @@ public final class Fabric: Sendable {
         }
     }
 
-    /// Runs `program` once on every rank, through all its pauses, and returns the results by rank; see `FabricRun`.
+    /// Runs `program` once on every rank, through all its pauses, and returns the results by rank; see `PausableRun`.
     ///
-    /// `team` is as for `FabricRun`. Calls `whileWaiting` on the calling thread ten times a second.
+    /// `team` is as for `PausableRun`. Calls `whileWaiting` on the calling thread ten times a second.
     @discardableResult
     public func run<Result: Sendable>(
         on team: WorkerTeam? = nil, whileWaiting: () -> Void = {},
         _ program: @Sendable (Communicator) throws -> Result
     ) throws -> [Result] {
         try withoutActuallyEscaping(program) { program in
-            let run = try FabricRun(self, on: team, program)
+            let run = try PausableRun(self, on: team, program)
             while try run.advance(whileWaiting: whileWaiting) {}
             try run.awaitOtherProcesses()
             return run.results

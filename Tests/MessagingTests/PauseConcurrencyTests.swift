@@ -19,7 +19,7 @@ import Testing
         let count = 4
         let steps = Locked([Int](repeating: 0, count: count))
         let start = Date()
-        let run = try FabricRun(Fabric(count: count, clock: clock)) { communicator -> Double in
+        let run = try PausableRun(Fabric(count: count, clock: clock)) { communicator -> Double in
             let from = communicator.now
             for step in 0..<6 {
                 try communicator.send(byteCount: 8, to: (communicator.rank + 1) % count) {
@@ -56,7 +56,7 @@ import Testing
         let fabric = try Fabric(
             count: count, clock: .virtual(Self.cost), straggler: .lognormal(sigma: 0.5, seed: 4))
         let x = try (0..<count).map { try fabric.openWindow(.parameters, on: $0, count: 1) }
-        let run = try FabricRun(fabric) { communicator -> [Double] in
+        let run = try PausableRun(fabric) { communicator -> [Double] in
             let own = communicator.window(.parameters, on: communicator.rank)
             var value = Double(communicator.rank)
             for step in 1...20 {
@@ -93,7 +93,7 @@ import Testing
 
     @Test(arguments: [FabricClock.native, .wall(cost)])
     func `ranks that pause do not wait for a rank that has ended`(clock: FabricClock) throws {
-        let run = try FabricRun(Fabric(count: 4, clock: clock)) { communicator -> Int in
+        let run = try PausableRun(Fabric(count: 4, clock: clock)) { communicator -> Int in
             for _ in 0..<communicator.rank { try communicator.pause() }
             return communicator.rank
         }
@@ -107,7 +107,7 @@ import Testing
     {
         let fabric = try Fabric(count: 4, clock: clock)
         let x = try fabric.openWindow(.parameters, on: 3, count: 1)
-        let run = try FabricRun(fabric) { communicator in
+        let run = try PausableRun(fabric) { communicator in
             let window = communicator.window(.parameters, on: 3)
             switch communicator.rank {
             case 0:
@@ -139,7 +139,7 @@ import Testing
         try fabric.openWindow(.parameters, on: 0, count: 1)
         let looks = PaddedCounter()
         let running = PaddedCounter()
-        let run = try FabricRun(fabric) { communicator -> (early: Int, backwards: Int) in
+        let run = try PausableRun(fabric) { communicator -> (early: Int, backwards: Int) in
             let window = communicator.window(.parameters, on: 0)
             var (early, backwards, last) = (0, 0, 0.0)
             for round in 1...rounds {
@@ -178,7 +178,7 @@ import Testing
     ) throws {
         for isCancelled in [true, false] {
             let told = Locked<[FabricError]>([])
-            var run: FabricRun<Void>? = try FabricRun(Fabric(count: 4, clock: clock)) { communicator in
+            var run: PausableRun<Void>? = try PausableRun(Fabric(count: 4, clock: clock)) { communicator in
                 do {
                     for _ in 0..<1_000 {
                         try communicator.send(byteCount: 8, to: (communicator.rank + 1) % 4) { _ in }
@@ -205,7 +205,7 @@ import Testing
 
     @Test(arguments: clocks) func `ranks that pause learn that another rank has failed`(clock: FabricClock) throws {
         struct Broken: Error {}
-        let run = try FabricRun(Fabric(count: 4, clock: clock)) { communicator in
+        let run = try PausableRun(Fabric(count: 4, clock: clock)) { communicator in
             if communicator.rank == 2 { throw Broken() }
             while true {
                 try communicator.pause()

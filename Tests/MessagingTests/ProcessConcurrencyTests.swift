@@ -172,14 +172,14 @@ import Testing
         #expect(found.flatMap(\.counted).sorted() == Array(0..<20))
     }
 
-    @Test func `coordinators share letters, and hear of the error with which one ends`() throws {
+    @Test func `coordinators share messages, and hear of the error with which one ends`() throws {
         let found = try onProcesses(3) { layout in
             let group = layout.group
-            var letter = Letter(group.process)
-            letter.add(all: [Float](repeating: 1, count: 5_000 * group.process))
-            let all = try group.share(letter).map { letter in
-                var letter = letter
-                return letter.take(Int.self) + letter.takeAll(Float.self).count
+            var message = ControlMessage(group.process)
+            message.add(all: [Float](repeating: 1, count: 5_000 * group.process))
+            let all = try group.share(message).map { message in
+                var message = message
+                return message.take(Int.self) + message.takeAll(Float.self).count
             }
             if group.process == 2 { throw InputError(at: "a file", "is missing") }
             let error = #expect(throws: InputError.self) { try group.receive(from: 2) }

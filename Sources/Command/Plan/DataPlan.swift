@@ -234,7 +234,7 @@ struct DataPlan {
     func read(
         _ input: DataInput, like start: StartingModel? = nil, team: WorkerTeam, output: OutputPlan
     ) throws -> any TrainingRows {
-        // Each format exchanges other letters below, so processes with different formats would wait for each other.
+        // Each format exchanges other messages below, so processes with different formats would wait for each other.
         try Processes.requireSame([("format", "data in the format \(input.format.rawValue)")])
         if hasOwnFile, input.format == .ratings {
             throw InputError(at: input.path, "has ratings, so its name cannot have %d")

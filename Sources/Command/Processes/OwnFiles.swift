@@ -40,17 +40,17 @@ extension DataPlan {
     func readOwnDenseFile(
         _ input: DataInput, like start: DenseModel?, team: WorkerTeam, _ group: ProcessGroup
     ) throws -> DenseTrainingData {
-        var letter = Letter()
+        var message = ControlMessage()
         if group.isLeader {
             let rows = try DenseTrainingData.read(input, self, like: start, team: team)
             let model = rows.model(parameters: Array(repeating: 0, count: rows.network.parameterCount))
-            letter.add(all: try model.safeTensors().bytes())
-            try group.broadcast(letter)
+            message.add(all: try model.safeTensors().bytes())
+            try group.broadcast(message)
             return rows
         }
-        letter = try group.receive(from: 0)
+        message = try group.receive(from: 0)
         let name = "the model of process 0"
-        let model = try DenseModel(SafeTensors(parsing: letter.takeAll(UInt8.self)[...], name: name), name: name)
+        let model = try DenseModel(SafeTensors(parsing: message.takeAll(UInt8.self)[...], name: name), name: name)
         return try DenseTrainingData.read(input, self, like: model, team: team)
     }
 }
@@ -63,17 +63,17 @@ struct SparseUnion {
 
     /// Returns whether any process's file counts its features from 0.
     static func countsFromZero(_ own: SparseDataset, in group: ProcessGroup) throws(InputError) -> Bool {
-        try group.share(Letter(own.countsFromZero)).contains { $0.first(Bool.self) }
+        try group.share(ControlMessage(own.countsFromZero)).contains { $0.first(Bool.self) }
     }
 
     init(_ own: SparseDataset, name: String, in group: ProcessGroup) throws(InputError) {
         var labels: [Double] = []
         if case .distinct(let counts) = own.labelSummary() { labels = counts.map(\.label.value) }
-        var letter = Letter(own.featureCount)
-        letter.add(all: labels)
-        let all = try group.share(letter).map { letter in
-            var letter = letter
-            return (features: letter.take(Int.self), labels: letter.takeAll(Double.self))
+        var message = ControlMessage(own.featureCount)
+        message.add(all: labels)
+        let all = try group.share(message).map { message in
+            var message = message
+            return (features: message.take(Int.self), labels: message.takeAll(Double.self))
         }
         featureCount = all.map(\.features).max() ?? 0
         let rows = Set(all.flatMap(\.labels)).map { (label: Float($0), features: [(UInt32, Float)]()) }

@@ -74,14 +74,14 @@ enum Processes {
     /// Throws on all processes unless all have the same facts.
     static func requireSame(_ facts: [(name: String, text: String)]) throws(InputError) {
         guard let group else { return }
-        var letter = Letter(facts.count)
+        var message = ControlMessage(facts.count)
         for (name, text) in facts {
-            letter.add(text: name)
-            letter.add(text: text)
+            message.add(text: name)
+            message.add(text: text)
         }
-        let all = try group.share(letter).map { letter in
-            var letter = letter
-            return (0..<letter.take(Int.self)).map { _ in (name: letter.takeText(), text: letter.takeText()) }
+        let all = try group.share(message).map { message in
+            var message = message
+            return (0..<message.take(Int.self)).map { _ in (name: message.takeText(), text: message.takeText()) }
         }
         if let error = disagreement(all) { throw error }
     }

@@ -15,9 +15,9 @@ enum SharedCPUs {
     /// All processes of the group must call this.
     static func find(in group: ProcessGroup, _ given: GivenOptions) throws(InputError) {
         let own = "\(try given.placementPolicy()) of \(CPUList.format(try Topology.ofThisMachine().usableCPUs))"
-        var letter = Letter()
-        letter.add(text: own)
-        var all = try group.share(letter)
+        var message = ControlMessage()
+        message.add(text: own)
+        var all = try group.share(message)
         let found = (0..<group.process).filter { all[$0].takeText() == own && group.isOnThisMachine($0) }
         earlier.withLock { $0 = found }
     }

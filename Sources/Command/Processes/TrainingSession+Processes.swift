@@ -24,7 +24,7 @@ extension TrainingSession {
             return nil
         }
         try Processes.requireSame([model])
-        return try group.share(Letter((train.rows, train.nonzeros))).map {
+        return try group.share(ControlMessage((train.rows, train.nonzeros))).map {
             let (rows, nonzeros) = $0.first((Int, Int).self)
             return ProblemSummary.Rows(name: train.name, rows: rows, features: train.features, nonzeros: nonzeros)
         }
@@ -74,8 +74,8 @@ extension TrainingSession {
         let stop = console.stopRequest()
         var known: [TrainingJob] = []
         // If this fails, process 0 has ended, or it reports the error.
-        while let letter = try? group.receive(from: 0) {
-            let (workers, index) = letter.first((Int, Int).self)
+        while let message = try? group.receive(from: 0) {
+            let (workers, index) = message.first((Int, Int).self)
             if known.first?.workers != workers { known = try jobs(workers: workers, evaluators: team.count) }
             try known[index].prepared(in: self, team: team, stop: stop).follow()
         }

@@ -65,7 +65,7 @@ struct TrainingJob {
         // With `--quiet` and without `--json`, nobody would see the measured cost of recording.
         if isQuiet && session.plan.given.json == nil { job.options.recordingCost = .never }
         // The other processes wait for this in `TrainingSession.follow`.
-        try given.processes?.group.broadcast(Letter((workers, index)))
+        try given.processes?.group.broadcast(ControlMessage((workers, index)))
         let training = try job.prepared(in: session, team: team, stop: stop)
         func completed(_ record: RunRecord) -> RunRecord {
             var record = record

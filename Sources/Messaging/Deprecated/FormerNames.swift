@@ -3,6 +3,7 @@
 public import Platform
 
 @available(*, deprecated, renamed: "MemoryRendezvous") public typealias SharedMemory = MemoryRendezvous
+@available(*, deprecated, renamed: "PausableRun") public typealias FabricRun<Result: Sendable> = PausableRun<Result>
 
 extension Fabric {
     @available(*, deprecated, renamed: "openWindow(_:on:count:serverState:isCounted:lastVersion:)")

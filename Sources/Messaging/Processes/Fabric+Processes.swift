@@ -21,23 +21,23 @@ extension Fabric {
         window.rule = (rule, try Vector(count: window.vector.count))
     }
 
-    /// Adds the windows of this process to a letter. Call this while all processes pause, or after the run.
-    package func addWindows(to letter: inout Letter) {
+    /// Adds the windows of this process to a message. Call this while all processes pause, or after the run.
+    package func addWindows(to message: inout ControlMessage) {
         for window in openedWindows where localRanks.contains(window.owner) {
             window.withLock {
-                letter.add(window.version)
-                letter.add(all: window.vector.elements)
+                message.add(window.version)
+                message.add(all: window.vector.elements)
             }
         }
     }
 
-    /// Takes the windows of the ranks `owners` from their process's letter, so that `vector(of:on:)` and the version in
+    /// Takes the windows of the ranks `owners` from their process's message, so that `vector(of:on:)` and the version in
     /// `state(of:on:)` are up to date.
-    package func takeWindows(of owners: Range<Int>, from letter: inout Letter) {
+    package func takeWindows(of owners: Range<Int>, from message: inout ControlMessage) {
         for window in openedWindows where owners.contains(window.owner) {
             window.withLock {
-                window.mirror(version: letter.take(), isClosed: false)
-                _ = unsafe window.vector.floats.update(fromContentsOf: letter.takeAll(Float.self))
+                window.mirror(version: message.take(), isClosed: false)
+                _ = unsafe window.vector.floats.update(fromContentsOf: message.takeAll(Float.self))
             }
         }
     }

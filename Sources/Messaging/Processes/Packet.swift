@@ -6,7 +6,7 @@ internal import Platform
 struct PacketHeader: BitwiseCopyable {
     enum Kind: UInt8, BitwiseCopyable {
         /// From one coordinator to another.
-        case letter
+        case control
         /// The last packet of a process. The payload is its error, if `detail` is 1.
         case goodbye
         /// A message from rank `from` to rank `to`.

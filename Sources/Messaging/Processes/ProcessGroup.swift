@@ -6,7 +6,7 @@ internal import Synchronization
 
 /// The processes that run one command together, such as those that `mpirun` has started.
 ///
-/// Process 0 leads: it evaluates, prints and writes. The coordinators exchange letters, and ranks use a `Fabric` with a
+/// Process 0 leads: it evaluates, prints and writes. The coordinators exchange control messages, and ranks use a `Fabric` with a
 /// `RankLayout`. Every process must call `close`.
 package final class ProcessGroup: Sendable {
     /// This process, in 0..<count.
@@ -32,16 +32,16 @@ package final class ProcessGroup: Sendable {
     /// The processor time that the service thread has used, in seconds.
     package var pollingSeconds: Double { service.call { _ in threadSeconds() } }
 
-    // MARK: Letters
+    // MARK: Control messages
 
-    package func send(_ letter: Letter, to process: Int) {
-        service.order(Packet(PacketHeader(.letter, to: process), bytes: letter.bytes))
+    package func send(_ message: ControlMessage, to process: Int) {
+        service.order(Packet(PacketHeader(.control, to: process), bytes: message.bytes))
     }
 
-    /// Waits for the next letter from `process`. Throws the error of any process that has failed.
-    package func receive(from process: Int) throws(InputError) -> Letter {
-        let found = service.post.wait { state -> Result<Letter, InputError>? in
-            if let letter = state.letters[process]?.popFirst() { return .success(letter) }
+    /// Waits for the next message from `process`. Throws the error of any process that has failed.
+    package func receive(from process: Int) throws(InputError) -> ControlMessage {
+        let found = service.post.wait { state -> Result<ControlMessage, InputError>? in
+            if let message = state.messages[process]?.popFirst() { return .success(message) }
             if let failure = state.failure { return .failure(failure.error) }
             return state.gone.contains(process)
                 ? .failure(InputError(at: "process \(process)", "has ended early")) : nil
@@ -49,29 +49,31 @@ package final class ProcessGroup: Sendable {
         return try found.get()
     }
 
-    /// Returns the letter of process 0 on all processes. Only process 0 evaluates `letter`.
-    @discardableResult package func broadcast(_ letter: @autoclosure () -> Letter) throws(InputError) -> Letter {
+    /// Returns the message of process 0 on all processes. Only process 0 evaluates `message`.
+    @discardableResult package func broadcast(_ message: @autoclosure () -> ControlMessage) throws(InputError)
+        -> ControlMessage
+    {
         guard isLeader else { return try receive(from: 0) }
-        let letter = letter()
-        for other in 1..<count { send(letter, to: other) }
-        return letter
+        let message = message()
+        for other in 1..<count { send(message, to: other) }
+        return message
     }
 
-    /// Returns the letters of all processes on process 0, and none on the others.
-    @discardableResult package func gather(_ letter: Letter) throws(InputError) -> [Letter] {
+    /// Returns the messages of all processes on process 0, and none on the others.
+    @discardableResult package func gather(_ message: ControlMessage) throws(InputError) -> [ControlMessage] {
         guard isLeader else {
-            send(letter, to: 0)
+            send(message, to: 0)
             return []
         }
-        return try [letter] + (1..<count).map { other throws(InputError) in try receive(from: other) }
+        return try [message] + (1..<count).map { other throws(InputError) in try receive(from: other) }
     }
 
-    /// Returns the letters of all processes on all processes.
-    package func share(_ letter: Letter) throws(InputError) -> [Letter] {
-        var bundle = Letter()
-        for letter in try gather(letter) { bundle.add(all: letter.bytes) }
+    /// Returns the messages of all processes on all processes.
+    package func share(_ message: ControlMessage) throws(InputError) -> [ControlMessage] {
+        var bundle = ControlMessage()
+        for message in try gather(message) { bundle.add(all: message.bytes) }
         bundle = try broadcast(bundle)
-        return (0..<count).map { _ in Letter(bytes: bundle.takeAll()) }
+        return (0..<count).map { _ in ControlMessage(bytes: bundle.takeAll()) }
     }
 
     // MARK: The end
@@ -102,8 +104,8 @@ struct GroupFailure: Sendable {
 final class CoordinatorPost: Sendable {
     struct State: Sendable {
         var connection: Result<(process: Int, count: Int), InputError>?
-        /// Unread letters, by sender.
-        var letters: [Int: Deque<Letter>] = [:]
+        /// Unread messages, by sender.
+        var messages: [Int: Deque<ControlMessage>] = [:]
         /// The first error of another process.
         var failure: GroupFailure?
         /// The processes that have said goodbye.

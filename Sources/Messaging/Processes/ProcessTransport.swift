@@ -166,7 +166,7 @@ final class ProcessTransport: Transport {
 
     /// See `Communicator.libraryAllReduce`.
     func libraryAllReduce(_ floats: UnsafeMutableBufferPointer<Float>) -> Double {
-        let (packet, service) = (Packet(PacketHeader(.letter)), post.layout.group.service)
+        let (packet, service) = (Packet(PacketHeader(.control)), post.layout.group.service)
         let seconds = Locked<Double?>(nil)
         packet.action = { [context] in
             let start = monotonicNanoseconds()

@@ -207,7 +207,7 @@ final class RunBridge: @unchecked Sendable {
             reads.append(packet)
             answerNextRead()
         case .read, .borrow, .giveBack, .update: windows.serve(packet, answer: route)
-        case .letter, .goodbye: preconditionFailure("a \(header.kind) in a run")
+        case .control, .goodbye: preconditionFailure("a \(header.kind) in a run")
         }
     }
 

@@ -55,7 +55,7 @@ final class ServiceThread: @unchecked Sendable {
         _ body: @escaping (ServiceThread) -> Value, until condition: @escaping () -> Bool = { true }
     ) -> Value {
         var value: Value?
-        let packet = Packet(PacketHeader(.letter))
+        let packet = Packet(PacketHeader(.control))
         packet.action = { [unowned self] in
             value = body(self)
             awaited = condition
@@ -116,8 +116,8 @@ final class ServiceThread: @unchecked Sendable {
     private func deliver(_ packet: Packet) {
         let header = packet.header
         switch header.kind {
-        case .letter:
-            post.change { $0.letters[Int(header.process), default: []].append(Letter(bytes: packet.bytes)) }
+        case .control:
+            post.change { $0.messages[Int(header.process), default: []].append(ControlMessage(bytes: packet.bytes)) }
         case .goodbye:
             goodbyes += 1
             if header.detail == 1 && failure == nil {

@@ -88,7 +88,7 @@ extension WindowMemory {
     }
 
     private func copy(_ parts: WindowParts, for rank: Int, _ header: PacketHeader) -> Packet {
-        var (header, tail) = (header, Letter())
+        var (header, tail) = (header, ControlMessage())
         if parts.contains(.state) {
             let state = state
             // The reader's own process may not know yet why ranks have ended.
@@ -121,7 +121,7 @@ extension WindowMemory {
 extension WindowState {
     /// The state in the answer to a request `read`, from byte `offset` on.
     init(_ answer: Packet, at offset: Int) {
-        var tail = Letter(bytes: unsafe Array(answer.payload[offset...]))
+        var tail = ControlMessage(bytes: unsafe Array(answer.payload[offset...]))
         self.init(version: answer.header.version, updates: tail.takeAll(), ended: tail.takeAll(), slowest: tail.take())
     }
 }

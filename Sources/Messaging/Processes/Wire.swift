@@ -20,7 +20,7 @@ internal import DequeModule
     }
 
     let link: any ProcessLink
-    private let landing = Packet(PacketHeader(.letter), byteCount: Wire.inlineBytes)
+    private let landing = Packet(PacketHeader(.control), byteCount: Wire.inlineBytes)
     private var nextHeader = LinkTransfer(bits: 0)
     /// Packets in flight, by the other process. No queue is empty.
     private var outgoing: [Int: Deque<Pending>] = [:]

@@ -3,7 +3,7 @@
 /// Values that are added one after the other, and taken in the same order with the same types.
 ///
 /// Values travel as they lie in memory. So all processes must run the same build on the same kind of processor.
-package struct Letter: Sendable {
+package struct ControlMessage: Sendable {
     private(set) var bytes: [UInt8]
     private var next = 0
 
@@ -11,16 +11,16 @@ package struct Letter: Sendable {
 
     init(bytes: [UInt8]) { self.bytes = bytes }
 
-    /// A letter with one value.
+    /// A message with one value.
     package init(_ value: some BitwiseCopyable) {
         self.init()
         add(value)
     }
 
-    /// The first value, for a letter that has only one.
+    /// The first value, for a message that has only one.
     package func first<Value: BitwiseCopyable>(_ type: Value.Type) -> Value {
-        var letter = self
-        return letter.take()
+        var message = self
+        return message.take()
     }
 
     package mutating func add(_ value: some BitwiseCopyable) {
