@@ -33,7 +33,7 @@ extension RunPlan {
         try requireSame(try graphNumbers(), "other edges or weights", "the graph", in: group)
         try requireSame(options.faults.traceNumbers, "other absences", "the trace of \(Setting.faults)", in: group)
         let own = (step: stepSize.start ?? 0, epochs: options.epochsPerEvaluation)
-        let all = try group.share(Letter(own)).map { $0.first(type(of: own)) }
+        let all = try group.share(ControlMessage(own)).map { $0.first(type(of: own)) }
         var (options, stepSize) = (options, stepSize)
         stepSize.start = all.map(\.step).min()
         options.epochsPerEvaluation = all[0].epochs
@@ -45,7 +45,7 @@ extension RunPlan {
         _ values: [some BitwiseCopyable], _ difference: String, _ file: String, in group: ProcessGroup
     ) throws(InputError) {
         let checksum = unsafe values.withUnsafeBytes { unsafe Checksum.of($0) }
-        let all = try group.share(Letter(checksum)).map { $0.first(UInt64.self) }
+        let all = try group.share(ControlMessage(checksum)).map { $0.first(UInt64.self) }
         if let other = all.firstIndex(where: { $0 != all[0] }) {
             throw InputError(
                 at: "process \(other)", found: difference,

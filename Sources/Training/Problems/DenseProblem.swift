@@ -50,7 +50,7 @@ public final class DenseProblem: MinibatchProblem {
         }
         let onTrain = try evaluator(train)
         let onTest: DenseEvaluator? = if let test { try evaluator(test) } else { nil }
-        return RowFigures(
+        return DatasetEvaluator(
             train: { onTrain.evaluate($0, onSample: $1.contains(.sample)) },
             test: onTest.map { test in { x, _ in test.evaluate(x) } },
             gradient: { x, sum throws(InputError) in try onTrain.gradient(at: x, into: &sum) },

@@ -71,7 +71,7 @@ public final class LinearProblem: MinibatchProblem {
         func evaluator(_ data: SparseDataset) throws(InputError) -> LinearEvaluator {
             try LinearEvaluator(data: data, objective: objective, features: train.featureCount)
         }
-        func evaluate(_ rows: LinearEvaluator) -> RowFigures.Evaluate {
+        func evaluate(_ rows: LinearEvaluator) -> DatasetEvaluator.Evaluate {
             { x, figures in
                 SharedParameters.reading(x) {
                     rows.evaluate(
@@ -80,7 +80,7 @@ public final class LinearProblem: MinibatchProblem {
             }
         }
         let onTrain = try evaluator(train)
-        return RowFigures(
+        return DatasetEvaluator(
             train: evaluate(onTrain), test: try test.map(evaluator).map(evaluate),
             gradient: { x, sum throws(InputError) in
                 try SharedParameters.reading(x) { x throws(InputError) in

@@ -138,7 +138,7 @@ extension ProblemEvaluator {
 }
 
 /// Evaluates the training rows and the test rows of a problem with these functions.
-final class RowFigures: ProblemEvaluator {
+final class DatasetEvaluator: ProblemEvaluator {
     /// Evaluates one data set. Only `auc` and `sample` in `figures` affect it.
     typealias Evaluate = (_ parameters: Span<Float>, _ figures: EvaluationFigures) -> Evaluation
     /// Computes the squared norm of the gradient in less memory than the gradient takes.

@@ -55,7 +55,7 @@ public final class RatingsProblem: MinibatchProblem {
     public func makeEvaluator(team: WorkerTeam) throws(InputError) -> any ProblemEvaluator {
         let onTrain = try RatingsEvaluator(data: train, shape: shape)
         let onTest = if let test { try RatingsEvaluator(data: test, shape: shape) } else { nil as RatingsEvaluator? }
-        return RowFigures(
+        return DatasetEvaluator(
             train: { onTrain.evaluate($0, team: team, onSample: $1.contains(.sample)) },
             test: onTest.map { test in { x, _ in test.evaluate(x, team: team) } },
             gradient: { onTrain.gradient(of: $0, into: &$1) }, penalty: onTrain.penalty)

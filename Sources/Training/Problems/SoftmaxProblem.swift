@@ -55,7 +55,7 @@ public final class SoftmaxProblem: MinibatchProblem {
         let (objective, features) = (objective, train.featureCount)
         let onTrain = try evaluator(train)
         let onTest: SoftmaxEvaluator? = if let test { try evaluator(test) } else { nil }
-        return RowFigures(
+        return DatasetEvaluator(
             train: { onTrain.evaluate($0, onSample: $1.contains(.sample)) },
             test: onTest.map { test in { x, _ in test.evaluate(x) } },
             gradient: { x, sum throws(InputError) in try onTrain.gradient(at: x, into: &sum) },

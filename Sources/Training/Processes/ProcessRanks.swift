@@ -60,7 +60,7 @@ final class ProcessRanks: RankGroup {
     // MARK: Process 0
 
     func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
-        var letter = Letter(Command.advance)
+        var letter = ControlMessage(Command.advance)
         letter.add(order)
         try group.broadcast(letter)
         return try advanceTogether(order, whileWaiting: whileWaiting)
@@ -86,25 +86,25 @@ final class ProcessRanks: RankGroup {
         guard let shares = plan.run.sharesOfFiles, !shared.subtracting(.sample).isEmpty else {
             return try local.evaluate(x, wanted)
         }
-        var letter = Letter(Command.evaluate)
+        var letter = ControlMessage(Command.evaluate)
         letter.add(shared.rawValue)
         letter.add(all: x)
         try group.broadcast(letter)
         var found = try local.evaluate(x, wanted)
-        let parts = try group.gather(Letter(found.train, gradient: found.gradient))
-        let mean = Letter.mean(of: parts, weights: shares)
+        let parts = try group.gather(ControlMessage(found.train, gradient: found.gradient))
+        let mean = ControlMessage.mean(of: parts, weights: shares)
         (found.train, found.gradient) = mean
         return found
     }
 
     func end() throws {
-        try group.broadcast(Letter(Command.end))
+        try group.broadcast(ControlMessage(Command.end))
         try endTogether()
     }
 
     func complete(_ result: inout RunnerResult) throws {
         local.complete(&result)
-        try group.broadcast(Letter(Command.leave))
+        try group.broadcast(ControlMessage(Command.leave))
         // Only this process's pinning is known.
         result.placement.cpus += Array(repeating: nil, count: plan.rankCount - result.placement.cpus.count)
         let all = (0..<plan.rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
@@ -126,7 +126,7 @@ final class ProcessRanks: RankGroup {
             case .evaluate:
                 let wanted = EvaluationFigures(rawValue: letter.take())
                 let found = try local.evaluate(letter.takeAll(), wanted)
-                try group.gather(Letter(found.train, gradient: found.gradient))
+                try group.gather(ControlMessage(found.train, gradient: found.gradient))
             case .end: try endTogether()
             case .leave: return
             }
@@ -149,7 +149,7 @@ final class ProcessRanks: RankGroup {
             case .overflowed: outcome = .overflowed
             }
         } catch { (outcome, failure) = (.failed, error) }
-        let outcomes = try group.share(Letter(outcome)).map { $0.first(Outcome.self) }
+        let outcomes = try group.share(ControlMessage(outcome)).map { $0.first(Outcome.self) }
         polling[group.process].seconds += group.pollingSeconds - before.core
         polling[group.process].of += Double(monotonicNanoseconds() - before.real) / 1e9
         if outcomes.contains(.overflowed) {
@@ -174,14 +174,14 @@ final class ProcessRanks: RankGroup {
     }
 
     private func exchangeReports(isLast: Bool) throws(InputError) {
-        var letter = Letter()
+        var letter = ControlMessage()
         if !group.isLeader { addReport(to: &letter, isLast: isLast) }
         for (process, var letter) in try group.gather(letter).enumerated().dropFirst() {
             takeReport(of: process, from: &letter, isLast: isLast)
         }
     }
 
-    private func addReport(to letter: inout Letter, isLast: Bool) {
+    private func addReport(to letter: inout ControlMessage, isLast: Bool) {
         letter.add(local.schedule?.reachedSeconds ?? 0)
         letter.add(local.stop.isRequested)
         letter.add(polling[group.process])
@@ -196,7 +196,7 @@ final class ProcessRanks: RankGroup {
         if isLast { letter.add(all: own.residuals) }
     }
 
-    private func takeReport(of process: Int, from letter: inout Letter, isLast: Bool) {
+    private func takeReport(of process: Int, from letter: inout ControlMessage, isLast: Bool) {
         let (seconds, ranks) = (letter.take(Double.self), layout.ranks(of: process, among: plan.rankCount))
         local.schedule?.note(reached: seconds, modelled: seconds)
         if letter.take(Bool.self) { local.stop.request() }
@@ -214,7 +214,7 @@ final class ProcessRanks: RankGroup {
 
 extension StopRequest: SharedStop {}
 
-extension Letter {
+extension ControlMessage {
     /// The figures of one process's training rows.
     fileprivate init(_ train: Evaluation?, gradient: [Double]) {
         self.init(train?.loss)
@@ -224,7 +224,9 @@ extension Letter {
     }
 
     /// The weighted mean of such letters. AUC and R2 are no means over rows, so they are left out.
-    fileprivate static func mean(of parts: [Letter], weights: [Double]) -> (train: Evaluation?, gradient: [Double]) {
+    fileprivate static func mean(of parts: [ControlMessage], weights: [Double]) -> (
+        train: Evaluation?, gradient: [Double]
+    ) {
         var (train, gradient): (Evaluation?, [Double]) = (nil, [])
         for (var part, weight) in zip(parts, weights) where weight > 0 {
             let (loss, accuracy, sampled): (Double?, Double?, Int?) = (part.take(), part.take(), part.take())

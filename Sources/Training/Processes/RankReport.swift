@@ -27,12 +27,12 @@ struct RankReport {
         events = isLast ? activity.events : []
     }
 
-    init(from letter: inout Letter) {
+    init(from letter: inout ControlMessage) {
         (traffic, coding, seconds) = (letter.take(), letter.take(), letter.take())
         (model, computeSeconds, events) = (letter.takeAll(), letter.takeAll(), letter.takeAll())
     }
 
-    func add(to letter: inout Letter) {
+    func add(to letter: inout ControlMessage) {
         letter.add(traffic)
         letter.add(coding)
         letter.add(seconds)
@@ -44,7 +44,7 @@ struct RankReport {
 
 extension RankWorker {
     /// Adds what this rank has counted. The last letter also has the report of its algorithm.
-    func addCounts(to letter: inout Letter, isLast: Bool) {
+    func addCounts(to letter: inout ControlMessage, isLast: Bool) {
         letter.add((ended, stoppedSteps, sawNonFinite))
         letter.add(pauses.absence)
         letter.add(unconvergedSteps)
@@ -53,7 +53,7 @@ extension RankWorker {
     }
 
     /// Takes over the counts of the rank that this object stands for.
-    func takeCounts(from letter: inout Letter, isLast: Bool) {
+    func takeCounts(from letter: inout ControlMessage, isLast: Bool) {
         (ended, stoppedSteps, sawNonFinite) = letter.take((UInt64, UInt64, Bool).self)
         (pauses.absence, unconvergedSteps) = (letter.take(), letter.take())
         recorder.takeCounts(from: &letter)

@@ -24,7 +24,7 @@ final class LocalRanks: RankGroup {
     private(set) var threads: WorkerTeam?
     private(set) var compute: ComputeTime
     private(set) var schedule: RankSchedule?
-    private var run: FabricRun<Void>?
+    private var run: PausableRun<Void>?
     private let evaluator: any ProblemEvaluator
 
     init(_ plan: RankPlan, threads: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest) throws(InputError) {
@@ -71,7 +71,7 @@ final class LocalRanks: RankGroup {
         }
         let schedule = RankSchedule(plan, segments: segments, computeSeconds: compute.seconds, stop: stop)
         try prepare(schedule)
-        run = try FabricRun(fabric, on: threads) { [algorithm = plan.algorithm, workers] communicator in
+        run = try PausableRun(fabric, on: threads) { [algorithm = plan.algorithm, workers] communicator in
             let worker = workers[communicator.rank]
             let begin = try communicator.beginTogether()
             // A passive server runs no program.

@@ -21,7 +21,7 @@ import Testing
             $0.batchSize = 4
             ($0.trainLoss, $0.gradientNorm) = (.every, .every)
         }
-        let evaluator = (training.run.runner as! InPlaceRunner).run.evaluator as! RowFigures
+        let evaluator = (training.run.runner as! InPlaceRunner).run.evaluator as! DatasetEvaluator
         var counts: [Int] = []
         var segments = 0
         training.run.timing = { isTraining in

@@ -174,7 +174,7 @@ final class UpdateRecorder: @unchecked Sendable {
     // MARK: Other processes
 
     /// Adds everything recorded so far to a letter. The traces are cleared, because each letter adds to the earlier ones.
-    func addCounts(to letter: inout Letter, withLog: Bool) {
+    func addCounts(to letter: inout ControlMessage, withLog: Bool) {
         letter.add((dropped, collected, interrupted.counts))
         letter.add(all: lags.map { ($0.key, $0.value) })
         letter.add(all: readSpan.contents)
@@ -186,7 +186,7 @@ final class UpdateRecorder: @unchecked Sendable {
     }
 
     /// Takes over what the recorder of the same rank in another process has recorded.
-    func takeCounts(from letter: inout Letter) {
+    func takeCounts(from letter: inout ControlMessage) {
         (dropped, collected, interrupted.counts) = letter.take((UInt64, (UInt64, UInt64), (UInt64, UInt64, Bool)).self)
         lags = Dictionary(uniqueKeysWithValues: letter.takeAll((Int, NeighbourLag).self))
         readSpan.contents = letter.takeAll()
