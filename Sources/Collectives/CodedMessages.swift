@@ -4,6 +4,7 @@ internal import Messaging
 internal import Platform
 
 /// How long encoding and decoding take on a modelled clock. Section 3.1.2 assumes that they take no time.
+@_documentation(visibility: internal)
 public enum CodecTime: Sendable, Equatable {
     case none
     /// The time that each call takes on this machine. The modelled time therefore differs between runs.
@@ -93,6 +94,7 @@ final class CodingClock {
 }
 
 /// What one rank encodes, sends and decodes: its codecs, residuals and messages, with their times and sizes.
+@_documentation(visibility: internal)
 public class CodedMessages {
     /// The number of elements of a vector, d.
     public let elements: Int

@@ -5,6 +5,7 @@ public import Platform
 /// One rank's part in sending compressed vectors to its neighbours, step after step.
 ///
 /// The sender decodes its message too, from the same bytes as its receivers. So all of them get bit-identical vectors.
+@_documentation(visibility: internal)
 public final class CompressedGossip: CodedMessages {
     /// Makes an instance for vectors of `elements` floats, on rank `rank` of N `workers`. With feedback each message
     /// includes what the previous one has lost.
@@ -77,6 +78,7 @@ public final class CompressedGossip: CodedMessages {
 }
 
 /// An encoded message, which is decoded from where it is in memory. It is valid only during the call that passes it on.
+@_documentation(visibility: internal)
 @safe public struct CodedMessage {
     private let codec: SiteCodec
     private let bytes: UnsafeRawBufferPointer

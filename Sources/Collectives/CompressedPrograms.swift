@@ -3,6 +3,7 @@ public import SwitchModel
 
 /// The operations of all ranks in a compressed average, as far as the switch is concerned: the messages of a pattern, with the lengths that the codec
 /// gives them, and the time to encode and decode between them.
+@_documentation(visibility: internal)
 public struct CompressedPrograms: RankPrograms {
     enum Scheme {
         /// With a message of this many bytes for each chunk.

@@ -1,6 +1,7 @@
 public import Messaging
 
 /// The peers with which a rank exchanges vectors in one round, in the order in which it sends and receives.
+@_documentation(visibility: internal)
 public struct NeighbourRound: Sendable {
     /// The target of each time slot; nil if the rank idles for that slot.
     let targets: [Int?]
@@ -182,6 +183,7 @@ extension Communicator {
 }
 
 /// A neighbour on the ring.
+@_documentation(visibility: internal)
 public enum RingSide: Sendable {
     case left, right
 }

@@ -5,6 +5,7 @@ internal import Kernels
 public import Platform
 
 /// A codec with its fused form, if it has one, for error feedback.
+@_documentation(visibility: internal)
 public struct FeedbackCodec {
     public let codec: any Codec
     let fused: (any FusedFeedbackCodec)?
@@ -23,6 +24,7 @@ public struct FeedbackCodec {
 /// Several residuals in one buffer, one for each place in an iteration where the rank compresses. `ErrorFeedback` uses one of them.
 ///
 /// Every place encodes once per iteration, and all places have the same step size.
+@_documentation(visibility: internal)
 public final class FeedbackMemory {
     private let memory: PageBuffer<Float>
     /// Where each residual begins, and where the last ends.

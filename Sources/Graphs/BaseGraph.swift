@@ -9,6 +9,7 @@ public import Platform
 ///
 /// If N = m q, where all prime factors of m are at most k + 1, a shorter graph may be m groups of q ranks, followed by hyper-hypercubes across the
 /// groups.
+@_documentation(visibility: internal)
 public struct BaseGraph: Graph {
     public static let facts = GraphFacts(
         name: "base", summary: "at most k neighbours per round; the exact mean after one period",

@@ -1,6 +1,7 @@
 public import Platform
 
 /// All N - 1 other ranks are neighbours, so one round is an AllReduce.
+@_documentation(visibility: internal)
 public struct Complete: Graph {
     public static let facts = GraphFacts(
         name: "complete", summary: "all other ranks: one round gives the exact mean", source: "5.1, W_1")

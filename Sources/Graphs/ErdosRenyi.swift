@@ -3,6 +3,7 @@ internal import Kernels
 public import Platform
 
 /// G(N, p) (Gilbert 1959), redrawn until it is connected.
+@_documentation(visibility: internal)
 public struct ErdosRenyi: Graph {
     public static let facts = GraphFacts(
         name: "erdos-renyi", summary: "each pair with the same probability, redrawn until connected",

@@ -7,6 +7,7 @@ public import Platform
 /// weight or none has; edges that go one way cannot have weights. A rank keeps 1 minus the sum of its weights for itself.
 ///
 /// The file may also have a header, the number of nodes in its first line, every edge in both directions, or the attributes of NetworkX.
+@_documentation(visibility: internal)
 public struct FileGraph: Graph {
     public static let facts = GraphFacts(
         name: "file",

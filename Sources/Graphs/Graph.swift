@@ -187,6 +187,7 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
 }
 
 /// Functions on graphs given as lists of targets.
+@_documentation(visibility: internal)
 public enum Connections {
     /// Assigns the messages of a round to time slots. Each rank gets its targets by slot, and nil for a slot in which it sends nothing.
     ///

@@ -1,6 +1,7 @@
 public import Platform
 
 /// For N = 2^m, the neighbours of rank n are n XOR 2^j for each j < m.
+@_documentation(visibility: internal)
 public struct Hypercube: Graph {
     public static let facts = GraphFacts(
         name: "hypercube", summary: "the ranks whose number differs in one bit", source: "Nedic et al. 2018")

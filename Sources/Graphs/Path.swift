@@ -1,6 +1,7 @@
 public import Platform
 
 /// The neighbours of rank n are n - 1 and n + 1, if they exist.
+@_documentation(visibility: internal)
 public struct Path: Graph {
     public static let facts = GraphFacts(
         name: "path", summary: "a ring without the edge between its ends", source: "Boyd et al. 2006")

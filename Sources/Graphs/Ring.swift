@@ -1,6 +1,7 @@
 public import Platform
 
 /// The neighbours of rank n are n - 1 and n + 1, mod N. With N = 2 both are the same rank, which counts double, as in the book's "mod N".
+@_documentation(visibility: internal)
 public struct Ring: Graph {
     public static let facts = GraphFacts(name: "ring", summary: "one neighbour on each side", source: "5.1, W_2")
 

@@ -2,6 +2,7 @@ internal import COpenBLAS
 public import Platform
 
 /// An N x N matrix of doubles, row by row.
+@_documentation(visibility: internal)
 public struct SquareMatrix: Sendable, Equatable {
     public let count: Int
     public private(set) var elements: [Double]

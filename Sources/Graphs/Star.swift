@@ -1,6 +1,7 @@
 public import Platform
 
 /// The neighbours of rank 0 are all other ranks; their only neighbour is rank 0.
+@_documentation(visibility: internal)
 public struct Star: Graph {
     public static let facts = GraphFacts(
         name: "star", summary: "rank 0 is connected to all others", source: "Nedic et al. 2018")

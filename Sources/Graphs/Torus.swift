@@ -3,6 +3,7 @@ public import Platform
 /// N = rows x columns ranks, row by row. Each has one neighbour above, below, left and right, mod rows and mod columns.
 ///
 /// With two rows or two columns, both neighbours in that direction are the same rank, which counts double, as on the ring of two.
+@_documentation(visibility: internal)
 public struct Torus: Graph {
     public static let facts = GraphFacts(
         name: "torus", summary: "a grid that wraps around, with four neighbours per rank", source: "Lian et al. 2017",

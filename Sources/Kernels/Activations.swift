@@ -2,21 +2,25 @@
 // worker thread runs these functions on its own memory.
 
 /// target[i] = max(0, z[i]) for `count` elements; NaN for NaN. `target` may be `z`.
+@_documentation(visibility: internal)
 public func relu(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: target, z, z, count: count) { x, _ in x.replacing(with: 0, where: x .< 0) }
 }
 
 /// delta[i] *= relu'(z[i]) for `count` elements. relu'(0) counts as 0.
+@_documentation(visibility: internal)
 public func reluBackward(_ delta: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: delta, delta, z, count: count) { d, x in d.replacing(with: 0, where: x .<= 0) }
 }
 
 /// target[i] = tanh(z[i]) for `count` elements; see ``hyperbolicTangent(_:)``. `target` may be `z`.
+@_documentation(visibility: internal)
 public func tanh(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: target, z, z, count: count) { x, _ in hyperbolicTangent(x) }
 }
 
 /// delta[i] *= tanh'(z[i]) for `count` elements, given `values[i]` = tanh(z[i]).
+@_documentation(visibility: internal)
 public func tanhBackward(_ delta: UnsafeMutablePointer<Float>, values: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: delta, delta, values, count: count) { d, a in d * (1 - a * a) }
 }
@@ -24,11 +28,13 @@ public func tanhBackward(_ delta: UnsafeMutablePointer<Float>, values: UnsafePoi
 /// target[i] = GELU(z[i]) for `count` elements, in its tanh form: x (1 + tanh(sqrt(2/pi) (x + 0.044715 x^3))) / 2. `target` may be `z`.
 ///
 /// (1 + tanh(u)) / 2 is the sigmoid of 2u, which needs only one exp.
+@_documentation(visibility: internal)
 public func gelu(into target: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: target, z, z, count: count) { x, _ in x / (1 + exponential(-geluArgument(x))) }
 }
 
 /// delta[i] *= GELU'(z[i]) for `count` elements, tanh form.
+@_documentation(visibility: internal)
 public func geluBackward(_ delta: UnsafeMutablePointer<Float>, _ z: UnsafePointer<Float>, count: Int) {
     unsafe mapLanes(into: delta, delta, z, count: count) { d, x in
         let gate = 1 / (1 + exponential(-geluArgument(x)))

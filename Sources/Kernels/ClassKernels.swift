@@ -6,6 +6,7 @@
 internal import Synchronization
 
 /// sums[k] += sum over i of model[indices[i] * classes + k] * values[i], for all k below `classes`.
+@_documentation(visibility: internal)
 public func addClassProducts(
     to sums: UnsafeMutablePointer<Float>, _ model: ParameterPointer, isShared: Bool, _ indices: UnsafePointer<UInt32>,
     _ values: UnsafePointer<Float>, _ count: Int, classes: Int
@@ -18,6 +19,7 @@ public func addClassProducts(
 }
 
 /// model[indices[i] * classes + k] += scale * derivatives[k] * values[i], for `count` distinct indices and all k below `classes`.
+@_documentation(visibility: internal)
 public func addClassSteps(
     _ derivatives: UnsafePointer<Float>, scale: Float, to model: ParameterPointer, isShared: Bool,
     _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int, classes: Int
@@ -31,6 +33,7 @@ public func addClassSteps(
 
 /// Like `addClassSteps`, but then divides each changed coordinate by 1 + decay * weights[j], where j is its feature.
 /// This is the implicit step of a quadratic penalty, as in `sparseAddDecaying`.
+@_documentation(visibility: internal)
 public func addDecayingClassSteps(
     _ derivatives: UnsafePointer<Float>, scale: Float, to model: ParameterPointer, isShared: Bool,
     _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int, classes: Int, decay: Float,
@@ -49,6 +52,7 @@ public func addDecayingClassSteps(
 }
 
 /// Marks the cache lines that hold the K weights of some features, as `markLines` does for single coordinates.
+@_documentation(visibility: internal)
 public func markClassLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ count: Int, classes: Int) {
     for i in 0..<count {
         let first = unsafe Int(indices[i]) &* classes

@@ -6,6 +6,7 @@
 /// x -= stepSize * (g + lambda * g * g * (x - read)) for `count` elements. The gradient g belongs to the older model
 /// `read`. The second term corrects it for x, with a diagonal approximation of the second derivative (Zheng et al.
 /// 2017, equation 10).
+@_documentation(visibility: internal)
 public func descendCompensated(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, from read: UnsafePointer<Float>,
     lambda: Float, stepSize: Float, count: Int
@@ -19,6 +20,7 @@ public func descendCompensated(
 
 /// Like `descendCompensated`, but each element has its own factor lambda / sqrt(m + 1e-7), where m is the moving average of its g * g: m =
 /// decay * m + (1 - decay) * g * g.
+@_documentation(visibility: internal)
 public func descendCompensated(
     _ x: UnsafeMutablePointer<Float>, along gradient: UnsafePointer<Float>, from read: UnsafePointer<Float>,
     meanSquare: UnsafeMutablePointer<Float>, decay: Float, lambda: Float, stepSize: Float, count: Int

@@ -2,6 +2,7 @@
 // memory.
 
 /// Copies `count` rows of `width` floats into one contiguous block. Source rows begin `stride` floats apart.
+@_documentation(visibility: internal)
 public func gatherRows(
     into block: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, stride: Int, width: Int,
     rows: UnsafePointer<Int>, count: Int
@@ -18,6 +19,7 @@ public func gatherRows(
 }
 
 /// Like the function above, for rows of bytes. Each byte is divided by `divisor`.
+@_documentation(visibility: internal)
 public func gatherRows(
     into block: UnsafeMutablePointer<Float>, from source: UnsafePointer<UInt8>, divisor: Float, stride: Int, width: Int,
     rows: UnsafePointer<Int>, count: Int
@@ -32,6 +34,7 @@ public func gatherRows(
 }
 
 /// target[j] = source[j] / divisor, rounded to the nearest float, for `count` bytes. The divisor is an integer from 1 to 255.
+@_documentation(visibility: internal)
 public func expand(
     _ source: UnsafePointer<UInt8>, divisor: Float, into target: UnsafeMutablePointer<Float>, count: Int
 ) {
@@ -46,6 +49,7 @@ public func expand(
 }
 
 /// The sum of the squares of `count` bytes.
+@_documentation(visibility: internal)
 public func sumOfSquares(_ values: UnsafePointer<UInt8>, count: Int) -> UInt64 {
     var total: UInt64 = 0
     for start in stride(from: 0, to: count, by: 4_096) {
@@ -58,6 +62,7 @@ public func sumOfSquares(_ values: UnsafePointer<UInt8>, count: Int) -> UInt64 {
 }
 
 /// Writes `row` (`width` floats) into each of `count` rows of a contiguous block.
+@_documentation(visibility: internal)
 public func fillRows(
     _ block: UnsafeMutablePointer<Float>, with row: UnsafePointer<Float>, width: Int, count: Int
 ) {
@@ -65,6 +70,7 @@ public func fillRows(
 }
 
 /// sums[j] += the sum of column j of a contiguous block of `count` rows of `width` floats. Adds in double precision.
+@_documentation(visibility: internal)
 public func addColumnSums(
     into sums: UnsafeMutablePointer<Float>, _ block: UnsafePointer<Float>, width: Int, count: Int
 ) {
@@ -85,6 +91,7 @@ public func addColumnSums(
 }
 
 /// target[i] += scale * source[i] for `count` elements. The arrays must not overlap.
+@_documentation(visibility: internal)
 public func addScaled(
     into target: UnsafeMutablePointer<Float>, _ source: UnsafePointer<Float>, scale: Float, count: Int
 ) {
@@ -92,6 +99,7 @@ public func addScaled(
 }
 
 /// target[i] += scale * source[i] in double precision, for `count` elements.
+@_documentation(visibility: internal)
 public func addScaled(
     into target: UnsafeMutablePointer<Double>, _ source: UnsafePointer<Float>, scale: Double, count: Int
 ) {

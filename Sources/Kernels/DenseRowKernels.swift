@@ -2,6 +2,7 @@
 // functions. Row k of the weight matrix belongs to output k. ModelAccess.swift describes the memory model.
 
 /// sums[k] += sum over j of weights[k * width + j] * x[j], for all k below `outputs`.
+@_documentation(visibility: internal)
 public func addRowProducts(
     to sums: UnsafeMutablePointer<Float>, _ weights: ParameterPointer, isShared: Bool, _ x: UnsafePointer<Float>,
     width: Int, outputs: Int
@@ -14,6 +15,7 @@ public func addRowProducts(
 }
 
 /// weights[k * width + j] += scale * derivatives[k] * x[j], for all k below `outputs`.
+@_documentation(visibility: internal)
 public func addRowSteps(
     _ derivatives: UnsafePointer<Float>, scale: Float, to weights: ParameterPointer, isShared: Bool,
     _ x: UnsafePointer<Float>, width: Int, outputs: Int

@@ -6,6 +6,7 @@
 /// Computes 2^n times a polynomial of degree 6 in r = x - n log 2 (Cephes' expf). n log 2 is subtracted in two parts: a
 /// softmax has arguments down to -87, where rounding n log 2 once would cause an error of 5e-6. Adding 1.5 * 2^23
 /// rounds a float to an integer and leaves this integer in the low bits.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
     // A NaN fails both comparisons and stays.
@@ -29,6 +30,7 @@ public func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
 ///
 /// Computes x times a ratio of polynomials in x^2 (degrees 6 and 3, minimax on [-7.9, 7.9], as in Eigen). This is precise near 0, too, where a
 /// formula with exp suffers from cancellation.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func hyperbolicTangent(_ x: SIMD8<Float>) -> SIMD8<Float> {
     let above = x.replacing(with: -7.905_311, where: x .< -7.905_311)
@@ -78,6 +80,7 @@ func mapLanes(
 }
 
 /// values[i] = exp(values[i]) for `count` elements. See ``exponential(_:)`` for range and error.
+@_documentation(visibility: internal)
 public func exponentiate(_ values: UnsafeMutablePointer<Float>, count: Int) {
     unsafe mapLanes(into: values, values, values, count: count) { x, _ in exponential(x) }
 }

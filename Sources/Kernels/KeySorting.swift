@@ -1,6 +1,7 @@
 // Sorts values by 32-bit keys, to rank scores. Only the coordinator's thread uses it.
 
 /// Sorts by bits 1 ... 32 with three passes of counting sort. Higher bits must be 0, and bit 0 is not part of the key.
+@_documentation(visibility: internal)
 public func sortByKey(_ values: inout [UInt64]) {
     let digits = 11
     // For fewer values, the counting tables cost more than comparisons.

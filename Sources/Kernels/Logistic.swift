@@ -12,6 +12,7 @@ public import Glibc
 /// Each row needs this result between reading and writing the model, so latency matters. The polynomial is therefore evaluated with Estrin's
 /// scheme, and n is rounded by adding 1.5 * 2^23, which leaves the integer in the low bits. That avoids a conversion, which would also trap on
 /// NaN.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sigmoid(_ x: Float) -> Float {
     // A NaN fails both comparisons and stays.
@@ -30,12 +31,14 @@ public func sigmoid(_ x: Float) -> Float {
 }
 
 /// log(1 + exp(x)) without overflow, in double precision.
+@_documentation(visibility: internal)
 @inlinable public func softplus(_ x: Double) -> Double { max(x, 0) + log1p(exp(-abs(x))) }
 
 /// The sum over rows of log(1 + exp(-y z)) with y = -1 or +1, in double precision. Not finite if a score is NaN.
 ///
 /// Multiplies the factors 1 + exp(-|z|) first, so that hundreds of rows share one logarithm. Where exp(-|z|) is so small that adding it to 1
 /// would lose precision, a series is used, with a relative error below 3e-13.
+@_documentation(visibility: internal)
 public func sumOfLogisticLosses(
     _ scores: UnsafePointer<Float>, labels: UnsafePointer<Float>, count: Int
 ) -> Double {
@@ -59,4 +62,5 @@ public func sumOfLogisticLosses(
 }
 
 /// 1 / (1 + exp(-x)) in double precision.
+@_documentation(visibility: internal)
 @inlinable public func sigmoid(_ x: Double) -> Double { 1 / (1 + exp(-x)) }

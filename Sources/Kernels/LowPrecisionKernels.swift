@@ -9,6 +9,7 @@ public import Platform
 public import Synchronization
 
 /// The integer type that stores a parameter, as a multiple of the model's unit.
+@_documentation(visibility: internal)
 public protocol ParameterCode: FixedWidthInteger, SignedInteger, BitwiseCopyable, Sendable, AtomicRepresentable {
     static func load(_ code: UnsafeMutablePointer<Atomic<Self>>) -> Int32
     static func store(_ value: Int32, to code: UnsafeMutablePointer<Atomic<Self>>)
@@ -46,6 +47,7 @@ extension Int16: ParameterCode {
 }
 
 /// sum over k of codes[indices[k]] * values[k] for `count` nonzeros: the prediction, in units.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseDot<Code: ParameterCode>(
     _ codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
@@ -78,6 +80,7 @@ func eight<Code: ParameterCode>(_ codes: UnsafeMutablePointer<Atomic<Code>>, _ i
 }
 
 /// codes[indices[k]] += scale * values[k] for `count` nonzeros with distinct indices. `scale` is in units; the steps are rounded.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseAdd<Code: ParameterCode, Rounding: UnbiasedRounding>(
     _ codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
@@ -92,6 +95,7 @@ public func sparseAdd<Code: ParameterCode, Rounding: UnbiasedRounding>(
 }
 
 /// The low-precision version of `sparseAddDecaying`: (code + scale * values[k]) / (1 + decay * weights[j]) with j = indices[k].
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
     _ codes: UnsafeMutablePointer<Atomic<Code>>, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
@@ -119,6 +123,7 @@ public func sparseAddDecaying<Code: ParameterCode, Rounding: UnbiasedRounding>(
 }
 
 /// Rounds updates to whole units, up or down at random, so that the mean is exact.
+@_documentation(visibility: internal)
 public protocol UnbiasedRounding {
     /// Adds steps[k], in units, to the codes of up to eight distinct indices.
     func add<Code: ParameterCode>(
@@ -127,6 +132,7 @@ public protocol UnbiasedRounding {
 }
 
 /// Rounds every update with a newly drawn random number (De Sa et al. 2015).
+@_documentation(visibility: internal)
 @frozen @unsafe public struct DrawnRounding: UnbiasedRounding {
     @usableFromInline let draws: UnsafeMutablePointer<DrawBits.Cursor>
 
@@ -152,6 +158,7 @@ public protocol UnbiasedRounding {
 /// up with the right probability. The errors of any number of updates add up to less than a unit, whereas those of
 /// `DrawnRounding` are a random walk. A parameter whose code does not change is not written, so other cores keep its
 /// cache line. Steps are multiples of 2^-16 of a unit.
+@_documentation(visibility: internal)
 @frozen @unsafe public struct CarriedRounding: UnbiasedRounding {
     @usableFromInline let parts: UnsafeMutablePointer<UInt16>
 

@@ -8,6 +8,7 @@ public import Synchronization
 ///
 /// The unit adapts to the largest parameter. A parameter that would leave the range of codes stays at the end of the
 /// range until `fit` chooses a larger unit.
+@_documentation(visibility: internal)
 @safe public final class LowPrecisionParameters<Code: ParameterCode>: @unchecked Sendable {
     // Sendable: threads access the codes as relaxed atomics. The other properties change only while no worker trains.
 

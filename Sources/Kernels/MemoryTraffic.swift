@@ -4,6 +4,7 @@
 internal import CPlatformShims
 
 /// target[i] = source[i] for `count` elements, with stores that bypass the caches, so that the target is not read first.
+@_documentation(visibility: internal)
 public func copyPastCaches(into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, count: Int) {
     let misplaced = Int(UInt(bitPattern: target) % 16) / 4
     var i = min(count, (4 - misplaced) % 4)
@@ -18,6 +19,7 @@ public func copyPastCaches(into target: UnsafeMutablePointer<Float>, from source
 }
 
 /// The sum of `count` floats in any order. This takes little more time than reading the memory.
+@_documentation(visibility: internal)
 public func sum(_ values: UnsafePointer<Float>, count: Int) -> Float {
     let bytes = unsafe UnsafeRawPointer(values)
     var a = SIMD8<Float>.zero
@@ -38,6 +40,7 @@ public func sum(_ values: UnsafePointer<Float>, count: Int) -> Float {
 }
 
 /// The least and the greatest magnitude among `count` floats that are not 0; infinity and 0 if there are none.
+@_documentation(visibility: internal)
 public func magnitudeRange(_ values: UnsafePointer<Float>, count: Int) -> (least: Float, greatest: Float) {
     var (least, greatest) = (SIMD8<Float>(repeating: .infinity), SIMD8<Float>())
     let bytes = unsafe UnsafeRawPointer(values)

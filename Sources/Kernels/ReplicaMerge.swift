@@ -18,6 +18,7 @@ public let lineFloats = 16
 ///
 /// The code uses the approximation 1/N + (1 - 1/N) / (1 + y + y^2 / 2) with y = N z / 2, which has the same value and slope at 0 and the same
 /// limit. A y below 2^-8 counts as 0, so that the changes are then added exactly.
+@_documentation(visibility: internal)
 @safe public struct MergeShares {
     /// The curvature h of each coordinate, as the upper 16 bits of a float.
     let curvatures: UnsafePointer<UInt16>
@@ -77,6 +78,7 @@ public let lineFloats = 16
 }
 
 /// Merges `count` floats of a replica that no other thread uses meanwhile.
+@_documentation(visibility: internal)
 public func mergeChanges(
     into total: UnsafeMutablePointer<Float>, from own: UnsafeMutablePointer<Float>,
     since base: UnsafeMutablePointer<Float>, count: Int, shares: MergeShares
@@ -121,6 +123,7 @@ private func mergeEight(
 ///
 /// The function stores only if the merged value differs from the loaded one: if another replica has changed the
 /// coordinate, or if only a share of the change counts. Without a store, the worker's change is merged next time.
+@_documentation(visibility: internal)
 public func mergeSharedChanges(
     into total: UnsafeMutablePointer<Float>, from own: ParameterPointer, since base: UnsafeMutablePointer<Float>,
     count: Int, shares: MergeShares
@@ -134,16 +137,19 @@ public func mergeSharedChanges(
 }
 
 /// One byte for each cache line of a replica. It is not 0 if the line has changed since the last merge.
+@_documentation(visibility: internal)
 public typealias LineMarks = UnsafeMutablePointer<Atomic<UInt8>>
 
 /// Marks the cache lines of some coordinates. The release pairs with the acquire in `LineMerge.merge`, so that the
 /// merge sees what was written to these lines before.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ count: Int) {
     for k in 0..<count { unsafe marks[Int(indices[k] &>> 4)].store(1, ordering: .releasing) }
 }
 
 /// Merges a replica into a common copy line by line, skipping the cache lines that neither side has changed.
+@_documentation(visibility: internal)
 @safe public struct LineMerge {
     let total: UnsafeMutablePointer<Float>
     let own: ParameterPointer

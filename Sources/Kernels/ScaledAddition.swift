@@ -1,6 +1,7 @@
 // Adds multiples of vectors. Any thread may call these functions.
 
 /// target[i] += factor * source[i] with one rounding, for `count` elements. The arrays must not overlap.
+@_documentation(visibility: internal)
 public func add(
     into target: UnsafeMutablePointer<Float>, from source: UnsafePointer<Float>, scaledBy factor: Float, count: Int
 ) {
@@ -8,6 +9,7 @@ public func add(
 }
 
 /// target[i] += factor * (a[i] - b[i]), which changes nothing where a and b are equal.
+@_documentation(visibility: internal)
 public func addDifference(
     into target: UnsafeMutablePointer<Float>, of a: UnsafePointer<Float>, minus b: UnsafePointer<Float>,
     scaledBy factor: Float, count: Int
@@ -16,6 +18,7 @@ public func addDifference(
 }
 
 /// target[i] += a * u[i], then += b * v[i], each with one rounding. Same result as two calls of `add`, in one pass over the target.
+@_documentation(visibility: internal)
 public func add(
     into target: UnsafeMutablePointer<Float>, _ a: Float, _ u: UnsafePointer<Float>, _ b: Float,
     _ v: UnsafePointer<Float>, count: Int
@@ -25,6 +28,7 @@ public func add(
 
 /// target[i] = own * x[i] + a * u[i] for `count` elements, rounded as if own * x[i] had been stored before the second term was added. The target
 /// must overlap neither array.
+@_documentation(visibility: internal)
 public func mix(
     into target: UnsafeMutablePointer<Float>, _ own: Float, _ x: UnsafePointer<Float>, _ a: Float,
     _ u: UnsafePointer<Float>, count: Int
@@ -33,6 +37,7 @@ public func mix(
 }
 
 /// Like the function above, but then adds b * v[i].
+@_documentation(visibility: internal)
 public func mix(
     into target: UnsafeMutablePointer<Float>, _ own: Float, _ x: UnsafePointer<Float>, _ a: Float,
     _ u: UnsafePointer<Float>, _ b: Float, _ v: UnsafePointer<Float>, count: Int

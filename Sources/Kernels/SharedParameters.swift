@@ -7,6 +7,7 @@ internal import Synchronization
 /// A model of d parameters, stored as relaxed atomic floats in pages of its own. Initially zero.
 ///
 /// Relaxed ordering suffices for every access: see SparseKernels.swift. Operations on the whole model must run while no worker writes.
+@_documentation(visibility: internal)
 @safe public final class SharedParameters: @unchecked Sendable {
     // Sendable: the buffer never moves or changes size, and its elements are only accessed as relaxed atomics.
 

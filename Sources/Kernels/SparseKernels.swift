@@ -13,15 +13,18 @@ public import CPlatformShims
 public import Synchronization
 
 /// The coordinates of a model that threads may share: d relaxed atomic floats of 4 bytes each.
+@_documentation(visibility: internal)
 public typealias ParameterPointer = UnsafeMutablePointer<Atomic<Float>>
 
 /// One thread's own floats, in the type that the loops for shared models expect.
+@_documentation(visibility: internal)
 @inlinable @inline(__always) public func atomics(_ memory: UnsafeMutablePointer<Float>) -> ParameterPointer {
     // Atomic<Float> has the layout of a Float.
     unsafe UnsafeMutableRawPointer(memory).assumingMemoryBound(to: Atomic<Float>.self)
 }
 
 /// sum over k of model[indices[k]] * values[k], over `count` nonzeros, in float32 with four partial sums.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseDot(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int
@@ -56,6 +59,7 @@ public func sparseDot(
 }
 
 /// coordinates[k] = model[indices[k]] for `count` nonzeros.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func gather(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ count: Int,
@@ -65,6 +69,7 @@ public func gather(
 }
 
 /// sum over k of coordinates[k] * values[k]. Bit-identical to `sparseDot` on the model from which the coordinates were gathered.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func gatheredDot(_ coordinates: UnsafePointer<Float>, _ values: UnsafePointer<Float>, _ count: Int) -> Float {
     var sums = SIMD4<Float>()
@@ -83,6 +88,7 @@ public func gatheredDot(_ coordinates: UnsafePointer<Float>, _ values: UnsafePoi
 }
 
 /// model[indices[k]] += scale * values[k] for `count` nonzeros with distinct indices.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseAdd(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
@@ -106,6 +112,7 @@ public func sparseAdd(
 ///
 /// This is the implicit step of a quadratic penalty with weight `weights[j]` on each touched coordinate (see
 /// `decayingIncrement`). It is stable for any decay >= 0.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseAddDecaying(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
@@ -137,6 +144,7 @@ public func sparseAddDecaying(
 /// time. A larger step differs from row to row, which has the same effect as random rounding.
 ///
 /// - `state`: the state of the calling thread's random numbers. Any initial value will do.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: UnsafeMutablePointer<UInt64>) -> Float {
     let sum = x + increment
@@ -153,6 +161,7 @@ public func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: Un
 
 /// (x + step) / (1 + decay) - x, accurate to a few units in its own last place. The formula as written here would lose
 /// a small decay, because adding it to 1 rounds it away.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func decayingIncrement(_ x: Float, moving step: Float, decay: Float) -> Float {
     // A decay this large leaves nothing of x, but does not overflow to infinity.
@@ -161,6 +170,7 @@ public func decayingIncrement(_ x: Float, moving step: Float, decay: Float) -> F
 }
 
 /// coordinate += a * b, as a relaxed load and a relaxed store. The update is not atomic as a whole and may be lost in a race.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func addProduct(_ a: Float, _ b: Float, to coordinate: ParameterPointer) {
     unsafe coordinate.pointee.store(
@@ -168,6 +178,7 @@ public func addProduct(_ a: Float, _ b: Float, to coordinate: ParameterPointer) 
 }
 
 /// accumulator[indices[k]] += scale * values[k] in double precision. The accumulator has a single writer.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseAccumulate(
     _ accumulator: UnsafeMutablePointer<Double>, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
@@ -179,6 +190,7 @@ public func sparseAccumulate(
 }
 
 /// model[j] -= share * model[j] for the first `count` coordinates of a model with a single writer.
+@_documentation(visibility: internal)
 public func shrink(_ model: ParameterPointer, by share: Float, count: Int) {
     for j in 0..<count { unsafe addProduct(-share, model[j].load(ordering: .relaxed), to: model + j) }
 }
@@ -186,6 +198,7 @@ public func shrink(_ model: ParameterPointer, by share: Float, count: Int) {
 /// sum over k of model[indices[k]] * values[k] in double precision. Skips indices at or beyond `dimension`.
 ///
 /// Evaluation uses it, because its rows may contain features that the model has never seen.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseDotInDouble(
     _ model: ParameterPointer, dimension: Int, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>,
@@ -201,6 +214,7 @@ public func sparseDotInDouble(
 /// Prefetches a row that will be needed soon, at most the first 1,024 bytes of each array.
 ///
 /// Only worthwhile if single rows are visited in random order: within a block, the processor's own prefetcher suffices.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func prefetchRow(_ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int) {
     let end = min(count, 256)
@@ -219,15 +233,18 @@ public func prefetchRow(_ indices: UnsafePointer<UInt32>, _ values: UnsafePointe
 /// Prefetches all cache lines of a model that `sparseAdd` will change, for writing. Call it if another core has changed
 /// them last. Otherwise each line would be transferred twice, first for reading and then for writing, one line after
 /// the other.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func prefetchForAdding(_ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ count: Int) {
     for k in 0..<count { unsafe relaxed_prefetch_for_writing(model + Int(indices[k])) }
 }
 
 /// Prefetches one cache line.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func prefetchForReading(_ address: UnsafeRawPointer) { unsafe relaxed_prefetch(address) }
 
 /// Prefetches one cache line that will be written.
+@_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func prefetchForWriting(_ address: UnsafeRawPointer) { unsafe relaxed_prefetch_for_writing(address) }

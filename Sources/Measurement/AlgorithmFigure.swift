@@ -30,6 +30,7 @@ public struct AlgorithmFigure: Sendable {
 }
 
 /// A sentence whose numbers are formatted by the table that shows it: `"\(.count(rows)) rows in \(.seconds(time))"`.
+@_documentation(visibility: internal)
 public struct FigureText: Sendable, ExpressibleByStringInterpolation {
     public enum Part: Sendable {
         case text(String)
@@ -60,6 +61,7 @@ public struct FigureText: Sendable, ExpressibleByStringInterpolation {
 }
 
 /// The figures of an algorithm in one object of a record. JSON has them next to the object's own keys.
+@_documentation(visibility: internal)
 public struct AlgorithmFigures: Codable, Sendable, Equatable {
     public internal(set) var all: [AlgorithmFigure] = []
 
@@ -98,6 +100,7 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
 }
 
 /// An object of a record that can have figures of the algorithm.
+@_documentation(visibility: internal)
 public protocol RecordWithFigures: Codable {
     var figures: AlgorithmFigures { get set }
 }

@@ -3,6 +3,7 @@ internal import Platform
 /// A histogram of one worker's sampled waits for a lock, with the staleness of the updates that waited.
 ///
 /// Bin k has the waits of 2^k to 2^(k + 1) clock ticks.
+@_documentation(visibility: internal)
 public struct LockWaits: Sendable {
     /// One update in this many is timed. The number is prime, so that the sample does not keep step with a regular
     /// pattern of the workers.

@@ -2,6 +2,7 @@
 ///
 /// Each period has two windows at random times: one for stamping updates, and one for checking whether updates
 /// overwrite other workers' changes. These checks would lengthen stamped updates, so they have a window of their own.
+@_documentation(visibility: internal)
 public struct ProbeWindows: Sendable, Equatable {
     /// When the first period begins, which may be before the first update. All times are in clock ticks.
     public let start: UInt64

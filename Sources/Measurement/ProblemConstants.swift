@@ -1,4 +1,5 @@
 /// An estimated number.
+@_documentation(visibility: internal)
 public struct EstimatedConstant: Codable, Sendable, Equatable {
     public var value: Double
     /// The standard error of a mean over random draws. For a value computed from all rows, the largest error to expect.
@@ -22,6 +23,7 @@ public struct EstimatedConstant: Codable, Sendable, Equatable {
 /// The constants that the book's theorems need, measured for a problem at some points.
 ///
 /// The theorems assume bounds for every x, so they use the largest measured value.
+@_documentation(visibility: internal)
 public struct ProblemConstants: Codable, Sendable, Equatable {
     /// How L was found.
     public enum LipschitzMethod: String, CaseIterable, Codable, Sendable {
@@ -105,6 +107,7 @@ public struct ProblemConstants: Codable, Sendable, Equatable {
 }
 
 /// The constants of the theorems. Each theorem uses those that occur in it and ignores the others.
+@_documentation(visibility: internal)
 public struct TheoremConstants: Codable, Sendable, Equatable {
     /// L of Assumption 1, the Lipschitz constant of the gradient.
     public var lipschitz: Double

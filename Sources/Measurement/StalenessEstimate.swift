@@ -7,6 +7,7 @@
 ///
 /// The mean staleness has two parts. Concurrency is fe C. Interruption is the number of updates that others make during
 /// absences between a read and a write, per update. An absence at an unknown place counts with weight f.
+@_documentation(visibility: internal)
 public struct StalenessEstimate: Sendable {
     /// The share of absences that are assigned to the wrong side of the write. A worker reads its `InterruptionMark`
     /// some nanoseconds before it writes, and misses an absence between the two. With all updates stamped, this

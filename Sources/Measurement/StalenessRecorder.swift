@@ -8,6 +8,7 @@ internal import Platform
 ///
 /// `asgd` records every update, so `record` must be fast: for a value below 2,048 it is one addition, in memory that
 /// only this recorder uses. All other figures are computed on request.
+@_documentation(visibility: internal)
 @safe public final class StalenessRecorder: @unchecked Sendable {
     // Sendable: one worker writes during a run, and the coordinator reads between runs. Starting and ending the team of
     // threads separates these accesses.

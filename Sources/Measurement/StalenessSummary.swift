@@ -290,6 +290,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
 
 /// The cost of recording staleness, measured in pairs of passes with and without it. The order within a pair
 /// alternates.
+@_documentation(visibility: internal)
 public struct MeasurementCost: Codable, Sendable, Equatable {
     /// 1 - (updates per second with recording) / (updates per second without), the median over the pairs. The machine's
     /// speed drifts, but is about the same for both passes of a pair. Noise can make the share negative.
@@ -316,6 +317,7 @@ public struct MeasurementCost: Codable, Sendable, Equatable {
 }
 
 /// The mean staleness in updates, by cause. The parts add up to the total.
+@_documentation(visibility: internal)
 public struct StalenessParts: Codable, Sendable, Equatable {
     /// A mean over all updates of the run.
     public struct Mean: Codable, Sendable, Equatable {
@@ -372,6 +374,7 @@ public struct StalenessParts: Codable, Sendable, Equatable {
 }
 
 /// The mean staleness of consecutive periods of a run. If there are more than 512, neighbouring periods are joined.
+@_documentation(visibility: internal)
 public struct StalenessOverTime: Sendable {
     private static let most = 512
     private var seen: (count: UInt64, sum: UInt64) = (0, 0)

@@ -2,6 +2,7 @@
 ///
 /// The staleness tau = t - D(t) of an update is the number of updates by others that were applied between the start of
 /// its read and the start of its write. The worker itself makes no other update in that time.
+@_documentation(visibility: internal)
 public struct UpdateMerge {
     /// The results of all stretches so far.
     public struct Result: Sendable {

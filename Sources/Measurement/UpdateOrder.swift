@@ -1,5 +1,6 @@
 /// The order of the updates in one window of the model: which worker made each of them, whose updates delayed it, and
 /// how many gradients were in flight.
+@_documentation(visibility: internal)
 public final class UpdateOrder {
     /// The most memory for all traces of a run, in bytes.
     public static let mostBytes = 64 << 20

@@ -9,6 +9,7 @@ public import Platform
 ///
 /// The log has an entry at least every 100 microseconds, and before and after each absence. So the updates of a worker
 /// can be counted between any two moments (``UpdateMerge``).
+@_documentation(visibility: internal)
 @safe public final class UpdateProbe: @unchecked Sendable {
     // Sendable: the worker's thread writes during a stretch, and other threads read between stretches. Starting and
     // ending the team of threads separates these accesses.
@@ -229,6 +230,7 @@ public import Platform
 }
 
 /// A log entry: the times of one update, or a moment between two updates.
+@_documentation(visibility: internal)
 @frozen public struct UpdateStamps: BitwiseCopyable, Sendable {
     /// When the read of the update began, which is when the worker's previous update had been applied. For a moment
     /// between updates, the time of that moment.
@@ -270,6 +272,7 @@ extension UpdateStamps {
 }
 
 /// The open stamping window, as a value for the worker's loop.
+@_documentation(visibility: internal)
 @safe @frozen public struct StampingWindow {
     @usableFromInline let stamps: UnsafeMutablePointer<UpdateStamps>
     @usableFromInline let limit: Int

@@ -2,6 +2,7 @@ public import Platform
 
 /// The updates that one worker makes to one window of the model in a segment, with their staleness. Each takes 8 bytes,
 /// in memory that no other worker touches.
+@_documentation(visibility: internal)
 @safe public final class UpdateTrace: @unchecked Sendable {
     // Sendable: one worker writes while it runs, and the coordinator only reads and clears the trace while all workers
     // pause.

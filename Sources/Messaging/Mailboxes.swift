@@ -6,6 +6,7 @@ internal import Synchronization
 
 /// A bounded queue of slots with one or more elements. The sender writes a slot in place (`claim`, then `publish`), and
 /// the receiver reads it in place (`peek`, then `release`).
+@_documentation(visibility: internal)
 @safe public final class RingMailbox<Element: BitwiseCopyable>: @unchecked Sendable {
     // Sendable: a slot belongs to the sender until it is published, and then to the receiver until it is released.
 
@@ -113,6 +114,7 @@ internal import Synchronization
 }
 
 /// A mailbox for one small message at a time.
+@_documentation(visibility: internal)
 public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
     private let ring: RingMailbox<Element>
 
@@ -136,6 +138,7 @@ public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
 }
 
 /// The newest complete vector of one writer, for one reader. Neither waits for the other.
+@_documentation(visibility: internal)
 @safe public final class LatestValueMailbox<Element: BitwiseCopyable>: @unchecked Sendable {
     // Sendable: of three buffers the writer has one, the reader has one, and the third changes hands by exchanges of
     // `middle`. Only the writer uses `writing`, and only the reader uses `reading`.
@@ -172,6 +175,7 @@ public final class OneSlotMailbox<Element: BitwiseCopyable>: Sendable {
 }
 
 /// A mailbox was closed, or the rank at its other end is gone.
+@_documentation(visibility: internal)
 public struct MailboxClosed: Error, Sendable, Equatable, CustomStringConvertible {
     public let rank: Int?
     public let reason: String

@@ -17,6 +17,7 @@ internal import Synchronization
 ///
 /// This is only a view. The fabric owns the memory, which outlives the view. There is no reference count, because all
 /// ranks would write to it.
+@_documentation(visibility: internal)
 @safe public struct MemoryRendezvous: @unchecked Sendable {
     // Sendable: only the rank itself writes to its place, before it releases the phase. The others read the place after they have acquired the phase.
 

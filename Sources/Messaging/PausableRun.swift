@@ -4,6 +4,7 @@ internal import Synchronization
 /// A run that pauses where its ranks call `Communicator.pause`, and continues with `advance`.
 ///
 /// In a pause messages stay in flight and no clock moves. A run that is released before its end is cancelled.
+@_documentation(visibility: internal)
 public final class PausableRun<Result: Sendable> {
     private enum Stage {
         case ready, paused, ended

@@ -131,6 +131,7 @@ extension Straggler {
 ///
 /// Text format: a line `rank,seconds`, then one line for each computation. The lines of one rank are in order; those of different ranks may
 /// alternate.
+@_documentation(visibility: internal)
 public struct ComputeTrace: Sendable, Equatable {
     /// The name of the file.
     public let name: String

@@ -1,4 +1,5 @@
 /// The update counts of a window.
+@_documentation(visibility: internal)
 public struct WindowState: Sendable {
     /// Updates applied so far.
     public internal(set) var version: UInt64 = 0

@@ -5,6 +5,7 @@ public import Platform
 ///
 /// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the slices. The same parameters
 /// therefore give the same bits with any number of workers.
+@_documentation(visibility: internal)
 @safe public final class DenseEvaluator {
     /// The largest size of all partial gradients together, in bytes.
     private static let gradientBudget = 64 << 20

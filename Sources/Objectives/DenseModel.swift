@@ -3,6 +3,7 @@ internal import FoundationEssentials
 public import Platform
 
 /// A trained perceptron with everything needed to apply it to raw rows.
+@_documentation(visibility: internal)
 public struct DenseModel: Sendable, Equatable {
     public var network: MultilayerPerceptron
     /// The flat parameter vector, in the layout of `network`.

@@ -4,6 +4,7 @@ public import Platform
 /// A loss over rows plus a penalty: f(x) = (1/M) sum_m F(x; row m) + penalty(x), equation 1.1 for dense models.
 ///
 /// x is a flat vector of `parameterCount` floats, which collectives and codecs can exchange.
+@_documentation(visibility: internal)
 public protocol DenseObjective: Sendable {
     /// d, the length of the parameter vector.
     var parameterCount: Int { get }
@@ -30,6 +31,7 @@ public protocol DenseObjective: Sendable {
 ///
 /// Only one thread at a time uses a workspace. The objective's `check` must have accepted the rows. `parameters` and
 /// `gradient` have `parameterCount` elements.
+@_documentation(visibility: internal)
 public protocol DenseWorkspace: AnyObject, Sendable {
     /// Writes the gradient of the mean loss over consecutive rows, penalty included, to `gradient`, and returns that mean loss without the penalty.
     /// If the returned loss is not finite, the gradient must not be used.
@@ -52,6 +54,7 @@ public protocol DenseWorkspace: AnyObject, Sendable {
 }
 
 /// Sums over rows, from which an evaluation is computed.
+@_documentation(visibility: internal)
 public struct DenseSums: Sendable, Equatable {
     public var loss = 0.0
     /// Number of rows with the right predicted class; nil for regression.
@@ -81,6 +84,7 @@ extension DenseObjective {
 /// Rows of float32, or of bytes that represent them, with the labels to predict. Rows are `stride` numbers apart.
 ///
 /// Labels are contiguous: one class per row, as a whole number in 0..<classes, or `labelsPerRow` real targets per row.
+@_documentation(visibility: internal)
 @frozen @unsafe public struct LabelledRows: @unchecked Sendable {
     // Sendable: the memory is never written while a view exists.
 

@@ -44,6 +44,7 @@ public struct EvaluationFigures: OptionSet, Sendable {
 
 /// A sample of rows. An evaluation divides the rows into up to 256 parts, and the sample takes the first eighth of
 /// each. The sample therefore represents all labels even if the rows are sorted by label.
+@_documentation(visibility: internal)
 public enum SampledRows {
     /// One in this many rows is in the sample.
     public static let of = 8
@@ -57,6 +58,7 @@ public enum SampledRows {
 /// Returns the area under the ROC curve: the probability that a positive row has a higher score than a negative one, where ties count half.
 ///
 /// `scores` and `labels` (+1 or -1) must have the same length. nil if a class is missing.
+@_documentation(visibility: internal)
 public func areaUnderROC(scores: some Sequence<Float>, labels: some Sequence<Float>) -> Double? {
     // One word per row: the score as an integer with the same order, then the class.
     var keys: [UInt64] = []

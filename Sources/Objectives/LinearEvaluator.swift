@@ -6,6 +6,7 @@ public import Platform
 ///
 /// The rows are divided into slices that depend only on the data, and partial sums are added in the order of the slices. The same model therefore
 /// gives the same bits with any number of workers.
+@_documentation(visibility: internal)
 public final class LinearEvaluator {
     /// The largest size of all partial gradients together, in bytes.
     private static let gradientBudget = 16 << 20

@@ -35,6 +35,7 @@ public struct LinearObjective: Sendable, Codable, Equatable {
 /// If n_j rows have feature j, each of them adds (l2 / 2) (M / n_j) w_j^2. The mean of this over all rows is the whole penalty of feature j. The
 /// sparse step therefore changes no other coordinate, and its expectation is the gradient of f (Niu et al., Hogwild, section 2). The penalty's step
 /// is implicit (see `sparseAddDecaying`), so that it is stable for rare features too.
+@_documentation(visibility: internal)
 public final class SparsePenalty: Sendable {
     /// M / n_j for each feature; 0 for features that are in no row.
     public let weights: PageBuffer<Float>
@@ -76,6 +77,7 @@ struct FeatureCounts: ~Copyable {
 }
 
 /// One worker's view of its rows and of the model, which predicts a row and applies the sparse SGD step in place.
+@_documentation(visibility: internal)
 @frozen @unsafe public struct LinearStep: @unchecked Sendable {
     // Sendable: no thread writes to rows and penalty while a view exists, and all accesses to the model are relaxed atomics.
 

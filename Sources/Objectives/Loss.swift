@@ -3,6 +3,7 @@ public import Kernels
 /// The loss F(z, y) of one row as a function of its prediction z = <w, x> + b and its target y.
 ///
 /// Loops over many rows are generic over the loss and specialised for each.
+@_documentation(visibility: internal)
 public protocol Loss: Sendable {
     /// F(z, y), for evaluation.
     static func value(_ prediction: Double, _ target: Double) -> Double
@@ -23,6 +24,7 @@ extension Loss {
 }
 
 /// The loss of logistic regression: log(1 + exp(-y z)) with y = -1 or +1. Its second derivative is at most 1/4.
+@_documentation(visibility: internal)
 public enum LogisticLoss: Loss {
     @inlinable public static func value(_ z: Double, _ y: Double) -> Double { softplus(-y * z) }
     @inlinable public static func derivative(_ z: Float, _ y: Float) -> Float { -y * sigmoid(-y * z) }
@@ -33,6 +35,7 @@ public enum LogisticLoss: Loss {
 }
 
 /// The loss of support vector machines: max(0, 1 - y z) with y = -1 or +1. The derivative at the kink is 0.
+@_documentation(visibility: internal)
 public enum HingeLoss: Loss {
     // NaN must stay NaN. With `max` or a plain comparison it would count as a perfect prediction.
     @inlinable public static func value(_ z: Double, _ y: Double) -> Double { y * z >= 1 ? 0 : 1 - y * z }
@@ -41,6 +44,7 @@ public enum HingeLoss: Loss {
 }
 
 /// The loss of least squares: (z - y)^2 / 2 with any real y.
+@_documentation(visibility: internal)
 public enum SquaredLoss: Loss {
     @inlinable public static func value(_ z: Double, _ y: Double) -> Double { 0.5 * (z - y) * (z - y) }
     @inlinable public static func derivative(_ z: Float, _ y: Float) -> Float { z - y }

@@ -3,6 +3,7 @@ public import Kernels
 public import Synchronization
 
 /// Like `LinearStep`, for low-precision parameters: one worker's view of its rows and of the model, with its own rounding.
+@_documentation(visibility: internal)
 @frozen @unsafe public struct LowPrecisionStep<Code: ParameterCode, Rounding: UnbiasedRounding> {
     /// The same step on floats. Only its rows, its loss, the intercept and the penalty are used.
     public let floats: LinearStep

@@ -15,6 +15,7 @@ public import Platform
 public import Synchronization
 
 /// The layout of x: the rows p_u of all users, the rows q_i of all items, K floats each, then all b_u, then all c_i.
+@_documentation(visibility: internal)
 public struct MatrixFactorisation: Sendable, Equatable {
     public let users: Int
     public let items: Int
@@ -81,6 +82,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
 }
 
 /// One worker's view of the ratings and of the model, for predictions and gradients.
+@_documentation(visibility: internal)
 @frozen @unsafe public struct RatingStep: @unchecked Sendable {
     // Sendable: no thread writes to the ratings while a view exists, and all accesses to the model are relaxed atomics.
 

@@ -3,6 +3,7 @@ internal import Glibc
 public import Platform
 
 /// OpenBLAS, restricted to the calling thread.
+@_documentation(visibility: internal)
 public enum MatrixProducts {
     /// The largest width, height or stride, because OpenBLAS counts in 32 bits.
     static let maximumExtent = Int(Int32.max)

@@ -5,6 +5,7 @@ public import Platform
 /// Computes the loss, the root mean squared error, R2 and the full gradient of a matrix factorisation.
 ///
 /// As with `LinearEvaluator`, the same model gives the same bits with any number of workers.
+@_documentation(visibility: internal)
 public final class RatingsEvaluator {
     /// The smallest number of ratings whose losses are summed together.
     private static let rowsPerSum = 1_024

@@ -3,6 +3,7 @@ internal import Kernels
 public import Platform
 
 /// A trained matrix factorisation with the names of its users and items.
+@_documentation(visibility: internal)
 public struct RatingsModel: Sendable {
     public let shape: MatrixFactorisation
     /// The parameter vector x, in the layout of `shape`.

@@ -3,6 +3,7 @@ internal import FoundationEssentials
 public import Platform
 
 /// Named tensors of 32- and 64-bit floats with text metadata, in the format of https://github.com/huggingface/safetensors.
+@_documentation(visibility: internal)
 public struct SafeTensors: Sendable, Equatable {
     /// How numbers are stored in the file. The raw value is the format's name for the type.
     public enum ElementType: String, Sendable {

@@ -2,6 +2,7 @@ internal import Datasets
 public import Platform
 
 /// A model that `train` saved: LIBLINEAR's text for models on sparse rows, safetensors for perceptrons on dense rows and for ratings.
+@_documentation(visibility: internal)
 public enum SavedModel: Sendable {
     case linear(LinearModel)
     case softmax(SoftmaxModel)

@@ -6,6 +6,7 @@ internal import Synchronization
 /// Computes the loss, the accuracy, the scores and the full gradient of a softmax over sparse rows.
 ///
 /// All sums are in an order that depends only on the data, so the same parameters give the same bits with any number of workers.
+@_documentation(visibility: internal)
 public final class SoftmaxEvaluator {
     /// Number of rows per worker whose scores are in memory at once.
     private static let blockRows = 256

@@ -7,6 +7,7 @@ public import Platform
 ///
 /// The parameters are the K weights of the first feature, then those of the second, and so on, followed by the K elements of b if there is an
 /// intercept. With this layout, the step of a sparse row touches few cache lines. b is not penalised.
+@_documentation(visibility: internal)
 public struct SoftmaxObjective: Sendable, Codable, Equatable {
     /// K, the number of classes; at least 2.
     public let classes: Int
@@ -38,6 +39,7 @@ public struct SoftmaxObjective: Sendable, Codable, Equatable {
 }
 
 /// Softmax regression on sparse rows, with the labels of its classes.
+@_documentation(visibility: internal)
 public struct SoftmaxModel: Sendable, Equatable {
     /// Whether the model file says that the training rows count their features from 0.
     package private(set) var countsFromZero = false

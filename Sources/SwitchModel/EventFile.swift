@@ -3,6 +3,7 @@ public import Platform
 /// Parser for `[{"at": 5, "from": 1, "to": 2, "megabytes": 1}, …]`, with times in seconds and sizes in 10^6 bytes. Other keys are ignored.
 ///
 /// It does not use a JSON library, so that every error has its line and column, and a million messages take half a second.
+@_documentation(visibility: internal)
 public struct EventFile {
     /// Ranks must be below this, because the model keeps ports for every rank up to the largest.
     public static let maximumRanks = 1_000_000

@@ -5,6 +5,7 @@ public import Platform
 /// There are G groups of K workers. Each group reduces and scatters the vector on a ring, so that each worker has its
 /// group's sum of one K-th. The G workers with the same K-th sum it on a ring of their own. Then each group gathers the
 /// result on its ring. A worker sends 2 (G - 1) / N of the vector to other groups.
+@_documentation(visibility: internal)
 public struct Hierarchy: Sendable {
     /// The name on the command line.
     public static let name = "hierarchical"

@@ -1,6 +1,7 @@
 /// The three implementations of data-parallel SGD, for a model and a gradient of different size (section 2.1.2).
 ///
 /// Messages keep their size: sums of sparse gradients do not grow denser here.
+@_documentation(visibility: internal)
 public enum Implementation: String, Sendable, CaseIterable, Encodable {
     /// Ring AllReduce of the gradients.
     case gradientAggregation = "gradient-aggregation"

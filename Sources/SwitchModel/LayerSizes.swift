@@ -5,6 +5,7 @@ public import Platform
 ///
 /// For one row, a layer with p parameters takes 2 p floating-point operations on the way forward, 2 p for its gradient,
 /// and 2 p to pass the derivative to the layer below, if there is one. Time is proportional to these operations.
+@_documentation(visibility: internal)
 public struct LayerSizes: Sendable, Equatable {
     /// The number of weights and biases of each layer, starting after the input.
     public let parameters: [Int]

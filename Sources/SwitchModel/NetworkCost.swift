@@ -97,6 +97,7 @@ public struct NetworkCost: Sendable, Hashable {
 }
 
 /// The amount of data that a port transfers per second.
+@_documentation(visibility: internal)
 public struct Bandwidth: Sendable, Hashable {
     /// Positive and finite.
     public let bytesPerSecond: Double
@@ -139,6 +140,7 @@ public struct Bandwidth: Sendable, Hashable {
 /// If two messages need the same port, the one that was reserved later never starts first. This holds even while the
 /// port is idle because the other port of the earlier message is busy. If pairs of ranks have different latencies and
 /// ports are `.pipelined`, the order at a receive port is that of the arrivals.
+@_documentation(visibility: internal)
 public struct Switch: Sendable {
     public let cost: NetworkCost
     /// The earliest start of the next message at each rank's port. With `cost.links`, a receive port has the time at

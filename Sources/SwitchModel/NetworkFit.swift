@@ -1,4 +1,5 @@
 /// The latency and the transfer time, fitted to times that were measured for several sizes.
+@_documentation(visibility: internal)
 public struct NetworkFit: Sendable, Equatable, Encodable {
     /// A measured time, with the coefficients of the two network constants in its model.
     public struct Sample: Sendable {

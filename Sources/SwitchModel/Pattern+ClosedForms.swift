@@ -1,4 +1,5 @@
 /// A makespan, and its formula in the constants of the model.
+@_documentation(visibility: internal)
 public struct ClosedForm: Sendable, Equatable {
     public let seconds: Double
     /// The formula as text: t_latency, t_transfer (of the whole vector), N workers, and for `asgd` T updates of t_compute each.

@@ -1,5 +1,6 @@
 /// A pattern for N workers, as one small program per rank. `Timeline` runs these programs, and tests compare them with
 /// those of real workers.
+@_documentation(visibility: internal)
 public struct PatternPrograms: RankPrograms {
     public let pattern: Pattern
     /// N, at least 1.
@@ -220,6 +221,7 @@ public struct PatternPrograms: RankPrograms {
 }
 
 /// The second half of a pattern, in which servers send what they hold to the workers.
+@_documentation(visibility: internal)
 public struct PatternPull: RankPrograms {
     private let whole: PatternPrograms
 
@@ -239,6 +241,7 @@ public struct PatternPull: RankPrograms {
 }
 
 /// The sizes of a vector's consecutive chunks, in megabytes of 10^6 bytes.
+@_documentation(visibility: internal)
 public struct VectorChunks: Sendable {
     /// Number of chunks.
     public let count: Int

@@ -1,4 +1,5 @@
 /// One step of a rank's program.
+@_documentation(visibility: internal)
 public enum RankOperation: Sendable, Equatable {
     /// Posts a message at the rank's time and continues. The ports decide when it is sent.
     case send(to: Int, megabytes: Double)
@@ -25,6 +26,7 @@ public enum RankOperation: Sendable, Equatable {
 }
 
 /// The programs of all ranks. They return one operation at a time, so that programs need not be stored.
+@_documentation(visibility: internal)
 public protocol RankPrograms: Sendable {
     var rankCount: Int { get }
 
@@ -45,6 +47,7 @@ extension RankPrograms {
 ///
 /// Where a target is nil, the rank idles for the duration of one message. If no two ranks have the same target in a
 /// slot, k slots take k (t_latency + t_transfer) with `occupied` ports.
+@_documentation(visibility: internal)
 public struct NeighbourPrograms: RankPrograms {
     private let targets: [[Int?]]
     private let sources: [[Int]]

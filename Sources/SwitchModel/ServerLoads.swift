@@ -1,4 +1,5 @@
 /// How a model is divided among servers. Workers visit all servers in the same order, each worker at its own pace (section 4.1).
+@_documentation(visibility: internal)
 public struct ServerLoads: Sendable, Equatable {
     /// The size of each server's chunk, in megabytes of 10^6 bytes.
     public let megabytes: [Double]
@@ -56,6 +57,7 @@ public struct ServerLoads: Sendable, Equatable {
 }
 
 /// The programs of the workers of `ServerLoads`.
+@_documentation(visibility: internal)
 public struct ServerPrograms: RankPrograms {
     public let loads: ServerLoads
     /// N, the number of workers.
@@ -89,6 +91,7 @@ public struct ServerPrograms: RankPrograms {
 
 /// Iterations of N workers and a server that wait for each other (Figure 4.1): all workers compute, the server collects all gradients and then sends
 /// the model to each worker. One iteration without computation is the pattern `parameterServer`.
+@_documentation(visibility: internal)
 public struct ServerIterations: RankPrograms {
     /// N, the number of workers.
     public let workers: Int

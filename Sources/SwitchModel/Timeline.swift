@@ -1,4 +1,5 @@
 /// A message to be sent.
+@_documentation(visibility: internal)
 public struct Posting: Sendable, Equatable {
     /// When the message is posted, in seconds.
     public let at: Double
@@ -16,6 +17,7 @@ public struct Posting: Sendable, Equatable {
 }
 
 /// A message with the times in seconds when it was posted, started and had fully arrived.
+@_documentation(visibility: internal)
 public struct Passage: Sendable, Equatable {
     public let from: Int
     public let to: Int
@@ -36,6 +38,7 @@ public struct Passage: Sendable, Equatable {
 }
 
 /// An activity of a rank other than sending and receiving.
+@_documentation(visibility: internal)
 public struct RankWork: Sendable, Equatable {
     public let rank: Int
     /// Whether the rank encoded or decoded a vector; otherwise it computed a gradient.
@@ -52,6 +55,7 @@ public struct RankWork: Sendable, Equatable {
 }
 
 /// One stage of a rank's iteration, as in Figures 2.1 to 2.3. It may take no time.
+@_documentation(visibility: internal)
 public struct RankStage: Sendable, Equatable {
     public enum Kind: String, Sendable, CaseIterable { case fetch, compute, communicate, update }
 

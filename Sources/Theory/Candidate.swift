@@ -4,6 +4,7 @@ public import SwitchModel
 public import Training
 
 /// The relaxations of synchronous SGD, from the mildest to the strongest.
+@_documentation(visibility: internal)
 public enum Relaxation: String, Sendable, CaseIterable, Codable {
     /// No relaxation: each step uses the exact gradients of all workers.
     case none = "synchronous"
@@ -18,6 +19,7 @@ public enum Relaxation: String, Sendable, CaseIterable, Codable {
 }
 
 /// A way to train: an algorithm with its collective or codec.
+@_documentation(visibility: internal)
 public struct Candidate: Sendable, CustomStringConvertible {
     public let relaxation: Relaxation
     public let algorithm: Algorithm

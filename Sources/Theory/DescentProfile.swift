@@ -3,6 +3,7 @@ public import Platform
 internal import Training
 
 /// The loss along the negative gradient at x_1, and the parabola that bounds it (Figure 1.1 of the book).
+@_documentation(visibility: internal)
 public struct DescentProfile: Sendable {
     /// L, the larger of its values at the start and at the end of a descent.
     public let lipschitz: Double

@@ -18,6 +18,7 @@ public import Training
 /// cost.seconds                 // from one iteration to the next
 /// cost.secondsPerGradient      // for comparing algorithms: seconds per minibatch gradient that the model uses
 /// ```
+@_documentation(visibility: internal)
 public struct IterationCost: Sendable, Encodable, Equatable {
     /// Seconds from one iteration to the next in a long run.
     public let seconds: Double
@@ -152,6 +153,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
 /// The problem f(x) = 0 with d parameters and any number of rows.
 ///
 /// It replaces a real problem if only the time of a run is of interest, not what it learns.
+@_documentation(visibility: internal)
 public struct ModelSize: MinibatchProblem {
     public let parameterCount: Int
     public let rowCount: Int

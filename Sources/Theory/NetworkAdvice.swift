@@ -9,6 +9,7 @@ public import SwitchModel
 public import Training
 
 /// Predicts the cost of candidates for a model of a given size.
+@_documentation(visibility: internal)
 public struct NetworkAdvice {
     public let parameters: Int
     /// Seconds that a worker takes for one minibatch gradient, unless it is slow.
@@ -150,6 +151,7 @@ public struct NetworkAdvice {
 }
 
 /// The measured speed of a codec on this machine, with its standard error.
+@_documentation(visibility: internal)
 public struct CodingTime: Sendable, Equatable {
     /// Seconds to encode or to decode a megabyte of floats (10^6 bytes, 4 per float): the mean of both.
     public let secondsPerMegabyte: Double

@@ -7,6 +7,7 @@ public import Platform
 public import Training
 
 /// Measures a problem's constants at two points: where training starts, and where a descent from there ends.
+@_documentation(visibility: internal)
 public final class ProblemSurvey {
     let problem: any MinibatchProblem
     let team: WorkerTeam

@@ -3,11 +3,13 @@ public import Measurement
 public import Training
 
 /// Which version of a formula to use: as the book prints it, or corrected.
+@_documentation(visibility: internal)
 public enum Reading: String, Sendable, CaseIterable, Codable {
     case asPrinted, corrected
 }
 
 /// The cause of a term in a convergence rate.
+@_documentation(visibility: internal)
 public enum RateCause: String, Sendable, CaseIterable, Codable {
     /// The distance from the optimum at the start: L and f(x_1) - f*.
     case start
@@ -22,6 +24,7 @@ public enum RateCause: String, Sendable, CaseIterable, Codable {
 }
 
 /// A bound on (1/T) sum_t E norm(f'(x_t))^2, as a sum of terms with different causes.
+@_documentation(visibility: internal)
 public struct RateBound: Sendable, Equatable {
     /// The terms that occur in the theorem, in the order of `RateCause`.
     public internal(set) var terms: [(cause: RateCause, value: Double)]

@@ -7,6 +7,7 @@ internal import SwitchModel
 public import Training
 
 /// Trains a problem with different candidates until the same target loss, each with its own best step size.
+@_documentation(visibility: internal)
 public struct TargetRuns {
     private let problem: any MinibatchProblem
     private let team: WorkerTeam

@@ -4,6 +4,7 @@ public import Compression
 public import Messaging
 public import SwitchModel
 
+@_documentation(visibility: internal)
 @available(*, deprecated, renamed: "CompressedCollective") public typealias CompressedLayout = CompressedCollective
 
 extension CompressedAverage {

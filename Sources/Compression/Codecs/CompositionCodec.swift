@@ -13,6 +13,7 @@ internal import Platform
 ///
 /// Encoded form: `CodecHeader` (setting: the first codec's number, plus 256 times the second's), the first codec's header and places, then the second
 /// codec's message, whose header has the number of elements. The second codec draws with another seed.
+@_documentation(visibility: internal)
 public final class CompositionCodec: Codec {
     /// A composition has no name of its own, and its size and bounds follow from those of its two codecs.
     static let facts = CodecFacts(

@@ -23,6 +23,7 @@ public import Platform
 /// rows width bytes each, and recover the sum of the vectors. The residual for error feedback is v_n minus the result.
 ///
 /// Encoded form: `CodecHeader` (setting: rows), then seed and step as 64-bit integers, then the table in float32, row by row.
+@_documentation(visibility: internal)
 public final class CountSketchCodec: SummedCodec {
     public static let facts = CodecFacts(
         name: "count-sketch", number: 14, summary: "sums of hashed elements, whose medians estimate a vector",

@@ -12,6 +12,7 @@ public import Platform
 ///
 /// Stochastic rounding is unbiased with two exceptions. With `fp16`, the mean of magnitudes below 2^(e-14) is right to 2^-14 of a step. A float
 /// beyond the largest number of the format times 2^e becomes that number; only floats within 1/128 of the largest float32 are that large.
+@_documentation(visibility: internal)
 public final class HalfCodec: ResizableCodec {
     /// The facts of `fp16` or of `bf16`.
     public static func facts(of format: HalfFormat) -> CodecFacts {

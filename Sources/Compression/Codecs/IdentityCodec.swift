@@ -3,6 +3,7 @@
 /// The vector itself, 4 bytes per element.
 ///
 /// Encoded form, 8 + 4 d bytes: `CodecHeader` (setting 0), then d float32.
+@_documentation(visibility: internal)
 public final class IdentityCodec: ResizableCodec {
     public static let facts = CodecFacts(
         name: "identity", number: 0, summary: "the floats, uncompressed", section: "baseline",

@@ -22,6 +22,7 @@ public import Platform
 /// is the mean of the v_n minus the result, as in PowerSGD, but no residual keeps what distinguishes its worker's data from the others'.
 ///
 /// Encoded form: `CodecHeader` (setting r), then P and Q in float32, vector by vector: 4 r rows and 4 r columns bytes.
+@_documentation(visibility: internal)
 public final class LowRankCodec: SummedCodec {
     public static let facts = CodecFacts(
         name: "low-rank", number: 13, summary: "the vector as a matrix, approximated by two thin factors",

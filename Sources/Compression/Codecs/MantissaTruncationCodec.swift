@@ -9,6 +9,7 @@ internal import Platform
 /// With k = 23, floats are truncated to a power of two. With k of 24 or more, only the sign and a part of the exponent remain.
 ///
 /// Encoded form: `CodecHeader` (setting: k), then ceil((32 - k) d / 8) bytes, as `HighBits` describes.
+@_documentation(visibility: internal)
 public final class MantissaTruncationCodec: ResizableCodec {
     public static let facts = CodecFacts(
         name: "mantissa-truncation", number: 3, summary: "floats without their low k bits", section: "3.2, clipping",

@@ -16,6 +16,7 @@ public import Platform
 ///
 /// Encoded form: `CodecHeader` (setting 0), then as UInt32 the power of two by which the floats were multiplied, 0 or 23, then d + ceil(d / 8) bytes
 /// as `NaturalCoder` describes.
+@_documentation(visibility: internal)
 public final class NaturalCodec: ResizableCodec {
     public static let facts = CodecFacts(
         name: "natural", number: 6, summary: "floats rounded at random to a neighbouring power of two",

@@ -12,6 +12,7 @@ public import Platform
 /// Encoded form for k nonzero elements and b = ceil(d/65536) blocks:
 /// - if 4 b + 6 k < 4 d, 8 + 4 b + 6 k bytes: `CodecHeader` (setting 0), then the same as for `top-k`;
 /// - otherwise 8 + 4 d bytes: `CodecHeader` (setting 1), then d float32.
+@_documentation(visibility: internal)
 public final class NonzerosCodec: PlaceListSparsifier {
     public static let facts = CodecFacts(
         name: "nonzeros", number: 16, summary: "the nonzero elements, or all elements if that is shorter",

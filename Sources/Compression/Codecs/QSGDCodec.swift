@@ -27,6 +27,7 @@ public import Platform
 /// position in the bucket, counted from 1. A bucket ends with the distance from its last nonzero level to the position
 /// after the bucket. Zeros fill the last byte. This layout is short if most levels are zero: on average, at most
 /// s (s + sqrt(n)) of n levels are not.
+@_documentation(visibility: internal)
 public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(
         name: "qsgd", number: 5, summary: "floats rounded at random to levels of a bucket's l2 norm",

@@ -12,6 +12,7 @@ public import Platform
 ///
 /// A draw uses 16 random bits per float. The bias is therefore at most 2^-17 of a step, plus a float32 rounding error
 /// of 2^-22 of the bucket's largest magnitude. Nearest rounding is accurate to 2^-16 of a step, and rounds ties up.
+@_documentation(visibility: internal)
 public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(
         name: "quantize", number: 4, summary: "floats rounded to 2^bits equal steps within a bucket",

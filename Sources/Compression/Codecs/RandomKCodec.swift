@@ -16,6 +16,7 @@ public import Platform
 /// then the kept float32, before scaling, in the order of the draw.
 ///
 /// **Aggregation.** Decoding is linear in the values, so workers with the same draw sum their kept values, 4 k bytes each, and send no places.
+@_documentation(visibility: internal)
 public final class RandomKCodec: Sparsifier, SummedCodec {
     public static let facts = CodecFacts(
         name: "random-k", number: 9, summary: "k random elements, for which only a seed is sent",

@@ -12,6 +12,7 @@ public import Platform
 ///
 /// Encoded form, 8 + 4 ceil(d/n) + ceil(d/8) bytes: `CodecHeader` (setting: n/8, or 0 for the whole vector; bit 15 for `l2`), then for each bucket
 /// its scale as a float32 and its sign bits, 1 for x < 0, the lowest bit of a byte first. Zeros fill the last byte.
+@_documentation(visibility: internal)
 public final class SignCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(
         name: "sign", number: 8, summary: "signs, times the mean magnitude of their bucket",

@@ -20,6 +20,7 @@ public import Platform
 ///   step (UInt64), p as a float64, then the kept values z as float32, not divided by p;
 /// - with `optimal`, 8 + 4 b + 6 k bytes for b = ceil(d/65536) blocks: `CodecHeader` (setting 1), then the same as for
 ///   `top-k`. The values are z/p: z itself if p = 1, otherwise s with the sign of z.
+@_documentation(visibility: internal)
 public final class SparsifyCodec: Sparsifier {
     public static let facts = CodecFacts(
         name: "sparsify", number: 10, summary: "elements kept with probability p, and divided by it",

@@ -12,6 +12,7 @@ public import Platform
 /// Encoded form: `CodecHeader` (setting 0), the bucket length as UInt32 (0: the whole vector), then the buckets one after the other, each
 /// 4 + ceil(n / 4) bytes for its n floats: m in float32, then 0, 1 or 2 for -1, 0 or 1 in 2 bits as `Quantizer` describes. (Five values per byte
 /// would save a fifth, but cost a division or a table lookup for every byte.)
+@_documentation(visibility: internal)
 public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(
         name: "ternary", number: 7, summary: "-1, 0 or 1 times a bucket's largest magnitude, at random",

@@ -9,6 +9,7 @@ public import Platform
 /// |Q(y) - y|^2 <= c^2 |y|^2; it is always <= |y|^2.
 ///
 /// Encoded form, 8 + 4 b + 6 k bytes for k elements kept and b = ceil(d/65536) blocks: the same as for `top-k`.
+@_documentation(visibility: internal)
 public final class ThresholdCodec: PlaceListSparsifier {
     public static let facts = CodecFacts(
         name: "threshold", number: 12, summary: "the elements whose magnitude reaches a threshold", section: "3.3",

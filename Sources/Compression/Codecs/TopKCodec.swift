@@ -10,6 +10,7 @@ public import Platform
 ///
 /// Encoded form, 8 + 4 b + 6 k bytes for b = ceil(d/65536) blocks: `CodecHeader` (setting 0); for each block of 65,536 elements the number of
 /// elements kept, as a UInt32; the places within their blocks as UInt16, ascending in each block; then the kept float32 in the same order.
+@_documentation(visibility: internal)
 public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
     public static let facts = CodecFacts(
         name: "top-k", number: 11, summary: "the k elements of largest magnitude", section: "3.1.1",

@@ -2,6 +2,7 @@
 // thread may use it.
 
 /// The character before the fraction of a number.
+@_documentation(visibility: internal)
 public enum DecimalMark: String, Sendable, CaseIterable {
     case point = "."
     case comma = ","

@@ -28,6 +28,7 @@ public enum PositiveRule: Sendable, Equatable {
 }
 
 /// The raw labels that became +1 and -1.
+@_documentation(visibility: internal)
 public struct BinaryClasses: Sendable, Equatable {
     /// The positive labels that occur in the data, ascending.
     public let positive: [Label]

@@ -3,6 +3,7 @@
 public import Platform
 
 /// The size and the labels of a data set, and the features that most updates change.
+@_documentation(visibility: internal)
 public struct DatasetProfile: Sendable {
     /// The number of rows that have a feature.
     public struct FeatureCount: Sendable, Equatable {

@@ -1,6 +1,7 @@
 // Describes a column of a dense data set. Any thread may use it.
 
 /// The name of a column, and the kind of its numbers. The kind decides how `Standardisation` scales the column.
+@_documentation(visibility: internal)
 public struct DenseColumn: Codable, Sendable, Equatable {
     public enum Kind: Codable, Sendable, Equatable {
         /// A measurement.

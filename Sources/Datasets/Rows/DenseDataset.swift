@@ -5,6 +5,7 @@ internal import Kernels
 public import Platform
 
 /// A pointer to the values of dense rows. The values do not change while they are in use.
+@_documentation(visibility: internal)
 @frozen @unsafe public enum DenseNumbers: @unchecked Sendable {
     // Sendable: no thread writes to the memory.
 
@@ -16,6 +17,7 @@ public import Platform
 /// Plain pointers to the rows of a dense data set, for hot loops; valid while the data set is alive.
 ///
 /// Row r has the values `r * columnCount ..< (r + 1) * columnCount`.
+@_documentation(visibility: internal)
 @frozen @unsafe public struct DenseRows: @unchecked Sendable {
     // Sendable: the pages behind the pointers are never written once the data set is built.
 

@@ -2,6 +2,7 @@
 // the table, it no longer changes.
 
 /// Distinct names and their numbers, from 0 in the order in which they first occur.
+@_documentation(visibility: internal)
 public struct NameTable: Sendable {
     /// A slot of the hash table: the key and the number of a name. The number is -1 if the slot is free.
     private struct Slot {

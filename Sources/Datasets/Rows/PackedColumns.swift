@@ -78,6 +78,7 @@ internal import Platform
 }
 
 /// Plain pointers to packed rows, for hot loops; valid while the data set is alive.
+@_documentation(visibility: internal)
 @unsafe public struct PackedRows: BitwiseCopyable, @unchecked Sendable {
     // Sendable: the pages behind the pointers are never written once the data set is built.
 

@@ -4,6 +4,7 @@ internal import Kernels
 public import Platform
 
 /// One rating r_ui.
+@_documentation(visibility: internal)
 @frozen public struct Rating: BitwiseCopyable, Sendable {
     /// The number of the user among those in the training data, or `unknown`.
     public var user: UInt32
@@ -23,6 +24,7 @@ public import Platform
 }
 
 /// Ratings with the names of their users and items. Immutable; takes 12 bytes for each rating, and the names.
+@_documentation(visibility: internal)
 public final class RatingsDataset: Sendable {
     /// The source of the ratings: a path or `standard input`.
     public let name: String

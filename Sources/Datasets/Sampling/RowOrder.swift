@@ -43,6 +43,7 @@ public enum OrderVariant: String, CaseIterable, Sendable {
 /// enough to lie in the memory of the worker's node.
 ///
 /// The partitions of all workers are disjoint and together contain all rows. Their sizes differ by at most one block.
+@_documentation(visibility: internal)
 public struct Partition: Sendable, Equatable {
     /// The number of chunks for each worker, if there are enough rows.
     private static let chunksPerWorker = 64
@@ -79,6 +80,7 @@ public struct Partition: Sendable, Equatable {
 /// The order in which one worker visits its rows in each epoch: blocks of consecutive rows, given by their first rows.
 ///
 /// The order of an epoch depends only on (seed, rank, epoch).
+@_documentation(visibility: internal)
 @safe public final class RowSchedule: @unchecked Sendable {
     // Sendable: one thread prepares and reads the schedule. Code that passes it to another thread orders the accesses.
 

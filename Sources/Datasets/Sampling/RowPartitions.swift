@@ -55,6 +55,7 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
 }
 
 /// The rows of each worker. They are disjoint and together contain all rows.
+@_documentation(visibility: internal)
 public final class RowPartitions: Sendable {
     /// Row indices, grouped by worker and ascending within each group.
     private let rows: [UInt32]

@@ -4,6 +4,7 @@
 internal import Platform
 
 /// Statistics of the values of a column; missing values are left out.
+@_documentation(visibility: internal)
 public struct ColumnStatistics: Sendable, Equatable {
     /// The number of missing values.
     public let missing: Int

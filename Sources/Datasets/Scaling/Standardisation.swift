@@ -6,6 +6,7 @@ public import Platform
 ///
 /// It is fitted to the training rows alone and saved with the model, so that other rows are scaled in the same way. With every method, a missing
 /// value becomes the mean of the column's training rows, which is 0 after standardisation.
+@_documentation(visibility: internal)
 public struct Standardisation: Sendable, Equatable {
     /// Which columns are scaled to mean 0 and standard deviation 1.
     public enum Method: String, Sendable, CaseIterable {

@@ -8,6 +8,7 @@ public import Platform
 
 /// Random places in a vector: each place is chosen with probability p, independently of the others. Only the distances
 /// between chosen places are drawn, so the time is proportional to their number.
+@_documentation(visibility: internal)
 public struct BernoulliPlaces: Sendable {
     public let count: Int
     private let bits: DrawBits

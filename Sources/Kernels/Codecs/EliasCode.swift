@@ -4,6 +4,7 @@
 /// The omega code of n >= 1. It is built from its end: first a zero bit, before it the binary digits of n, before these
 /// the binary digits of m - 1, where m is the number of digits just written, and so on. It is complete when the next
 /// number to write would be 1. Examples: 1 is `0`, 2 `100`, 3 `110`, 4 `101000`, 16 `10100100000`.
+@_documentation(visibility: internal)
 public enum EliasCode {
     /// The largest number that can be encoded and decoded. Its code has 46 bits.
     public static let largest: UInt64 = 1 << 33
@@ -27,6 +28,7 @@ public enum EliasCode {
 }
 
 /// Appends codes to memory, which must have room for them.
+@_documentation(visibility: internal)
 @unsafe public struct BitWriter {
     @usableFromInline var next: UnsafeMutableRawPointer
     @usableFromInline var pending: UInt64 = 0
@@ -68,6 +70,7 @@ public enum EliasCode {
 }
 
 /// Reads codes from memory with any content. Never reads beyond its end.
+@_documentation(visibility: internal)
 @unsafe public struct BitReader {
     @usableFromInline let start: UnsafeRawPointer
     @usableFromInline let bitCount: Int
@@ -134,6 +137,7 @@ public enum EliasCode {
 }
 
 /// Lookup tables for encoding small numbers and decoding short codes.
+@_documentation(visibility: internal)
 @safe public struct EliasTables: ~Copyable {
     /// For each number below 256: its code, plus its code's length times 2^16.
     let codes: UnsafeMutablePointer<UInt32>

@@ -5,6 +5,7 @@ internal import CPlatformShims
 /// The levels of a bucket as a string of bits. Each nonzero level is encoded as its distance from the previous nonzero
 /// level, a sign bit (1 if negative) and its magnitude. At the end comes the distance from the last nonzero level to
 /// the place after the bucket.
+@_documentation(visibility: internal)
 public enum EliasLevels {
     /// Appends `count` levels, integers below 2^24 in magnitude.
     ///

@@ -9,6 +9,7 @@ public import Platform
 #endif
 
 /// A 16-bit floating-point format.
+@_documentation(visibility: internal)
 public enum HalfFormat: Sendable {
     /// IEEE binary16: 5 bits of exponent, 10 of fraction.
     case fp16
@@ -31,6 +32,7 @@ public enum HalfFormat: Sendable {
 }
 
 /// Encodes vectors of one length as 16-bit floats, little-endian. Each vector has a common power of two as its scale.
+@_documentation(visibility: internal)
 @safe public struct HalfFloats: ~Copyable {
     public let format: HalfFormat
     public var count: Int

@@ -7,6 +7,7 @@
 // The matrix is stored row by row and may lack elements at the end, which count as zeros. The factors are stored vector by vector.
 
 /// A matrix of `rows` x `columns`, stored row by row. Only the first `count` elements are given; the others are zeros.
+@_documentation(visibility: internal)
 @frozen @unsafe public struct PaddedMatrix {
     public let elements: UnsafePointer<Float>
     public let rows: Int
@@ -36,6 +37,7 @@
 }
 
 /// products[k * rows + i] = sum over j of matrix[i, j] * vectors[k * columns + j], for `rank` vectors.
+@_documentation(visibility: internal)
 public func multiply(
     _ matrix: PaddedMatrix, by vectors: UnsafePointer<Float>, rank: Int, into products: UnsafeMutablePointer<Float>
 ) {
@@ -90,6 +92,7 @@ public func multiply(
 }
 
 /// products[k * columns + j] = sum over i of matrix[i, j] * vectors[k * rows + i], for `rank` vectors.
+@_documentation(visibility: internal)
 public func multiplyTransposed(
     _ matrix: PaddedMatrix, by vectors: UnsafePointer<Float>, rank: Int, into products: UnsafeMutablePointer<Float>
 ) {
@@ -147,6 +150,7 @@ public func multiplyTransposed(
 
 /// target[i, j] = sum over k of left[k * rows + i] * right[k * columns + j], for the first `count` elements of a matrix of `rows` x `columns`.
 /// If `scale` is given, the sums times `scale` are added to the target instead.
+@_documentation(visibility: internal)
 public func expandFactors(
     left: UnsafePointer<Float>, right: UnsafePointer<Float>, rank: Int, rows: Int, columns: Int,
     into target: UnsafeMutablePointer<Float>, count: Int, adding scale: Float?
@@ -188,6 +192,7 @@ public func expandFactors(
 }
 
 /// Like `expandFactors`, for sums that may overflow. Computes in double precision and clamps to the range of float.
+@_documentation(visibility: internal)
 public func expandLargeFactors(
     left: UnsafePointer<Float>, right: UnsafePointer<Float>, rank: Int, rows: Int, columns: Int,
     into target: UnsafeMutablePointer<Float>, count: Int, adding scale: Float?
@@ -206,6 +211,7 @@ public func expandLargeFactors(
 ///
 /// Uses modified Gram-Schmidt and applies it twice, because one pass leaves an error that grows with the linear dependence. Each vector is
 /// scaled first, so that its squares neither overflow nor underflow.
+@_documentation(visibility: internal)
 public func orthonormalize(_ vectors: UnsafeMutablePointer<Float>, rank: Int, length: Int) {
     for k in 0..<rank {
         let vector = unsafe vectors + k * length

@@ -15,6 +15,7 @@ public import Platform
 ///
 /// Finding an exact threshold takes eleven passes. Each pass counts how many floats reach each of seven candidates,
 /// which determines three more of the threshold's 31 bits. No branch depends on the floats.
+@_documentation(visibility: internal)
 @safe public struct MagnitudeSelector: ~Copyable {
     public var selection: SparseSelection
     private let instructions: InstructionSet

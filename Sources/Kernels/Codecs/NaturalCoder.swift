@@ -18,6 +18,7 @@ public import Platform
 /// Exponent 0 means zero, and e in 1 ... 254 means 2^(e - 127). Exponent 255 would be too large for a float, and means
 /// the largest float. Powers of two below 2^-126 cannot be represented. A vector that contains such small floats, and
 /// none above 2^104, is therefore encoded times 2^23.
+@_documentation(visibility: internal)
 @safe public struct NaturalCoder: ~Copyable {
     public var count: Int
     private let instructions: InstructionSet

@@ -11,6 +11,7 @@ public import Platform
 ///
 /// The scale is chosen so that the probabilities add up to a given number. Among all probabilities with that sum, these have the least variance:
 /// the sum of |x| (scale - |x|) over all |x| below the scale. A random number has 31 bits, so p is accurate to 2^-31.
+@_documentation(visibility: internal)
 @safe public struct OptimalSampler: ~Copyable {
     public var selection: SparseSelection
     private let instructions: InstructionSet

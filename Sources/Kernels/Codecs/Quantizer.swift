@@ -20,6 +20,7 @@ public import Platform
 /// lowest bit of a byte first, padded with zeros.
 ///
 /// Random rounding uses 16 bits per float (15 for codes of 16 bits), so the probability of the upper knob is accurate to 2^-17.
+@_documentation(visibility: internal)
 @safe public struct Quantizer: ~Copyable {
     public let bits: Int
     public let scaling: Scaling

@@ -9,6 +9,7 @@ public import Platform
 #endif
 
 /// Encodes floats as their signs, one bit each, with a scale for each bucket.
+@_documentation(visibility: internal)
 public enum Signs {
     /// Encodes a vector in buckets of `bucket` floats, a multiple of 8. Each bucket consists of its scale as a float32 and one bit per float,
     /// set if x < 0.

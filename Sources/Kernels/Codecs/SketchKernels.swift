@@ -8,6 +8,7 @@
 /// The hashes of one row of a count sketch: 32 bits of a `DrawBits` give a column and a sign for every element.
 ///
 /// The highest bit is the sign. The other 31 choose a column, each with probability 1 / width, accurate to 2^-31.
+@_documentation(visibility: internal)
 @frozen public struct SketchHash: Sendable {
     @usableFromInline let bits: DrawBits
     @usableFromInline let width: UInt64
@@ -29,6 +30,7 @@
 }
 
 /// row[column(i)] += sign(i) * vector[i] for `count` elements.
+@_documentation(visibility: internal)
 public func addToSketch(
     _ vector: UnsafePointer<Float>, count: Int, hash: SketchHash, row: UnsafeMutablePointer<Float>
 ) {
@@ -52,6 +54,7 @@ public let sketchBlock = 256
 /// - `start`: a multiple of 8.
 /// - `table`: the rows, one after the other.
 /// - `space`: room for `sketchBlock` floats for each row.
+@_documentation(visibility: internal)
 public func sketchEstimates(
     table: UnsafePointer<Float>, width: Int, hashes: UnsafeBufferPointer<SketchHash>, start: Int, count: Int,
     space: UnsafeMutablePointer<Float>, into estimates: UnsafeMutablePointer<Float>
@@ -111,6 +114,7 @@ private func medianOfRows(_ space: UnsafeMutableRawPointer, rows: Int) -> SIMD8<
 ///
 /// Bit patterns are ordered like magnitudes, so three passes suffice, for digits of 11, 10 and 10 bits. `histogram` has room for 2,048 counters,
 /// and 1 <= k <= count.
+@_documentation(visibility: internal)
 public func largestMagnitudes(
     _ values: UnsafePointer<Float>, count: Int, k: Int, histogram: UnsafeMutablePointer<UInt32>
 ) -> (threshold: Float, ties: Int) {

@@ -6,6 +6,7 @@ public import Platform
 /// Chosen elements of a vector of `count` floats: their values and places, in order.
 ///
 /// A place is a 16-bit index within a block of 65,536 elements, so it takes two bytes in vectors of any length.
+@_documentation(visibility: internal)
 @safe public struct SparseSelection: ~Copyable {
     /// The number of elements in a block.
     public static let block = 1 << 16

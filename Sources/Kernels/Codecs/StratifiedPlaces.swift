@@ -6,6 +6,7 @@
 /// The rotation puts every element into a longer stratum with the same probability, so that all are kept equally often. Two elements of one
 /// stratum are never kept together, which only lowers the variance of sums. The places are in order around the circle, so that memory is read
 /// forwards.
+@_documentation(visibility: internal)
 public struct StratifiedPlaces: Sendable {
     public let count, kept: Int
     private let bits: DrawBits

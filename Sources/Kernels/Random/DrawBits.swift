@@ -11,6 +11,7 @@ internal import CPlatformShims
 /// counter. Over 2^24 blocks, the output of two rounds passes tests of uniformity, serial correlation and independence:
 /// in fields of 8 and 16 bits, within a block and between blocks up to 256 apart. The third round is a safety margin.
 /// Do not use the bits for cryptography.
+@_documentation(visibility: internal)
 @frozen public struct DrawBits: Sendable {
     @usableFromInline let base: SIMD2<UInt64>
     @usableFromInline let key: SIMD2<UInt64>

@@ -55,6 +55,7 @@
 }
 
 /// The Philox4x32-10 bijection, applied to the counter with the given key.
+@_documentation(visibility: internal)
 @inlinable public func philox4x32(counter: SIMD4<UInt32>, key: SIMD2<UInt32>) -> SIMD4<UInt32> {
     var c = counter
     var k = key

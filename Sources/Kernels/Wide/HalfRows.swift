@@ -10,6 +10,7 @@ internal import CPlatformShims
 /// - `draw`: base and key of a `DrawBits` to round at random, so that the mean is exact; nil to round to nearest, ties to even. Of every two
 ///   rows, the first uses the upper half of each random word.
 /// - `block`: the first block to draw from. Each block serves 8 floats.
+@_documentation(visibility: internal)
 public func wideHalves(
     bf16: Bool, _ x: UnsafePointer<Float>, pairs: Int, scale: Float, limit: UInt32, draw: UnsafePointer<UInt64>?,
     block: UInt64, into out: UnsafeMutableRawPointer
@@ -91,6 +92,7 @@ public func wideHalves(
 /// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call `relaxed_store_fence` at the
 ///   end.
 /// - `adding`: whether to compute y += scale * x instead of y = x.
+@_documentation(visibility: internal)
 public func wideFloats(
     bf16: Bool, _ from: UnsafeRawPointer, rows: Int, unit: Float, streaming: Bool, adding: Bool, scale: Float,
     into y: UnsafeMutablePointer<Float>

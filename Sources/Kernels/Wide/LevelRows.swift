@@ -4,6 +4,7 @@ internal import CPlatformShims
 
 /// Whether all codes in `units` units are at most `last`. The layout is the same as for `wideDequantize`; with 2 bits,
 /// `last` must be 2.
+@_documentation(visibility: internal)
 public func wideIsWithin(bits: Int, _ codes: UnsafeRawPointer, units: Int, last: UInt32) -> Bool {
     var largest = Words()
     var from = unsafe codes

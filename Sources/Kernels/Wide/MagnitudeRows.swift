@@ -4,6 +4,7 @@
 internal import CPlatformShims
 
 /// Counts how many of `count` floats have a magnitude of at least each of seven thresholds, which are below 2^31.
+@_documentation(visibility: internal)
 public func wideCountMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, thresholds: UnsafePointer<UInt32>, into counts: UnsafeMutablePointer<Int>
 ) {
@@ -64,6 +65,7 @@ public func wideCountMagnitudes(
 /// `threshold` must be below 2^31.
 ///
 /// Returns their number, or -1 if it would exceed `capacity` - 64. Writes up to 64 elements beyond those that it counts.
+@_documentation(visibility: internal)
 public func wideCollectMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, threshold: UInt32, first: UInt16, capacity: Int,
     places: UnsafeMutablePointer<UInt16>, values: UnsafeMutablePointer<Float>
@@ -126,6 +128,7 @@ private func append(
 ///
 /// - `draw`: base and key of a `DrawBits`. Each float takes 32 bits.
 /// - `block`: the first block to draw from.
+@_documentation(visibility: internal)
 public func wideSampleMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, scale: Float, draw: UnsafePointer<UInt64>, block: UInt64, first: UInt16,
     places: UnsafeMutablePointer<UInt16>, values: UnsafeMutablePointer<Float>
@@ -166,6 +169,7 @@ public func wideSampleMagnitudes(
 
 /// Returns how many of `count` floats have at least the magnitude `threshold`, and stores the sum of the other magnitudes in `sum`, in double
 /// precision.
+@_documentation(visibility: internal)
 public func wideSumSmaller(
     _ x: UnsafePointer<Float>, count: Int, threshold: Float, sum: UnsafeMutablePointer<Double>
 ) -> Int {
@@ -199,6 +203,7 @@ public func wideSumSmaller(
 ///
 /// - `masks`: room for a word for each 64 floats. Elements are appended eight words later, when their stores and comparisons have
 ///   completed, which makes mispredicted branches cheaper.
+@_documentation(visibility: internal)
 public func wideCollectSums(
     _ x: UnsafePointer<Float>, feedback u: UnsafeMutablePointer<Float>, factor: Float, chosen: UInt32, count: Int,
     threshold: UInt32, first: UInt16, masks: UnsafeMutablePointer<UInt64>, places: UnsafeMutablePointer<UInt16>,
@@ -239,6 +244,7 @@ public func wideCollectSums(
 
 /// Computes v = x + factor * r and stores it in u. The residual r is 0 where |u| >= `chosen`, and u elsewhere. `chosen`
 /// is a bit pattern, at most 2^31.
+@_documentation(visibility: internal)
 public func wideAddFeedback(
     _ x: UnsafePointer<Float>, feedback u: UnsafeMutablePointer<Float>, factor: Float, chosen: UInt32, count: Int
 ) {
@@ -255,6 +261,7 @@ public func wideAddFeedback(
 }
 
 /// Sets u to 0 where its magnitude is at least `chosen`, which is at most 2^31.
+@_documentation(visibility: internal)
 public func wideClearMagnitudes(_ u: UnsafeMutablePointer<Float>, count: Int, chosen: UInt32) {
     let limit = below(chosen)
     var i = 0

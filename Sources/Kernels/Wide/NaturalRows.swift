@@ -11,6 +11,7 @@ internal import CPlatformShims
 /// - `block`: the first block to draw from. Each block serves 4 floats.
 /// - `extremes`: the bit patterns of the largest magnitude, and of the smallest nonzero magnitude, minus 1. Both are
 ///   updated.
+@_documentation(visibility: internal)
 public func wideNaturalEncode(
     _ x: UnsafePointer<Float>, blocks: Int, draw: UnsafePointer<UInt64>, block: UInt64,
     extremes: UnsafeMutablePointer<UInt32>, into out: UnsafeMutableRawPointer
@@ -61,6 +62,7 @@ public func wideNaturalEncode(
 ///
 /// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call `relaxed_store_fence` at the
 ///   end.
+@_documentation(visibility: internal)
 public func wideNaturalDecode(
     _ from: UnsafeRawPointer, blocks: Int, factor: Float, streaming: Bool, adding: Bool, scale: Float,
     into y: UnsafeMutablePointer<Float>

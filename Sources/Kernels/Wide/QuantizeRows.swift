@@ -13,6 +13,7 @@ internal import CPlatformShims
 ///
 /// Does not prefetch. `wideQuantize` prefetches for both functions, because it takes longer. This function would
 /// request the same memory in a fifth of the time, which is more than a core can have in flight.
+@_documentation(visibility: internal)
 @inline(never) public func wideRange(_ x: UnsafePointer<Float>, count: Int) -> (low: Float, high: Float) {
     guard count >= 16 else {
         var (low, high) = unsafe (x[0], x[0])
@@ -51,6 +52,7 @@ internal import CPlatformShims
 }
 
 /// Computes residual = x + scale * residual and returns its range, as `wideRange` does.
+@_documentation(visibility: internal)
 @inline(never) public func wideFeedbackRange(
     _ x: UnsafePointer<Float>, residual: UnsafeMutablePointer<Float>, scale: Float, count: Int
 ) -> (low: Float, high: Float) {
@@ -113,6 +115,7 @@ var prefetchDistance: Int { @inline(__always) get { 1024 } }
 /// - `gradient`: the vector to prefetch for the ranges of later buckets. That is x or, with a residual, the vector to which `wideFeedbackRange`
 ///   adds the residual times `feedback`.
 /// - `isAhead`: whether to find the range of a bucket before the codes of the previous one are written.
+@_documentation(visibility: internal)
 public func wideQuantize(
     bits: Int, _ x: UnsafePointer<Float>, buckets: Int, units: Int, map: UnsafePointer<Float>?,
     draw: UnsafePointer<UInt64>?, block: UInt64, residual: UnsafeMutablePointer<Float>?, feedback: Float,
@@ -451,6 +454,7 @@ private struct Coder {
 /// - `map`: low and step of a single bucket, or nil if each has its own in the 8 bytes before its codes.
 /// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call `relaxed_store_fence` at the
 ///   end.
+@_documentation(visibility: internal)
 public func wideDequantize(
     bits: Int, _ from: UnsafeRawPointer, buckets: Int, units: Int, map: UnsafePointer<Float>?, streaming: Bool,
     adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>

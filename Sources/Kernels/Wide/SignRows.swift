@@ -14,6 +14,7 @@ internal import CPlatformShims
 /// - `feedback`: the state of error feedback, or nil: as many floats u as x has, then a scale for each bucket. They
 ///   represent the residual r = u - scale * sign(u). Storing r itself would take another pass once the scale is known.
 ///   v = x + factor * r is encoded, and then v and its scales become the new state.
+@_documentation(visibility: internal)
 public func wideEncodeSigns(
     _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
     factor: Float, into out: UnsafeMutableRawPointer
@@ -30,6 +31,7 @@ public func wideEncodeSigns(
 private enum Added { case nothing, residual, scaledResidual }
 
 /// Turns the state of error feedback into the plain residual: `count` floats, followed by scales of zero.
+@_documentation(visibility: internal)
 public func wideSettleSigns(_ feedback: UnsafeMutablePointer<Float>, count: Int, bucket: Int) {
     var scale = unsafe feedback + count
     var start = 0
@@ -206,6 +208,7 @@ private func packSigns(
 ///
 /// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call `relaxed_store_fence`
 ///   at the end.
+@_documentation(visibility: internal)
 public func wideDecodeSigns(
     _ from: UnsafeRawPointer, count: Int, bucket: Int, streaming: Bool, adding: Bool, scale: Float,
     into y: UnsafeMutablePointer<Float>

@@ -2,7 +2,9 @@
 
 public import Platform
 
+@_documentation(visibility: internal)
 @available(*, deprecated, renamed: "MemoryRendezvous") public typealias SharedMemory = MemoryRendezvous
+@_documentation(visibility: internal)
 @available(*, deprecated, renamed: "PausableRun") public typealias FabricRun<Result: Sendable> = PausableRun<Result>
 
 extension Fabric {

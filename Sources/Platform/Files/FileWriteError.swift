@@ -2,6 +2,7 @@
 // Any thread may throw it.
 
 /// A write that the system refused half-way. Unlike `InputError`, it means a failed run (exit code 1), not a wrong argument.
+@_documentation(visibility: internal)
 public struct FileWriteError: Error, Sendable, Equatable, CustomStringConvertible {
     /// The file as the user named it.
     public let path: String

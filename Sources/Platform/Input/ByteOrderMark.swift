@@ -1,6 +1,7 @@
 // Recognises the byte order mark with which some programs begin a text file. Any thread may use it.
 
 /// The byte order mark at the beginning of a text.
+@_documentation(visibility: internal)
 public enum ByteOrderMark {
     /// The length of the UTF-8 byte order mark at the start of `head`, the first bytes of a file: 3, or 0 if there is
     /// none.

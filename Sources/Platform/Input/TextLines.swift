@@ -3,6 +3,7 @@
 internal import Glibc
 
 /// The lines of a small text file.
+@_documentation(visibility: internal)
 public struct TextLines: Sendable {
     /// The maximum length of a file.
     public static let maximumBytes = 1 << 28

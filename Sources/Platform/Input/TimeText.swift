@@ -1,6 +1,7 @@
 // Parses durations as people write them, such as `50us`. Any thread may use it.
 
 /// A duration such as `50us`, `2ms`, `1.5s` or `3min`. A plain number such as `1.5` means seconds.
+@_documentation(visibility: internal)
 public enum TimeText {
     /// The accepted forms, for help and errors.
     public static let forms = "a time such as 50us, 2ms or 1.5s, or a number of seconds"

@@ -4,6 +4,7 @@ internal import CPlatformShims
 internal import Glibc
 
 /// The CPUs on which the calling thread may run.
+@_documentation(visibility: internal)
 public enum Affinity {
     /// The number of 64-bit words in a CPU mask. They are enough for 8192 CPUs, the most that Linux supports.
     private static let words = 128

@@ -2,6 +2,7 @@
 // ("00000000,0000010f"). Any thread may use it.
 
 /// Lists of CPU or memory node numbers as text.
+@_documentation(visibility: internal)
 public enum CPUList {
     /// The largest accepted number. A list may have at most `largest + 1` entries. The largest CPU number of Linux is
     /// 8191.

@@ -5,6 +5,7 @@ internal import CPlatformShims
 internal import Glibc
 
 /// The instruction set of kernels that are compiled more than once. All versions give bit-identical results.
+@_documentation(visibility: internal)
 public enum InstructionSet: Sendable, CaseIterable {
     /// The instructions for which every target with hot loops is compiled.
     case baseline

@@ -4,6 +4,7 @@ internal import CNUMA
 internal import Glibc
 
 /// The kernel's memory policies, through libnuma.
+@_documentation(visibility: internal)
 public enum NUMA {
     /// Whether this process can place memory on nodes.
     ///

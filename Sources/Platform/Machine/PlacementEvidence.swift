@@ -1,6 +1,7 @@
 // Asks the kernel where the workers of a placement really run. The thread of each worker asks for itself.
 
 /// Where a running worker and its memory are, as the kernel reports.
+@_documentation(visibility: internal)
 public struct PlacementEvidence: Sendable, Equatable, Codable {
     public let rank: Int
     /// The CPU on which the worker ran when it asked.

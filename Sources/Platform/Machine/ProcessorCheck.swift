@@ -4,6 +4,7 @@
 internal import CPlatformShims
 
 /// The check for the instruction set of the targets with hot loops (see `Package.swift`).
+@_documentation(visibility: internal)
 public enum ProcessorCheck {
     /// Throws if an instruction set is missing. On x86-64 these targets need x86-64-v3 and AES (Intel from 2013, AMD
     /// from 2015).

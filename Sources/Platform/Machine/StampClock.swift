@@ -7,6 +7,7 @@ public import CPlatformShims
 ///
 /// It is the time-stamp counter if the processor guarantees a constant rate and the kernel still lists the counter as a clock. Otherwise it is
 /// the monotonic clock, whose ticks are nanoseconds.
+@_documentation(visibility: internal)
 @frozen public struct StampClock: Sendable {
     public enum Source: String, Codable, Sendable {
         case timeStampCounter = "time-stamp counter"

@@ -7,6 +7,7 @@
 ///
 /// - Parameter machineRoot: the folder that has `proc` and the control groups: `/` for this machine, or a folder with
 ///   copies of another machine's files.
+@_documentation(visibility: internal)
 public func availableMemoryBytes(machineRoot: String = "/") -> Int? {
     let files = MachineFiles(root: machineRoot)
     var free: [Int] = []
@@ -18,6 +19,7 @@ public func availableMemoryBytes(machineRoot: String = "/") -> Int? {
 
 /// The number of bytes that this process can still map, whether it touches them or not; nil if no limit such as
 /// `ulimit -v` applies.
+@_documentation(visibility: internal)
 public func availableAddressBytes(machineRoot: String = "/") -> Int? {
     let files = MachineFiles(root: machineRoot)
     // Each limit in /proc/self/limits, with the field of /proc/self/status that counts towards it.
@@ -27,9 +29,11 @@ public func availableAddressBytes(machineRoot: String = "/") -> Int? {
 }
 
 /// Bytes of memory that this process holds now; 0 if unknown.
+@_documentation(visibility: internal)
 public func residentMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmRSS") ?? 0 }
 
 /// The most bytes of memory that this process has held at once; 0 if unknown.
+@_documentation(visibility: internal)
 public func peakMemoryBytes() -> Int { MachineFiles(root: "/").kilobytes("/proc/self/status", "VmHWM") ?? 0 }
 
 /// The soft limit from a line of `/proc/self/limits`, in bytes; nil for `unlimited`.

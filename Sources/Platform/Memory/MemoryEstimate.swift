@@ -1,6 +1,7 @@
 // Estimates the memory that a run will take. Any thread may use these plain values.
 
 /// The sum of the memory that the parts of a run report before they allocate it.
+@_documentation(visibility: internal)
 public struct MemoryEstimate: Sendable {
     /// The bytes still to be allocated; `Int.max` if the sum overflows.
     public private(set) var bytes = 0

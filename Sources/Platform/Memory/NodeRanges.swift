@@ -2,6 +2,7 @@
 // costs a system call and up to two memory mappings, and a process may have only 65,530 mappings.
 
 /// Ranges of elements and the memory nodes on which they should lie.
+@_documentation(visibility: internal)
 public struct NodeRanges: Sendable, Equatable {
     /// Consecutive elements, which lie on one node or are interleaved page by page over several.
     public struct Piece: Sendable, Equatable {

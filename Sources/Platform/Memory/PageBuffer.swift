@@ -8,6 +8,7 @@ internal import Glibc
 ///
 /// The elements are 0 at first, and a page takes memory only once it has been touched. Do not use this for small
 /// arrays: a buffer takes at least one page (4096 bytes on x86-64) and a system call.
+@_documentation(visibility: internal)
 @safe public struct PageBuffer<Element: BitwiseCopyable>: ~Copyable, @unchecked Sendable {
     // Sendable: `pointer` and `count` change only under exclusive access (`mutating`). The elements are raw memory, and the code that shares
     // them between threads orders the accesses.

@@ -20,6 +20,7 @@ package enum Spinning: UInt8, Sendable, BitwiseCopyable {
 
 /// The state of one wait. The waiting thread calls `pause` or `pauseBriefly` between two checks of its condition. The
 /// first calls spin, and later ones yield the CPU or sleep.
+@_documentation(visibility: internal)
 public struct Backoff: Sendable {
     /// The number of processor pauses of a brief spin. Together they take a few microseconds.
     package static let spinRounds = 128

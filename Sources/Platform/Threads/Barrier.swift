@@ -8,6 +8,7 @@ internal import Synchronization
 ///
 /// Threads meet in groups of eight. The last thread of each group continues to a group of the next level, and releases its
 /// own group when it returns. So at most eight threads use a cache line, and a wait takes time in proportion to log N.
+@_documentation(visibility: internal)
 @safe public struct Barrier: ~Copyable, @unchecked Sendable {
     // Sendable: the pointer never changes, and the groups change only atomically.
 

@@ -14,6 +14,7 @@ internal import Synchronization
 /// the lock before all waiting threads. Threads sleep only if the lock stands still for milliseconds, and they keep their turns.
 ///
 /// If the threads outnumber the CPUs, most of them are off their cores. The lock then works without turns, and any running thread may take it.
+@_documentation(visibility: internal)
 @safe public struct FairLock: ~Copyable, @unchecked Sendable {
     // Sendable: the pointers never change. Only the holder of the lock accesses `held`, and all other memory behind the
     // pointers is accessed atomically.

@@ -5,6 +5,7 @@ public import Synchronization
 /// A mutual exclusion lock that spins, then yields, then sleeps. Without contention, taking and releasing it cost one atomic instruction each.
 ///
 /// It is not fair and not recursive.
+@_documentation(visibility: internal)
 public struct FutexLock: ~Copyable, Sendable {
     // The word is 0 if the lock is free, 1 if it is taken, and 2 if it is taken and other threads may sleep.
     @usableFromInline let futex = Futex(0)

@@ -9,6 +9,7 @@ internal import Glibc
 /// Setting it takes one store and reading it one load. It uses the word in which Linux keeps the address of a thread's
 /// restartable sequence. The kernel clears that word when it interrupts the thread outside the sequence. Here the
 /// thread is always outside, because the sequence contains no code.
+@_documentation(visibility: internal)
 @frozen @safe public struct InterruptionMark {
     @usableFromInline let word: UnsafeMutableRawPointer
 
@@ -26,12 +27,14 @@ internal import Glibc
 }
 
 /// How often the calling thread has left its core so far, because it waited or because the operating system interrupted it.
+@_documentation(visibility: internal)
 public func threadContextSwitches() -> UInt64 {
     let usage = threadUsage()
     return UInt64(usage.ru_nvcsw) &+ UInt64(usage.ru_nivcsw)
 }
 
 /// How often the operating system has taken the calling thread off its core so far while it had more to do.
+@_documentation(visibility: internal)
 public func threadInterruptions() -> UInt64 { UInt64(threadUsage().ru_nivcsw) }
 
 private func threadUsage() -> rusage {

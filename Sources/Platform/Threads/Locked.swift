@@ -4,6 +4,7 @@
 ///
 /// ThreadSanitizer sees this lock, but not `Synchronization.Mutex`: the atomics of `Mutex` are in the standard library,
 /// which is not instrumented.
+@_documentation(visibility: internal)
 @safe public struct Locked<Value: Sendable>: ~Copyable, @unchecked Sendable {
     // Sendable: the storage is only accessed between `lock` and `unlock`.
     @usableFromInline let lock = FutexLock()

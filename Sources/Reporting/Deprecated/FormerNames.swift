@@ -2,6 +2,7 @@
 
 public import Measurement
 
+@_documentation(visibility: internal)
 @available(*, deprecated, renamed: "EvaluationTable") public typealias CourseTable = EvaluationTable
 
 extension TrainingTables {

@@ -3,6 +3,7 @@
 import Platform
 
 /// A figure with axes, and curves or a matrix.
+@_documentation(visibility: internal)
 public struct Figure: Sendable {
     /// An axis, labelled with its unit.
     public struct Axis: Sendable {

@@ -4,6 +4,7 @@ import Platform
 internal import SwitchModel
 
 /// Draws figures with the program gnuplot.
+@_documentation(visibility: internal)
 public enum Gnuplot {
     /// The file formats of drawings.
     public enum Format: String, CaseIterable, Sendable {

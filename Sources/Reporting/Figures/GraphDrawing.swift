@@ -4,6 +4,7 @@ internal import Glibc
 internal import Platform
 
 /// A communication graph: its ranks, and the weighted edges of each round.
+@_documentation(visibility: internal)
 public struct GraphDrawing: Sendable {
     /// An edge of one round. In the receiver's average, the sender's model has the weight `weight`.
     public struct Edge: Sendable {

@@ -25,6 +25,7 @@ public struct HeadedRecord<Body: Encodable>: Encodable {
 extension HeadedRecord: Sendable where Body: Sendable {}
 
 /// The time that this process has taken from its start until `init`.
+@_documentation(visibility: internal)
 public struct ProcessTimes: Encodable, Sendable {
     /// Real time, with an error of up to 10 ms, because the kernel stores the start time in ticks. Nil if the kernel
     /// does not report it.

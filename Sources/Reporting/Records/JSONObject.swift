@@ -1,6 +1,7 @@
 // Makes JSON objects from keys and values. Any thread may use it.
 
 /// A JSON object, for records that exist only as JSON. A key whose value is nil is left out.
+@_documentation(visibility: internal)
 public struct JSONObject: Encodable, ExpressibleByDictionaryLiteral {
     private let values: [(key: String, value: any Encodable)]
 
@@ -27,6 +28,7 @@ public struct JSONObject: Encodable, ExpressibleByDictionaryLiteral {
 }
 
 /// A value that is written as a JSON object with keys of its own, which need not be the names of its properties.
+@_documentation(visibility: internal)
 public protocol JSONRecord: Encodable {
     var json: JSONObject { get }
 }

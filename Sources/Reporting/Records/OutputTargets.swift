@@ -4,6 +4,7 @@ internal import Glibc
 public import Platform
 
 /// The output files that the options of one command name.
+@_documentation(visibility: internal)
 public enum OutputTargets {
     /// Throws if two outputs would overwrite each other or mix, or if an output would overwrite one of `inputs`.
     ///

@@ -4,6 +4,7 @@ public import Measurement
 public import Platform
 
 /// A file with nothing but staleness: as CSV, or as the JSON object that run records have.
+@_documentation(visibility: internal)
 public enum StalenessFile {
     private static let option = "\(Setting.stalenessOut)"
 

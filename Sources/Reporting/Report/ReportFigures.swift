@@ -5,6 +5,7 @@ public import Platform
 internal import SwitchModel
 
 /// All figures of some records.
+@_documentation(visibility: internal)
 public struct ReportFigures: Sendable {
     let records: [StoredRecord]
     let groups: [RunGroup]

@@ -5,6 +5,7 @@ internal import Measurement
 public import Platform
 
 /// A record that `relaxed train`, `staleness`, `bench` or `simulate` wrote with `--json`.
+@_documentation(visibility: internal)
 public struct StoredRecord: Decodable, Sendable {
     public struct Times: Decodable, Sendable { let p50Seconds: Double }
 

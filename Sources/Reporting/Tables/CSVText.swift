@@ -4,6 +4,7 @@ import FoundationEssentials
 import Platform
 
 /// Comma-separated values with one line per record.
+@_documentation(visibility: internal)
 public enum CSVText {
     /// Returns a header line, then one line for each record in `rows`.
     ///

@@ -3,6 +3,7 @@
 public import Measurement
 
 /// A table with one line per run.
+@_documentation(visibility: internal)
 public typealias ComparisonTable = RowTable<RunRecord>
 
 extension RowTable where Row == RunRecord {

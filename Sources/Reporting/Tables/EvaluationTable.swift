@@ -3,6 +3,7 @@
 public import Measurement
 
 /// A table with one line per evaluation of a run. Each line can be printed while the run continues.
+@_documentation(visibility: internal)
 public typealias EvaluationTable = RowTable<TrainingPoint>
 
 extension RowTable where Row == TrainingPoint {

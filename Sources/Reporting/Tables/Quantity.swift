@@ -4,6 +4,7 @@
 import Glibc
 
 /// Formats numbers for tables and progress lines. Values that are not finite become `nan`, `inf` or `-inf`.
+@_documentation(visibility: internal)
 public enum Quantity {
     /// `value` with `digits` significant digits, trailing zeros included. All digits before the point are kept. The notation is scientific below
     /// 1e-4 and from 1e7 on.

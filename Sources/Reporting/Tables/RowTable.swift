@@ -8,6 +8,7 @@ internal import Platform
 /// When it is printed row by row, a column is as wide as its header or its `width`, whichever is larger. A cell that is
 /// too wide shifts the rest of its line to the right, until later columns have room to spare. Columns that do not fit on
 /// the terminal are printed after the last row: see `rest`.
+@_documentation(visibility: internal)
 public struct RowTable<Row> {
     public typealias Field = TableField<Row>
 
@@ -59,6 +60,7 @@ public struct RowTable<Row> {
 extension RowTable: Sendable where Row: Sendable {}
 
 /// A table whose rows are lists with one cell per column.
+@_documentation(visibility: internal)
 public typealias RunningTable = RowTable<[String]>
 
 extension RowTable where Row == [String] {

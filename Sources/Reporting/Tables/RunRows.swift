@@ -14,6 +14,7 @@ private struct RunKey: Encodable {
 }
 
 /// A row with one evaluation of a run.
+@_documentation(visibility: internal)
 public struct PointRow: Encodable {
     private let key: RunKey
     private let point: TrainingPoint
@@ -30,6 +31,7 @@ public struct PointRow: Encodable {
 
 /// A row with the staleness of one worker, or of all workers together. The row for all workers has no rank. It is the
 /// only row that splits the mean staleness by cause.
+@_documentation(visibility: internal)
 public struct StalenessRow: Encodable {
     private enum CodingKeys: String, CodingKey {
         case counts, standardErrorUpdates, concurrencyUpdates, concurrencyStandardErrorUpdates

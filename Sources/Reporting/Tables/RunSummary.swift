@@ -3,6 +3,7 @@
 public import Measurement
 
 /// The figures of one algorithm's runs with several seeds.
+@_documentation(visibility: internal)
 public struct RunSummary: Codable, Sendable {
     /// One figure over all runs. If a value is not finite, such as the loss of a run that diverged, the mean is not
     /// finite either.

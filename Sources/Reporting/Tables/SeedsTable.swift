@@ -6,6 +6,7 @@ public import Measurement
 ///
 /// With one algorithm it has a line per run, then the mean, its standard error and the standard deviation. With
 /// several algorithms it has a line per algorithm.
+@_documentation(visibility: internal)
 public struct SeedsTable: Sendable {
     /// A column for one statistic of a summary. `width` is the width of a single number.
     private typealias Field = (

@@ -4,6 +4,7 @@
 public import Measurement
 
 /// A table with one line per worker count. A line describes one run, or several that differ only in their seeds.
+@_documentation(visibility: internal)
 public struct StalenessTable: Sendable {
     private var table: RunningTable
     private let marksTurns: Bool

@@ -3,6 +3,7 @@
 internal import Platform
 
 /// A column of a table, and the function that formats its cell for a row.
+@_documentation(visibility: internal)
 public struct TableField<Row>: Sendable {
     public let column: TextTable.Column
     let cell: @Sendable (Row) -> String

@@ -5,6 +5,7 @@ internal import Platform
 /// A text table with a header, a rule under it, and rows. The caller formats the cells, for example with `Quantity`. Units belong in the headers.
 ///
 /// Control characters in cells are escaped. A table that is too wide for the terminal is split into blocks of columns.
+@_documentation(visibility: internal)
 public struct TextTable: Sendable {
     /// How the cells of a column are aligned.
     public enum Alignment: Sendable {

@@ -7,6 +7,7 @@ import Platform
 ///
 /// The line is rewritten at most ten times a second. It is erased by `clear()` and when the value is destroyed. Call `clear()` before printing other
 /// lines; the next update shows the line again.
+@_documentation(visibility: internal)
 public struct ProgressLine: ~Copyable {
     /// The content of the line. Parts that are nil are not shown.
     public struct State: Sendable {

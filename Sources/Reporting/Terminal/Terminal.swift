@@ -2,6 +2,7 @@
 
 internal import Glibc
 
+@_documentation(visibility: internal)
 public enum Terminal {
     /// Columns of the terminal on standard output. Nil if standard output is not a terminal; lines may then have any
     /// length.

@@ -6,6 +6,7 @@ internal import Glibc
 ///
 /// The x axis is linear if the largest value is below about eight times the median. Otherwise it is logarithmic from 1 on, and its first column
 /// stands for 0.
+@_documentation(visibility: internal)
 public struct TerminalECDF: Sendable {
     private let counts: [(value: UInt64, count: UInt64)]
     private let valueHeader: String

@@ -4,6 +4,7 @@
 ///
 /// If the smallest and the largest value are close enough, each bar stands for one value. Otherwise each stands for a range. The ranges have equal
 /// widths if the largest value is below about eight times the median; otherwise they grow by a constant factor, usually 2.
+@_documentation(visibility: internal)
 public struct TerminalHistogram: Sendable {
     /// A closed range of values and how often they occurred.
     struct Bin: Equatable, Sendable {

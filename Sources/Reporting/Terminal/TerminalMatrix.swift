@@ -5,6 +5,7 @@
 ///
 /// If there are more workers than fit, each row and each column stands for a block of consecutive workers. A cell then has the sum over the block's
 /// columns, averaged over the updates of the block's rows.
+@_documentation(visibility: internal)
 public struct TerminalMatrix: Sendable {
     private let counts: [[UInt64]]
     /// The number of updates by each worker.

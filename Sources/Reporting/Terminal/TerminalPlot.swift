@@ -1,6 +1,7 @@
 // Plots values against the number of workers on a terminal. Any thread may use it.
 
 /// A plot of one or more curves over worker counts. The worker counts are evenly spaced.
+@_documentation(visibility: internal)
 public struct TerminalPlot: Sendable {
     private let workers: [Int]
     private let curves: [(name: String, values: [Int: Double])]

@@ -1,5 +1,6 @@
 // Former names of public symbols. Programs written against earlier versions use them.
 
+@_documentation(visibility: internal)
 @available(*, deprecated, renamed: "VectorChunks") public typealias VectorPartition = VectorChunks
 
 extension Pattern {

@@ -3,6 +3,7 @@
 public import Platform
 
 /// A file of little-endian float32 numbers (`.f32`). NumPy's format can be read, too.
+@_documentation(visibility: internal)
 public enum FloatVectorFile {
     private static let expected = "raw little-endian float32 numbers, or a NumPy array '<f4' of one dimension"
     /// The first bytes of NumPy's format.

@@ -4,6 +4,7 @@ internal import Glibc
 public import Platform
 
 /// A file of LIBSVM text, plain or compressed, or standard input, with an optional cache.
+@_documentation(visibility: internal)
 public struct DatasetFile: Sendable {
     /// Whether to use a binary cache, and which.
     public enum Cache: Sendable, Equatable {

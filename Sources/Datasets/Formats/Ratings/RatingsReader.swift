@@ -7,6 +7,7 @@ internal import Synchronization
 ///
 /// Fields are separated by commas, semicolons, tabs, blanks or `::`; Matrix Market files are read, too. Users and items are names, even if they look
 /// like numbers, and are numbered in the order in which they first occur.
+@_documentation(visibility: internal)
 public struct RatingsReader: Sendable {
     public struct Options: Sendable {
         /// The columns of the user, the item and the rating, by name or by number from 1. By default, they are found by
