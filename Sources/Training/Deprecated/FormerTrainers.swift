@@ -9,6 +9,7 @@ public import Objectives
 public import Platform
 
 /// Trains a linear model on sparse rows.
+@_documentation(visibility: internal)
 @available(*, deprecated, message: "Use TrainingRun with a LinearProblem.")
 public final class Trainer {
     private let problem: LinearProblem
@@ -38,6 +39,7 @@ public final class Trainer {
 }
 
 /// Trains on any problem, with workers that exchange messages.
+@_documentation(visibility: internal)
 @available(*, deprecated, message: "Use TrainingRun.")
 public final class SynchronousTrainer {
     private let training: TrainingRun
@@ -68,6 +70,7 @@ public final class SynchronousTrainer {
     }
 }
 
+@_documentation(visibility: internal)
 @available(*, deprecated, renamed: "TrainingResult") public typealias SynchronousResult = TrainingResult
 
 extension TrainingResult {
@@ -80,6 +83,7 @@ extension TrainingResult {
 }
 
 /// The options of a `SynchronousTrainer`. They are now in `ExchangeOptions`, `StepRule` and `ClockOptions`.
+@_documentation(visibility: internal)
 public struct SynchronousOptions: Sendable {
     /// How vectors are summed, except by csgd and ec-sgd.
     public var collective: AllReduceAlgorithm = .ring

@@ -8,6 +8,7 @@ internal import Messaging
 public import Platform
 
 /// What is known about the steps of a run before it begins.
+@_documentation(visibility: internal)
 public struct StepForecast: Sendable {
     /// The number of minibatch gradients per step: one for each worker, or if workers run asynchronously, as many as an
     /// update takes.

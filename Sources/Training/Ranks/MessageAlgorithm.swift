@@ -134,6 +134,7 @@ extension MessageAlgorithm {
 }
 
 /// A chunk of the model, with a window of its own.
+@_documentation(visibility: internal)
 public struct ModelChunk: Sendable, Equatable {
     public let server: Int
     /// The parameters in the chunk.
@@ -146,6 +147,7 @@ public struct ModelChunk: Sendable, Equatable {
 }
 
 /// An extra window for an algorithm's own use.
+@_documentation(visibility: internal)
 public struct OwnWindow: Sendable {
     public let name: WindowName
     /// The rank that owns the window.

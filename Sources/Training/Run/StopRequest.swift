@@ -4,6 +4,7 @@
 internal import Synchronization
 
 /// A flag that can be set, but never cleared.
+@_documentation(visibility: internal)
 public final class StopRequest: Sendable {
     private let flag = Atomic<Bool>(false)
 

@@ -9,6 +9,7 @@ internal import SwitchModel
 /// Under the native clock the server is a window in shared memory, protected by a lock. On a modelled clock it is a
 /// rank of its own, which is passive. Each read sees a single version and no update is lost, so tau = t - D(t) is
 /// exact. With N busy workers it is about N - 1.
+@_documentation(visibility: internal)
 public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "asgd", summary: "workers send gradients to a server without waiting",

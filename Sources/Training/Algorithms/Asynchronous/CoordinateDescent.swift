@@ -12,6 +12,7 @@ public import Platform
 ///
 /// An epoch has one step for each feature, and `--order` orders the features. With one worker and gamma <= 1, no step
 /// increases f. Many workers on correlated features need a smaller gamma, and `auto` has it.
+@_documentation(visibility: internal)
 public struct CoordinateDescent: SharedAlgorithm, AutomaticStepChooser {
     public static let facts = AlgorithmFacts(
         name: "coordinate-descent", summary: "workers update one feature at a time, without a lock",

@@ -10,6 +10,7 @@ internal import SwitchModel
 /// With `adaptive=yes`, lambda is divided in each element by sqrt(m + 1e-7), where m is a moving mean of g g (decay
 /// 0.95) that the server keeps. Workers send only g: the server remembers which model each worker has read. Gradients
 /// are sent as whole vectors, also for sparse rows.
+@_documentation(visibility: internal)
 public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "dc-asgd", summary: "asgd that corrects each gradient for its delay",

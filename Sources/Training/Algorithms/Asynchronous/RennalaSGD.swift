@@ -9,6 +9,7 @@ public import Platform
 /// An update takes B gradients, and an epoch has enough updates to use all rows. Gradients that are dropped, or were
 /// collected for an update that the run does not reach, belong to no update and no sample, and are counted as dropped.
 /// Gradients are sent and summed as whole vectors, also for sparse rows.
+@_documentation(visibility: internal)
 public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "rennala-sgd",

@@ -8,6 +8,7 @@ public import Platform
 ///
 /// A dropped gradient is neither an update nor a sample; the record counts dropped gradients separately. Epochs count
 /// only rows whose gradients were applied.
+@_documentation(visibility: internal)
 public struct RingmasterASGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "ringmaster-asgd", summary: "asgd that drops gradients which are too stale",

@@ -8,6 +8,7 @@ public import Platform
 /// Between a worker's read and its update, each other worker makes at most 2 s + 1 updates, so tau is at most (2 s +
 /// 1)(N - 1), whichever workers are slow. With s = 0 the workers proceed in rounds, as in bulk-synchronous SGD: a read
 /// contains all updates of earlier rounds, and perhaps some of the current one. No worker waits for one that has ended.
+@_documentation(visibility: internal)
 public struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "ssp", summary: "asgd, but workers wait if they are too far ahead",

@@ -13,6 +13,7 @@ public import Platform
 /// is one atomic operation on both vectors, and the worker that does it waits for no other. Workers therefore cannot
 /// deadlock, on any graph. An update is one worker's step. tau is how often others have changed x_n between the read
 /// for its gradient and the step along it.
+@_documentation(visibility: internal)
 public struct ADPSGD: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "ad-psgd",

@@ -11,6 +11,7 @@ public import Platform
 /// Later messages make up for what a message leaves out. Any codec that keeps some of a vector therefore works, such as
 /// top-k, but needs a smaller eta. x^ starts as x_0, which all workers know, instead of 0. The mean of all x follows
 /// the mean gradient, whatever the codec does.
+@_documentation(visibility: internal)
 public struct ChocoSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "choco-sgd", summary: "dsgd with a consensus step, for very lossy codecs",

@@ -13,6 +13,7 @@ public import Platform
 /// even N just fails this condition: its mode of alternating signs has lambda = -1/3 and radius 1 exactly, so noise in
 /// it adds up. If the standard weights fail the condition, d2 takes the lazy ones, (W + I)/2, and says so below tables
 /// and in the record. Other weights that fail it are refused.
+@_documentation(visibility: internal)
 public struct D2: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "d2", summary: "dsgd corrected for differences between the workers' data",

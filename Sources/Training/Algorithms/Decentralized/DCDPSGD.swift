@@ -8,6 +8,7 @@ public import Platform
 ///
 /// Only Q(z) is sent, and a model changes by exactly that, so neighbours know each other's models exactly. The codec's
 /// errors stay in the models, so it should be unbiased and lose little.
+@_documentation(visibility: internal)
 public struct DCDPSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "dcd-psgd", summary: "dsgd that sends compressed changes of the models",

@@ -11,6 +11,7 @@ public import Platform
 ///
 /// Workers send whole models, and each message adds the compression error of the previous one. Workers keep no copies
 /// of their neighbours' models.
+@_documentation(visibility: internal)
 public struct DeepSqueeze: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "deep-squeeze", summary: "dsgd that sends compressed models, with error feedback",

@@ -10,6 +10,7 @@ public import Platform
 ///
 /// The correction removes the bias that plain diffusion (dsgd) has when the workers' data differ. No eigenvalue of A'
 /// is negative, so W can be any symmetric matrix.
+@_documentation(visibility: internal)
 public struct ExactDiffusion: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "exact-diffusion", summary: "dsgd without the bias that different data cause",

@@ -12,6 +12,7 @@ public import Platform
 /// x_n - gamma y_n and y_n are sent in one message of 8 d bytes. Gradients are clipped before they are tracked;
 /// momentum and weight decay belong to the step along y. W can be any doubly stochastic matrix. On a graph that
 /// changes, each round has its own W.
+@_documentation(visibility: internal)
 public struct GradientTracking: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gradient-tracking",

@@ -10,6 +10,7 @@ public import Platform
 ///
 /// The velocity v_n follows the averaged models, not the worker's own gradients. If the workers' data differ,
 /// velocities that follow their own gradients would drive the models apart. Weight decay is part of the gradient.
+@_documentation(visibility: internal)
 public struct QuasiGlobalMomentum: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "quasi-global-momentum", summary: "dsgd with momentum of the averaged models",

@@ -9,6 +9,7 @@ public import Platform
 ///
 /// The inner optimizer is SGD with the run's momentum, if any; the paper uses AdamW. With eta = 1 and mu = 0 this is
 /// local-sgd, bit for bit.
+@_documentation(visibility: internal)
 public struct DiLoCo: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "diloco", summary: "local-sgd with a Nesterov momentum step at each average",

@@ -12,6 +12,7 @@ internal import SwitchModel
 /// alpha is beta / N. The run evaluates the centre, and an update of it takes tau gradients. A worker reads c after
 /// computing its gradient, and c may have changed when e arrives, as in the paper. With momentum, each worker has a
 /// velocity of its own (EAMSGD).
+@_documentation(visibility: internal)
 public struct EASGD: ServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "easgd", summary: "workers' models and a central model attract each other",

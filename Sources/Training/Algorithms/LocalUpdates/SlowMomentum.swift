@@ -9,6 +9,7 @@ public import Platform
 ///
 /// gamma is the size of the last step. With beta = 0 and alpha = 1 this is local-sgd, bit for bit. With momentum, each
 /// worker also has a velocity of its own.
+@_documentation(visibility: internal)
 public struct SlowMomentum: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "slow-momentum", summary: "local-sgd with a momentum step at each average",

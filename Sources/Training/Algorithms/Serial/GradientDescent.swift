@@ -7,6 +7,7 @@ internal import Objectives
 public import Platform
 
 /// Gradient descent.
+@_documentation(visibility: internal)
 public struct GradientDescent: SharedAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gd", summary: "gradient descent: all workers sum the full gradient", section: "1.1, eq. 1.2",

@@ -8,6 +8,7 @@ public import Platform
 /// smaller, too, so that all rows have the same weight.
 ///
 /// On dense rows, and with options such as momentum, it runs as a single rank with its own vectors. All batches then have B rows.
+@_documentation(visibility: internal)
 public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "minibatch-sgd", summary: "serial SGD along mean gradients of `\(Setting.batchSize)` rows",

@@ -5,6 +5,7 @@ public import Platform
 
 /// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t), where one worker computes the gradients of all N workers, on the rows
 /// that they would take.
+@_documentation(visibility: internal)
 public struct SerialReference: MessageAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "serial-reference", summary: "one worker computes what N data-parallel workers would",

@@ -4,6 +4,7 @@ internal import Datasets
 public import Platform
 
 /// Serial SGD on single rows.
+@_documentation(visibility: internal)
 public struct StochasticGradientDescent: InPlaceAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "sgd", summary: "serial SGD along gradients of single rows", section: "1.2, eq. 1.10",

@@ -7,6 +7,7 @@ public import Platform
 ///
 /// The other gradients are dropped, and their workers continue with x_(t+1). An iteration takes the m-th shortest of N
 /// computations, then the exchange. If a worker is always slow, its rows are never used.
+@_documentation(visibility: internal)
 public struct BackupWorkers: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "backup-workers", summary: "each step uses the gradients of the fastest workers only",

@@ -10,6 +10,7 @@ public import Platform
 ///
 /// Through servers, v_t = Q((1/N) sum_n Q(g_n)) (equation 3.2). On the ring, v_t = Q(... Q(Q(g_1) + g_2) ... + g_N) / N
 /// (equation 3.3). The third way is the codec's natural aggregation: see `CompressedCollective`.
+@_documentation(visibility: internal)
 public struct CSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "csgd", summary: "data-parallel SGD with compressed gradients",

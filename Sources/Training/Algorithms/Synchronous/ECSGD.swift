@@ -8,6 +8,7 @@ public import Platform
 /// csgd in which every place that compresses adds the error of its previous message, delta_(t-1), and keeps the error
 /// of the current one (equations 3.8 to 3.12). The iterates therefore follow SGD without compression (Lemma 3.4.1),
 /// even if the codec is biased.
+@_documentation(visibility: internal)
 public struct ECSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "ec-sgd", summary: "csgd with error feedback wherever something is compressed",

@@ -10,6 +10,7 @@ public import Platform
 ///
 /// The changes vanish at the optimum, however much the workers' data differ, and so does the error of a biased codec.
 /// The noise of minibatches does not vanish, so g_n is a moving average of them (Fatkhullin et al. 2023).
+@_documentation(visibility: internal)
 public struct EF21: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "ef21", summary: "workers send compressed changes of their gradients",

@@ -9,6 +9,7 @@ internal import SwitchModel
 /// one. Then the workers pull the model.
 ///
 /// Workers send gradients and receive the model, so sparse gradients make only the first half cheaper.
+@_documentation(visibility: internal)
 public struct GlobalReplica: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "global-replica",

@@ -5,6 +5,7 @@ public import Messaging
 public import Platform
 
 /// x_(t+1) = x_t - gamma (1/N) sum_n g_n(x_t) on every worker, with the sum by any collective. Replicas stay equal, bit for bit.
+@_documentation(visibility: internal)
 public struct GradientAggregation: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gradient-aggregation", summary: "data-parallel SGD: every worker applies the same gradient",

@@ -12,6 +12,7 @@ internal import SwitchModel
 ///
 /// The step size grows linearly with the N B rows of a step (Goyal et al. 2017). Large batches also need `--warm-up`,
 /// and usually `--momentum`.
+@_documentation(visibility: internal)
 public struct LARS: StatefulAlgorithm, AutomaticStepChooser {
     public static let facts = AlgorithmFacts(
         name: "lars", summary: "large batches: each layer's step follows its norm",

@@ -10,6 +10,7 @@ public import Platform
 /// with error feedback.
 ///
 /// Error feedback needs a step that is linear in what is sent. Adam's step is linear only once v is fixed.
+@_documentation(visibility: internal)
 public struct OneBitAdam: StatefulAlgorithm, AutomaticStepChooser {
     public static let facts = AlgorithmFacts(
         name: "one-bit-adam", summary: "adam that sends signs of the momentum after a warm-up",

@@ -12,6 +12,7 @@ public import Platform
 /// g is the mean of the workers' minibatch gradients, penalty included. A single worker on sparse rows updates the
 /// shared model in place, unless the clock or an option requires messages. Both forms use the same rows and the same
 /// update, which visits all d parameters.
+@_documentation(visibility: internal)
 public struct SignedMomentum: SharedAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "signed-momentum", summary: "data-parallel SGD along the sign of the momentum",

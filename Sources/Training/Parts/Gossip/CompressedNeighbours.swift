@@ -9,6 +9,7 @@ public import Platform
 internal import SwitchModel
 
 /// A graph that stays the same, and the codec of the messages between neighbours.
+@_documentation(visibility: internal)
 public struct CompressedNeighbours: Sendable {
     public let graph: GraphSettings
     public let codec: CodecConfiguration

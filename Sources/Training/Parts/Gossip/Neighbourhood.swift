@@ -9,6 +9,7 @@ public import Platform
 public import SwitchModel
 
 /// The settings `topology`, `weights` and `anyway` of an algorithm on a graph, and the mixing matrix that follows from them.
+@_documentation(visibility: internal)
 public struct GraphSettings: Sendable {
     /// The setting `topology`. Algorithms with weights of their own have no other setting of the graph.
     public static let graphFacts = SettingFacts(
@@ -124,6 +125,7 @@ extension NeighbourPrograms {
 }
 
 /// One worker's neighbours and their weights, round by round.
+@_documentation(visibility: internal)
 public struct Neighbourhood: Sendable {
     private struct Round: Sendable {
         let peers: NeighbourRound

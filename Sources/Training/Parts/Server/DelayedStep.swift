@@ -6,6 +6,7 @@ public import Platform
 /// A factor on the step size gamma that depends on the staleness tau: the setting `step` of asynchronous algorithms.
 ///
 /// tau is only known when an update is applied, so the factor is applied then.
+@_documentation(visibility: internal)
 public struct DelayedStep: Sendable {
     public static let setting = SettingFacts(
         "step", default: "constant",

@@ -114,6 +114,7 @@ public enum EvaluatedParameters: Sendable {
 }
 
 /// What the step size `auto` is chosen for.
+@_documentation(visibility: internal)
 public enum AutomaticStep: Sendable {
     /// Steps along gradients of many rows, at most 1/L: see `MinibatchProblem.automaticStepSize`.
     case forGradients

@@ -141,6 +141,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 }
 
 /// The step size within one epoch, which is cheap to compute for every update.
+@_documentation(visibility: internal)
 public struct EpochStepSize: Sendable {
     let start: Float
     let power: StepSize.Power

@@ -6,6 +6,7 @@ public import Messaging
 public import Platform
 
 /// How staleness is recorded.
+@_documentation(visibility: internal)
 public enum StalenessRecording: Sendable, Equatable {
     case off
     /// Stamps one update in `every` under Hogwild. The default is 127 in long runs of short updates, otherwise 1. Under ASGD every update is
@@ -20,6 +21,7 @@ public enum StalenessRecording: Sendable, Equatable {
 }
 
 /// When to measure the cost of recording staleness. The measurement follows the run and does not count as training time.
+@_documentation(visibility: internal)
 public enum RecordingCost: Sendable {
     case never
     /// Measures the cost only if this takes at most a twentieth of the training time.
@@ -29,6 +31,7 @@ public enum RecordingCost: Sendable {
 }
 
 /// At which evaluations to compute a figure that takes a pass over all training rows.
+@_documentation(visibility: internal)
 public enum EvaluationTimes: String, CaseIterable, Sendable {
     case every
     /// For the initial model and the final one.

@@ -2,6 +2,7 @@
 
 /// One update of the model in a window: which worker made it, at which version its gradient was computed, and how many
 /// updates came before it.
+@_documentation(visibility: internal)
 public struct UpdateLogEntry: Sendable, Equatable, BitwiseCopyable {
     public let worker: Int
     /// The number of the window, if the model is in several.

@@ -7,6 +7,7 @@ public import Platform
 /// An endless sequence of minibatches of exactly B rows from one worker's partition. When an epoch's order is used up, the next one follows.
 ///
 /// The rows depend only on the order, the seed, the rank and N.
+@_documentation(visibility: internal)
 public final class RowSampler: @unchecked Sendable {
     // Sendable: only the worker's thread uses it during a run, and only the coordinator between runs.
 

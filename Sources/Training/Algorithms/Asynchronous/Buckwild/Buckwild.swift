@@ -5,6 +5,7 @@ public import Measurement
 public import Platform
 
 /// Asynchronous SGD without locks on low-precision parameters, with unbiased rounding of the updates.
+@_documentation(visibility: internal)
 public struct Buckwild: SharedAlgorithm, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "buckwild", summary: "hogwild with parameters of 8 or 16 bits",

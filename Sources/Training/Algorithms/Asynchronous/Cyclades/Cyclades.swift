@@ -11,6 +11,7 @@ internal import Synchronization
 ///
 /// The result is bit-identical for any number of workers. The order of the rows is drawn only once, because assigning rows to workers takes about as
 /// long as an epoch.
+@_documentation(visibility: internal)
 public struct Cyclades: SharedAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "cyclades", summary: "parallel SGD with the same result for any N",

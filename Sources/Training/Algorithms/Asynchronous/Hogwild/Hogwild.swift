@@ -7,6 +7,7 @@ internal import Measurement
 public import Platform
 
 /// Asynchronous SGD on relaxed atomic coordinates, without locks.
+@_documentation(visibility: internal)
 public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "hogwild", summary: "workers update a shared model without a lock",

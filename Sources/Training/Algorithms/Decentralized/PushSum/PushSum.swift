@@ -16,6 +16,7 @@ public import Platform
 ///
 /// If faults may lose messages, workers send `RunningSums` instead, which are twice as long. The sums over all workers
 /// are then only constant if shares that are still in flight are included.
+@_documentation(visibility: internal)
 public struct PushSum: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "push-sum",

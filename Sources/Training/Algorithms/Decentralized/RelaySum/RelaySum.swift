@@ -18,6 +18,7 @@ public import Platform
 ///
 /// The tree has the shortest paths from rank 0; other links of the graph are not used. On the ring it is a path with
 /// rank 0 in its middle.
+@_documentation(visibility: internal)
 public struct RelaySum: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "relay-sum",

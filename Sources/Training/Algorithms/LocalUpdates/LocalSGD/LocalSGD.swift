@@ -12,6 +12,7 @@ public import Platform
 ///
 /// With `period=adaptive`, H falls in proportion to the norm of the gradient. With `participants`, only a random share
 /// of the workers computes in each period, and a server averages their models. That server also tolerates faults.
+@_documentation(visibility: internal)
 public struct LocalSGD: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "local-sgd", summary: "workers make H steps alone, then average their models",

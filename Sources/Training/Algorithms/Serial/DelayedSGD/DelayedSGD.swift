@@ -9,6 +9,7 @@ public import Platform
 /// its past models.
 ///
 /// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past model, too.
+@_documentation(visibility: internal)
 public struct DelayedSGD: StatefulAlgorithm, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "delayed-sgd", summary: "one worker applies gradients with prescribed delays",

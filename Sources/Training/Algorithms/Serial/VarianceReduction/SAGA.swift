@@ -11,6 +11,7 @@ public import Platform
 /// The model must be linear, because the table then needs only K numbers for each row. Workers share memory without a
 /// lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of its own rows, and
 /// they sum their gradients by messages.
+@_documentation(visibility: internal)
 public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",

@@ -10,6 +10,7 @@ public import Platform
 ///
 /// An epoch makes an extra pass over the rows for f'(s). On a linear model, workers share memory without a lock. With
 /// minibatches, `--partition`, `--collective`, a modelled clock or another model, they sum their gradients by messages.
+@_documentation(visibility: internal)
 public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, StaleAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",

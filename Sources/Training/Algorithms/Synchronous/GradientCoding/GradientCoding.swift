@@ -12,6 +12,7 @@ public import Platform
 ///
 /// With `approximate=yes`, the server waits for at most m answers, and steps along the mean gradient of the partitions
 /// whose groups have answered (Charles et al. 2017).
+@_documentation(visibility: internal)
 public struct GradientCoding: StatefulAlgorithm {
     public static let facts = AlgorithmFacts(
         name: "gradient-coding",
