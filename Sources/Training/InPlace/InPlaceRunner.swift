@@ -139,3 +139,18 @@ final class InPlaceRunner: Runner {
         return result
     }
 }
+
+extension ProblemEvaluator {
+    /// Evaluates a model in shared memory. No worker may write to it meanwhile.
+    func figures(_ wanted: EvaluationFigures, at model: SharedParameters) throws(InputError) -> ModelFigures {
+        try model.withSpan { x throws(InputError) in
+            var (wanted, norm) = (wanted, wanted.contains(.gradient) ? try gradientNormSquared(at: x) : nil)
+            if norm != nil { wanted.remove(.gradient) }
+            var gradient = [Double](repeating: 0, count: wanted.contains(.gradient) ? x.count : 0)
+            let found = try evaluate(x, wanted, gradient: &gradient)
+            if wanted.contains(.gradient) { norm = gradient.reduce(0) { $0 + $1 * $1 } }
+            return ModelFigures(
+                train: found.train, test: found.test, penalty: found.penalty, gradientNormSquared: norm)
+        }
+    }
+}

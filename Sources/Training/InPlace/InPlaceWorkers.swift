@@ -41,9 +41,8 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
         self.run = run
         self.algorithm = algorithm
         self.recording = options.staleness
-        let facts = options.algorithm.facts
-        batchSize = facts.options.contains(.batchSize) ? options.batchSize : 1
-        let count = facts.isSerial ? 1 : run.team.count
+        batchSize = options.rowsPerUpdate
+        let count = options.algorithm.facts.isSerial ? 1 : run.team.count
         var workers: [SharedWorker] = []
         for rank in 0..<count {
             let schedule = try RowSchedule(

@@ -45,7 +45,7 @@ final class Observation {
         of problem: any InPlaceProblem, workers: [SharedWorker], _ options: TrainingOptions,
         mostBytes: Int = Observation.mostBytes
     ) throws(InputError) {
-        guard options.algorithm.facts.options.contains(.stalenessEvery) && workers.count > 1, options.staleness != .off
+        guard options.stampsUpdates && workers.count > 1
         else { return nil }
         let batch = workers[0].batchSize
         self.workers = workers.count

@@ -136,6 +136,11 @@ public struct TrainingOptions: Sendable {
         stepSize = algorithm.facts.stepSize
     }
 
+    /// B, or 1 if the algorithm has no batch size.
+    var rowsPerUpdate: Int { algorithm.facts.options.contains(.batchSize) ? batchSize : 1 }
+    /// Whether workers without a lock stamp their updates to measure staleness.
+    var stampsUpdates: Bool { algorithm.facts.options.contains(.stalenessEvery) && staleness != .off }
+
     /// Reads `startSpread` from `equal` or `spread:R`.
     package static func startSpread(parsing text: String) throws(InputError) -> Double? {
         if text == "equal" { return nil }
