@@ -35,7 +35,8 @@ enum GraphFileFormat {
         else { return false }
         let names = rows.map { ($0.fields.first ?? "").filter { $0 != ":" } }
         let nodes = Set(names)
-        return nodes.count == rows.count
+        // A one-way edge such as `0>1` is a single field, too.
+        return nodes.count == rows.count && !names.contains { $0.contains(">") }
             && zip(names, rows).allSatisfy { name, row in
                 row.fields.dropFirst().allSatisfy { $0 != name && nodes.contains($0) }
             }
