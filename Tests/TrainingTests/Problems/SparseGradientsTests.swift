@@ -25,13 +25,15 @@ import Testing
         algorithm: String, batch: Int
     ) throws {
         for problem in try Self.problems() where !(problem is LinearProblem) {
-            let models = try [nil, 1e30].map { limit in
+            let models = try [Double?.none, 1e30].map { limit in
                 var options = TrainingOptions(try Algorithm(parsing: algorithm))
                 options.batchSize = batch
                 // Clipping needs whole vectors, even if no gradient is as long as the limit.
                 options.stepRule.clipNorm = limit
                 let run = try trainingRun(problem, workers: 1, options)
-                #expect((run.ranks[0].rows == nil) == (limit != nil))
+                let store = (run.runner as! RankRunner).group.local.plan.gradientServer?.store
+                let sendsRows = if case .coordinates = store { true } else { false }
+                #expect(sendsRows == (limit == nil))
                 return try run.run().parameters
             }
             #expect(models[0] == models[1] && models[0].contains { $0 != 0 })

@@ -50,7 +50,7 @@ import Testing
         let plain = try result(nil)
         for layered in [try result(.afterGradient), try result(.overlapping)] {
             expect([layered.parameters], [plain.parameters.map(Double.init)], name)
-            #expect(layered.record.exchange?.messagesPerIteration == 2 * plain.record.exchange!.messagesPerIteration!)
+            #expect(layered.record.exchange?.messagesPerIteration == 2 * plain.record.exchange!.messagesPerIteration)
         }
     }
 
@@ -76,7 +76,9 @@ import Testing
         let coarse = try codec("quantize:bits=2")
         func error(_ step: Double) throws -> Double {
             let plain = try model(name) { $0.stepSize = StepSize(step) }
-            let coded = try model(name) { ($0.stepSize, $0.exchange.codec) = (StepSize(step), coarse) }
+            let coded = try model(name) {
+                ($0.stepSize, $0.exchange.codec, $0.exchange.collective) = (StepSize(step), coarse, "parameter-server")
+            }
             return zip(plain, coded).map { Double(abs($0 - $1)) }.max()!
         }
         let (large, small) = (try error(1e-2), try error(1e-4))
