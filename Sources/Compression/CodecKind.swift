@@ -41,5 +41,7 @@ public struct CodecKind: Sendable {
             throw InputError(at: settings.place, found: "\"composition\"", expected: "FIRST+SECOND, two codecs")
         },
         CodecKind(NonzerosCodec.facts) { _, count throws(InputError) in try NonzerosCodec(count: count) },
+        CodecKind(EdenCodec.facts, makeCodec: EdenCodec.init),
+        CodecKind(Float8Codec.facts, makeCodec: Float8Codec.init),
     ]
 }

@@ -207,6 +207,7 @@ RELAXED_VECTOR float relaxed_largest16(relaxed_float16 v) {
     const __typeof__(c.lo) d = c.lo > c.hi ? c.lo : c.hi;
     return d.x > d.y ? d.x : d.y;
 }
+RELAXED_VECTOR uint32_t relaxed_largest_word16(relaxed_word16 v) { return __builtin_reduce_max(v); }
 
 /// All ones in the lanes where a < b, and zero in the others.
 RELAXED_VECTOR relaxed_word16 relaxed_less16(relaxed_word16 a, relaxed_word16 b) { return (relaxed_word16)(a < b); }
@@ -275,6 +276,78 @@ RELAXED_VECTOR relaxed_float16 relaxed_float_of_fp16(relaxed_half16 v) {
 #else
     typedef _Float16 float16x16 __attribute__((vector_size(32)));
     return __builtin_convertvector((float16x16)v, relaxed_float16);
+#endif
+}
+
+/// Narrows 32 words below 2^8 to bytes, or widens 16 bytes to words, or to 16-bit halves with copies of their sign bit.
+typedef uint8_t relaxed_byte16 __attribute__((vector_size(16)));  // SIMD16<UInt8>
+typedef uint8_t relaxed_byte32 __attribute__((vector_size(32)));  // SIMD32<UInt8>
+RELAXED_VECTOR relaxed_byte32 relaxed_bytes_of32(relaxed_word16 a, relaxed_word16 b) {
+#if defined(__AVX2__) && !defined(__AVX512F__)
+    // The instructions pack within each 128-bit half of a register.
+    typedef short half16 __attribute__((vector_size(32)));
+    const half16 first = (half16)__builtin_ia32_packusdw256(
+        (relaxed_integer8)__builtin_shufflevector(a, a, 0, 1, 2, 3, 4, 5, 6, 7),
+        (relaxed_integer8)__builtin_shufflevector(a, a, 8, 9, 10, 11, 12, 13, 14, 15));
+    const half16 second = (half16)__builtin_ia32_packusdw256(
+        (relaxed_integer8)__builtin_shufflevector(b, b, 0, 1, 2, 3, 4, 5, 6, 7),
+        (relaxed_integer8)__builtin_shufflevector(b, b, 8, 9, 10, 11, 12, 13, 14, 15));
+    const relaxed_word8 packed = (relaxed_word8)__builtin_ia32_packuswb256(first, second);
+    return (relaxed_byte32)__builtin_shufflevector(packed, packed, 0, 4, 1, 5, 2, 6, 3, 7);
+#else
+    return __builtin_shufflevector(
+        __builtin_convertvector(a, relaxed_byte16), __builtin_convertvector(b, relaxed_byte16), 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11,
+        12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31);
+#endif
+}
+RELAXED_VECTOR relaxed_word16 relaxed_words_of_bytes16(relaxed_byte16 v) { return __builtin_convertvector(v, relaxed_word16); }
+RELAXED_VECTOR relaxed_half16 relaxed_signed_halves16(relaxed_byte16 v) {
+    return __builtin_convertvector((int8_t __attribute__((vector_size(16))))v, relaxed_half16);
+}
+
+/// Shifts four 64-bit lanes by the same number of bits, below 64.
+RELAXED_VECTOR relaxed_block2 relaxed_shift_left4(relaxed_block2 v, uint64_t bits) { return v << bits; }
+RELAXED_VECTOR relaxed_block2 relaxed_shift_right4(relaxed_block2 v, uint64_t bits) { return v >> bits; }
+
+/// Negates lane i if bit i of `signs` is set.
+RELAXED_VECTOR relaxed_float16 relaxed_negate16(relaxed_float16 v, uint32_t signs) {
+    const relaxed_word16 shifts = {31, 30, 29, 28, 27, 26, 25, 24, 23, 22, 21, 20, 19, 18, 17, 16};
+    return (relaxed_float16)((relaxed_word16)v ^ (((relaxed_word16){0} + signs) << shifts & 0x80000000u));
+}
+
+/// The Walsh-Hadamard transform of the lanes, not normalised. A product with 1 or -1 is exact, so each stage rounds like a + b and a - b.
+RELAXED_VECTOR relaxed_float16 relaxed_hadamard16(relaxed_float16 v) {
+    v = __builtin_elementwise_fma(v, (relaxed_float16){1, -1, 1, -1, 1, -1, 1, -1, 1, -1, 1, -1, 1, -1, 1, -1},
+        __builtin_shufflevector(v, v, 1, 0, 3, 2, 5, 4, 7, 6, 9, 8, 11, 10, 13, 12, 15, 14));
+    v = __builtin_elementwise_fma(v, (relaxed_float16){1, 1, -1, -1, 1, 1, -1, -1, 1, 1, -1, -1, 1, 1, -1, -1},
+        __builtin_shufflevector(v, v, 2, 3, 0, 1, 6, 7, 4, 5, 10, 11, 8, 9, 14, 15, 12, 13));
+    v = __builtin_elementwise_fma(v, (relaxed_float16){1, 1, 1, 1, -1, -1, -1, -1, 1, 1, 1, 1, -1, -1, -1, -1},
+        __builtin_shufflevector(v, v, 4, 5, 6, 7, 0, 1, 2, 3, 12, 13, 14, 15, 8, 9, 10, 11));
+    return __builtin_elementwise_fma(v, (relaxed_float16){1, 1, 1, 1, 1, 1, 1, 1, -1, -1, -1, -1, -1, -1, -1, -1},
+        __builtin_shufflevector(v, v, 8, 9, 10, 11, 12, 13, 14, 15, 0, 1, 2, 3, 4, 5, 6, 7));
+}
+
+/// table[index] for each lane, from a table in memory, or from a table of eight words in a register.
+RELAXED_VECTOR relaxed_word16 relaxed_gather16(const uint32_t *table, relaxed_word16 index) {
+    relaxed_word16 result;
+    for (int i = 0; i < 16; i++) result[i] = table[index[i]];
+    return result;
+}
+RELAXED_VECTOR relaxed_word16 relaxed_look_up16(relaxed_word8 table, relaxed_word16 index) {
+#if defined(__AVX512F__)
+    typedef int32_t integer16 __attribute__((vector_size(64)));
+    return (relaxed_word16)__builtin_ia32_permvarsi512(
+        (integer16)__builtin_shufflevector(table, table, 0, 1, 2, 3, 4, 5, 6, 7, 0, 1, 2, 3, 4, 5, 6, 7), (integer16)index);
+#elif defined(__AVX2__)
+    const relaxed_integer8 low = __builtin_ia32_permvarsi256(
+        (relaxed_integer8)table, (relaxed_integer8)__builtin_shufflevector(index, index, 0, 1, 2, 3, 4, 5, 6, 7));
+    const relaxed_integer8 high = __builtin_ia32_permvarsi256(
+        (relaxed_integer8)table, (relaxed_integer8)__builtin_shufflevector(index, index, 8, 9, 10, 11, 12, 13, 14, 15));
+    return (relaxed_word16)__builtin_shufflevector(low, high, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
+#else
+    relaxed_word16 result;
+    for (int i = 0; i < 16; i++) result[i] = table[index[i] & 7];
+    return result;
 #endif
 }
 

@@ -38,6 +38,13 @@ typealias Words = SIMD16<UInt32>
     return (four.x + four.z) + (four.y + four.w)
 }
 
+/// The sum of the lanes, folded by halves.
+@inline(__always) func total(_ sums: Floats) -> Float {
+    let eight = sums.lowHalf + sums.highHalf
+    let four = eight.lowHalf + eight.highHalf
+    return (four.x + four.z) + (four.y + four.w)
+}
+
 /// What happens to decoded floats.
 enum Sink {
     /// They are stored normally, stored past the caches (only to addresses aligned to 16 bytes), or added to the target.

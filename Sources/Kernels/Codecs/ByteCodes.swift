@@ -1,0 +1,52 @@
+// Converts between codes that have a byte each and the string of their bits, 32 codes at a time. Any thread may use it
+// on its own memory.
+
+internal import CPlatformShims
+
+/// Packs codes of 1 ... 8 bits one after the other, the lowest bit of a byte first, as `BitStringWriter` does.
+///
+/// Eight codes are a 64-bit lane. Three steps join neighbours to pairs, fours and eights, which fill `bits` bytes.
+enum ByteCodes {
+    /// `unpack` reads words of 8 bytes, so it may read this many bytes after the string.
+    static let slack = 8
+
+    private typealias Lanes = SIMD4<UInt64>
+
+    /// Packs `count` codes, a multiple of 32, in place.
+    static func pack(_ codes: UnsafeMutableRawPointer, count: Int, bits: Int) {
+        guard bits < 8 else { return }
+        let gap = UInt64(8 - bits)
+        for i in stride(from: 0, to: count, by: 32) {
+            var v = unsafe codes.loadUnaligned(fromByteOffset: i, as: Lanes.self)
+            v = v & 0x00FF_00FF_00FF_00FF | relaxed_shift_right4(v & 0xFF00_FF00_FF00_FF00, gap)
+            v = v & 0x0000_FFFF_0000_FFFF | relaxed_shift_right4(v & 0xFFFF_0000_FFFF_0000, 2 &* gap)
+            v = v & 0x0000_0000_FFFF_FFFF | relaxed_shift_right4(v & 0xFFFF_FFFF_0000_0000, 4 &* gap)
+            unsafe codes.storeBytes(of: v, toByteOffset: i, as: Lanes.self)
+        }
+        // A second pass is faster than extracting the lanes from their register.
+        for lane in 0..<count / 8 {
+            let eight = unsafe codes.loadUnaligned(fromByteOffset: 8 &* lane, as: UInt64.self)
+            unsafe codes.storeBytes(of: eight, toByteOffset: bits &* lane, as: UInt64.self)
+        }
+    }
+
+    /// Unpacks `count` codes, a multiple of 32.
+    static func unpack(_ string: UnsafeRawPointer, count: Int, bits: Int, into codes: UnsafeMutableRawPointer) {
+        let gap = UInt64(8 - bits)
+        let fours: UInt64 = 1 << (4 * bits) - 1
+        let pairs: UInt64 = (1 << (2 * bits) - 1) * 0x0000_0001_0000_0001
+        let singles: UInt64 = (1 << bits - 1) * 0x0001_0001_0001_0001
+        var from = unsafe string
+        for i in stride(from: 0, to: count, by: 32) {
+            var v = Lanes()
+            for lane in 0..<4 {
+                v[lane] = unsafe from.loadUnaligned(as: UInt64.self)
+                unsafe from += bits
+            }
+            v = v & fours | relaxed_shift_left4(v, 4 &* gap) & (fours &<< 32)
+            v = v & pairs | relaxed_shift_left4(v, 2 &* gap) & (pairs &<< 16)
+            v = v & singles | relaxed_shift_left4(v, gap) & (singles &<< 8)
+            unsafe codes.storeBytes(of: v, toByteOffset: i, as: Lanes.self)
+        }
+    }
+}

@@ -1,0 +1,203 @@
+// Compresses vectors to 8-bit floats. Only one thread at a time uses an instance. The code here computes the scales,
+// pads the end of a vector, and chooses the version of the wide kernels.
+
+internal import CPlatformShims
+package import Platform
+
+#if arch(x86_64)
+    internal import KernelsAVX512
+#endif
+
+/// A format of 8-bit floats (Micikevicius et al. 2022): a sign, an exponent and a fraction, from the highest bit down.
+package enum Float8Format: String, Sendable, CaseIterable {
+    /// Four bits of exponent with the bias 7. It has no infinity, and 0x7F and 0xFF are NaN.
+    case e4m3
+    /// Five bits of exponent with the bias 15: the upper byte of a float16.
+    case e5m2
+
+    package var fractionBits: Int { self == .e4m3 ? 3 : 2 }
+    /// The smallest positive number, which is also the step between subnormal numbers.
+    package var smallest: Float { self == .e4m3 ? 0x1p-9 : 0x1p-16 }
+    package var largest: Float { self == .e4m3 ? 448 : 57_344 }
+
+    /// The scale that maps a finite magnitude to `largest`. It is at least 2^-126, so that its inverse is finite.
+    package func scale(forMagnitude magnitude: Float) -> Float {
+        let scale = max(magnitude / largest, .leastNormalMagnitude)
+        return isValid(scale: scale) ? scale : scale.nextDown
+    }
+
+    func isValid(scale: Float) -> Bool { scale >= .leastNormalMagnitude && (scale * largest).isFinite }
+    func isFinite(_ byte: UInt8) -> Bool { byte & 0x7F <= (self == .e4m3 ? 0x7E : 0x7B) }
+}
+
+/// Rounds floats to a `Float8Format`. Each bucket is encoded as its scale, a float32, and a byte for each float. Without
+/// scales there are only the bytes.
+@safe package struct Float8Coder: ~Copyable {
+    package var count: Int
+    package let format: Float8Format
+    package let scaling: Scaling
+    /// The kernels convert this many floats at a time.
+    package static let group = 32
+
+    /// Which floats share a scale.
+    package enum Scaling: Sendable, Equatable {
+        /// This many floats, a multiple of `group`.
+        case bucket(Int)
+        case whole
+        /// There is no scale.
+        case unscaled
+    }
+
+    private let instructions: InstructionSet
+    private let draw: UnsafeMutablePointer<UInt64>
+    /// Workspace for an incomplete group.
+    private let floats: UnsafeMutablePointer<Float>
+    private let bytes: UnsafeMutablePointer<UInt8>
+
+    package init(_ format: Float8Format, count: Int, scaling: Scaling, instructions: InstructionSet) {
+        precondition(count >= 0, "\(count) floats")
+        if case .bucket(let size) = scaling { precondition(size > 0 && size % Self.group == 0, "a bucket of \(size)") }
+        self.count = count
+        self.format = format
+        self.scaling = scaling
+        self.instructions = instructions
+        unsafe draw = .allocate(capacity: 4)
+        unsafe floats = .allocate(capacity: Self.group)
+        unsafe bytes = .allocate(capacity: Self.group)
+    }
+
+    deinit {
+        unsafe draw.deallocate()
+        unsafe floats.deallocate()
+        unsafe bytes.deallocate()
+    }
+
+    /// The number of floats in a full bucket. Without scales, the vector is cut into pieces that stay in the cache
+    /// between the two passes of `encode`.
+    package var bucket: Int {
+        switch scaling {
+        case .bucket(let size): size
+        case .whole: max(1, count)
+        case .unscaled: 512
+        }
+    }
+
+    /// The number of encoded bytes.
+    package var encodedBytes: Int { count + (scaling == .unscaled ? 0 : 4 * ((count + bucket - 1) / bucket)) }
+
+    // MARK: Encoding
+
+    /// Encodes `count` floats into `encodedBytes` bytes. Returns false if a float is not finite.
+    ///
+    /// - `draws`: the bits to round at random; nil to round to nearest.
+    package func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Bool {
+        unsafe draws?.store(to: draw)
+        let state = unsafe draws == nil ? nil : UnsafePointer(draw)
+        var out = unsafe out
+        for start in stride(from: 0, to: count, by: bucket) {
+            let size = min(bucket, count - start)
+            let (pairs, rest) = size.quotientAndRemainder(dividingBy: Self.group)
+            let whole = size - rest
+            var pattern = unsafe largestPattern(x + start, pairs)
+            if rest > 0 {
+                for i in 0..<Self.group { unsafe floats[i] = i < rest ? x[start + whole + i] : 0 }
+                pattern = unsafe max(pattern, largestPattern(floats, 1))
+            }
+            guard pattern < Float.infinity.bitPattern else { return false }
+            var factor: Float = 1
+            if scaling != .unscaled {
+                let scale = format.scale(forMagnitude: Float(bitPattern: pattern))
+                unsafe out.storeBytes(of: scale, as: Float.self)
+                unsafe out += 4
+                factor = 1 / scale
+            }
+            unsafe narrow(x + start, pairs, factor, state, start: start, into: out)
+            if rest > 0 {
+                unsafe narrow(floats, 1, factor, state, start: start + whole, into: bytes)
+                unsafe (out + whole).copyMemory(from: bytes, byteCount: rest)
+            }
+            unsafe out += size
+        }
+        return true
+    }
+
+    private func largestPattern(_ x: UnsafePointer<Float>, _ pairs: Int) -> UInt32 {
+        #if arch(x86_64)
+            if instructions == .avx512 { return unsafe KernelsAVX512.wideLargestPattern(x, pairs: pairs) }
+        #endif
+        return unsafe wideLargestPattern(x, pairs: pairs)
+    }
+
+    private func narrow(
+        _ x: UnsafePointer<Float>, _ pairs: Int, _ factor: Float, _ draw: UnsafePointer<UInt64>?, start: Int,
+        into out: UnsafeMutableRawPointer
+    ) {
+        let (e5m2, block) = (format == .e5m2, UInt64(start / 8))
+        #if arch(x86_64)
+            if instructions == .avx512 {
+                return unsafe KernelsAVX512.wideFloat8s(
+                    e5m2: e5m2, x, pairs: pairs, factor: factor, draw: draw, block: block, into: out)
+            }
+        #endif
+        unsafe wideFloat8s(e5m2: e5m2, x, pairs: pairs, factor: factor, draw: draw, block: block, into: out)
+    }
+
+    // MARK: Decoding
+
+    /// Bytes that no encoder writes, with their offset.
+    package enum Damage: Sendable {
+        case scale(at: Int)
+        case notFinite(at: Int)
+    }
+
+    /// Decodes `count` floats into y, or adds them times `scale`. Returns the first damage, if any.
+    ///
+    /// Reads `encodedBytes` bytes with any content. Stores large vectors past the caches.
+    package func decode(_ from: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>)
+        -> Damage?
+    {
+        let streaming = !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0
+        defer { if streaming { relaxed_store_fence() } }
+        var offset = 0
+        for start in stride(from: 0, to: count, by: bucket) {
+            let size = min(bucket, count - start)
+            let (pairs, rest) = size.quotientAndRemainder(dividingBy: Self.group)
+            let whole = size - rest
+            var unit: Float = 1
+            if scaling != .unscaled {
+                unit = unsafe from.loadUnaligned(fromByteOffset: offset, as: Float.self)
+                guard format.isValid(scale: unit) else { return .scale(at: offset) }
+                offset += 4
+            }
+            let codes = unsafe (from + offset).assumingMemoryBound(to: UInt8.self)
+            var areFinite = unsafe widen(codes, pairs, unit, streaming: streaming, adding: adding, scale, y + start)
+            if rest > 0, areFinite {
+                for i in 0..<Self.group { unsafe bytes[i] = i < rest ? codes[whole + i] : 0 }
+                areFinite = unsafe widen(bytes, 1, unit, streaming: false, adding: false, 1, floats)
+                let end = unsafe y + start + whole
+                for i in 0..<rest { unsafe end[i] = adding ? end[i].addingProduct(floats[i], scale) : floats[i] }
+            }
+            if !areFinite, let i = (0..<size).first(where: { unsafe !format.isFinite(codes[$0]) }) {
+                return .notFinite(at: offset + i)
+            }
+            offset += size
+        }
+        return nil
+    }
+
+    private func widen(
+        _ from: UnsafeRawPointer, _ pairs: Int, _ unit: Float, streaming: Bool, adding: Bool, _ scale: Float,
+        _ y: UnsafeMutablePointer<Float>
+    ) -> Bool {
+        #if arch(x86_64)
+            if instructions == .avx512 {
+                return unsafe KernelsAVX512.wideFloatsOfFloat8s(
+                    e5m2: format == .e5m2, from, pairs: pairs, unit: unit, streaming: streaming, adding: adding,
+                    scale: scale, into: y)
+            }
+        #endif
+        return unsafe wideFloatsOfFloat8s(
+            e5m2: format == .e5m2, from, pairs: pairs, unit: unit, streaming: streaming, adding: adding, scale: scale,
+            into: y)
+    }
+}

@@ -1,0 +1,145 @@
+// Converts float32 to and from the 8-bit floats E4M3 and E5M2, 32 at a time. Each thread runs it on its own memory.
+
+internal import CPlatformShims
+
+/// The bit pattern of the largest magnitude of 32 * `pairs` floats. That of a NaN is larger than all others.
+@inline(never) package func wideLargestPattern(_ x: UnsafePointer<Float>, pairs: Int) -> UInt32 {
+    var (first, second) = (Words(), Words())
+    var i = 0
+    while i < 32 &* pairs {
+        first = unsafe relaxed_max_words16(first, bits(of: load(x + i)) & 0x7FFF_FFFF)
+        second = unsafe relaxed_max_words16(second, bits(of: load(x + (i &+ 16))) & 0x7FFF_FFFF)
+        i &+= 32
+    }
+    return relaxed_largest_word16(relaxed_max_words16(first, second))
+}
+
+/// Rounds 32 * `pairs` finite floats times `factor` to 8-bit floats. Magnitudes beyond the format become its largest.
+///
+/// - `e5m2`: whether the format is E5M2 rather than E4M3.
+/// - `draw`: base and key of a `DrawBits` to round at random; nil to round to nearest, ties to even. Of every two rows,
+///   the first uses the upper half of each random word.
+/// - `block`: the first block to draw from. Each block serves 8 floats.
+package func wideFloat8s(
+    e5m2: Bool, _ x: UnsafePointer<Float>, pairs: Int, factor: Float, draw: UnsafePointer<UInt64>?, block: UInt64,
+    into out: UnsafeMutableRawPointer
+) {
+    let rows = unsafe NarrowedRows(x: x, pairs: pairs, factor: factor, draw: draw, block: block, out: out)
+    if e5m2 { return unsafe draw == nil ? rows.writeE5M2() : rows.writeE5M2Stochastic() }
+    return unsafe draw == nil ? rows.writeE4M3() : rows.writeE4M3Stochastic()
+}
+
+/// The limits of a format, as bit patterns of float32.
+private struct Float8Limits {
+    let fractionBits, leastNormal, largest: UInt32
+
+    /// 2^-6 and 448.
+    static var e4m3: Self {
+        @inline(__always) get { Self(fractionBits: 3, leastNormal: 0x3C80_0000, largest: 0x43E0_0000) }
+    }
+    /// 2^-14 and 57344.
+    static var e5m2: Self {
+        @inline(__always) get { Self(fractionBits: 2, leastNormal: 0x3880_0000, largest: 0x4760_0000) }
+    }
+
+    /// The bytes of a row. `dither` has 16 random bits in each lane; nil to round to nearest.
+    ///
+    /// Counts the steps of the format that make up the magnitude. The implicit leading bit and a carry from rounding
+    /// then add to the exponent, so subnormal numbers need no case of their own.
+    @inline(__always) func codes(_ row: Floats, dither: Words?) -> Words {
+        let magnitude = relaxed_min_words16(bits(of: row) & 0x7FFF_FFFF, Words(repeating: largest))
+        let power = relaxed_max_words16(magnitude & 0x7F80_0000, Words(repeating: leastNormal))
+        let dropped = 23 &- fractionBits
+        let steps: Words
+        if let dither {
+            // 2^16 divided by the step.
+            let inverse = floats(of: (254 &+ 16 &+ fractionBits) &<< 23 &- power)
+            steps = relaxed_shift_right16(relaxed_round16(floats(of: magnitude) * inverse) &+ dither, 16)
+        } else {
+            // The last bit of this float is one step, so the addition rounds.
+            let large = power &+ dropped &<< 23
+            steps = bits(of: floats(of: magnitude) + floats(of: large)) &- large
+        }
+        let sign = relaxed_shift_right16(bits(of: row), 24) & 0x80
+        return (steps &+ relaxed_shift_right16(power &- leastNormal, dropped)) | sign
+    }
+}
+
+@unsafe private struct NarrowedRows {
+    let x: UnsafePointer<Float>
+    let pairs: Int
+    let factor: Float
+    let draw: UnsafePointer<UInt64>?
+    let block: UInt64
+    let out: UnsafeMutableRawPointer
+
+    // A separate loop for each case. The compiler would not inline a closure for the differences.
+    @inline(never) func writeE4M3() { unsafe write(.e4m3, stochastic: false) }
+    @inline(never) func writeE4M3Stochastic() { unsafe write(.e4m3, stochastic: true) }
+    @inline(never) func writeE5M2() { unsafe write(.e5m2, stochastic: false) }
+    @inline(never) func writeE5M2Stochastic() { unsafe write(.e5m2, stochastic: true) }
+
+    @inline(__always) private func write(_ format: Float8Limits, stochastic: Bool) {
+        var words = unsafe DrawnWords(stochastic ? draw : nil, block: block)
+        var i = 0
+        while unsafe i < 32 &* pairs {
+            let drawn = stochastic ? words.next() : Words()
+            let a = unsafe format.codes(
+                load(x + i) * factor, dither: stochastic ? relaxed_shift_right16(drawn, 16) : nil)
+            let b = unsafe format.codes(load(x + (i &+ 16)) * factor, dither: stochastic ? drawn & 0xFFFF : nil)
+            unsafe out.storeBytes(of: relaxed_bytes_of32(a, b), toByteOffset: i, as: SIMD32<UInt8>.self)
+            unsafe relaxed_prefetch(x + (i &+ prefetchDistance))
+            unsafe relaxed_prefetch(x + (i &+ prefetchDistance &+ 16))
+            i &+= 32
+        }
+    }
+}
+
+/// Converts 32 * `pairs` 8-bit floats to float32, times `unit`. Returns whether all are finite.
+///
+/// - `unit`: a float whose product with the largest number of the format is finite.
+/// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call
+///   `relaxed_store_fence` at the end.
+/// - `adding`: whether to compute y += scale * x instead of y = x.
+package func wideFloatsOfFloat8s(
+    e5m2: Bool, _ from: UnsafeRawPointer, pairs: Int, unit: Float, streaming: Bool, adding: Bool, scale: Float,
+    into y: UnsafeMutablePointer<Float>
+) -> Bool {
+    let rows = unsafe WidenedRows(from: from, count: 32 &* pairs, unit: unit, scale: scale, y: y)
+    let sink = Sink(streaming: streaming, adding: adding)
+    return unsafe e5m2 ? rows.readE5M2(sink) : rows.readE4M3(sink)
+}
+
+@unsafe private struct WidenedRows {
+    let from: UnsafeRawPointer
+    let count: Int
+    let unit, scale: Float
+    let y: UnsafeMutablePointer<Float>
+
+    @inline(never) func readE4M3(_ sink: Sink) -> Bool { unsafe read(e5m2: false, sink) }
+    @inline(never) func readE5M2(_ sink: Sink) -> Bool { unsafe read(e5m2: true, sink) }
+
+    @inline(__always) private func read(e5m2: Bool, _ sink: Sink) -> Bool {
+        switch sink {
+        case .store: unsafe run(e5m2: e5m2, .store)
+        case .stream: unsafe run(e5m2: e5m2, .stream)
+        case .add: unsafe run(e5m2: e5m2, .add)
+        }
+    }
+
+    /// Converts by way of float16. E5M2 is its upper byte. E4M3 with a zero before its exponent is a float16 that is 256
+    /// times too small.
+    @inline(__always) private func run(e5m2: Bool, _ sink: Sink) -> Bool {
+        let (scales, units) = unsafe (Floats(repeating: scale), Floats(repeating: e5m2 ? unit : 256 * unit))
+        var largest = SIMD16<UInt16>()
+        var i = 0
+        while unsafe i < count {
+            let bytes = unsafe relaxed_signed_halves16(from.loadUnaligned(fromByteOffset: i, as: SIMD16<UInt8>.self))
+            let halves = e5m2 ? bytes &<< 8 : bytes &<< 7 & 0xBFFF
+            largest = relaxed_max_halves16(largest, halves & 0x7FFF)
+            unsafe sink.put(relaxed_float_of_fp16(halves) * units, at: y + i, scale: scales)
+            i &+= 16
+        }
+        return relaxed_largest_word16(relaxed_widen16(largest)) <= (e5m2 ? 0x7B00 : 0x3F00)
+    }
+}

@@ -1,0 +1,162 @@
+// Rotates a block of floats at random, and back: random signs D, and the Walsh-Hadamard transform H. Each thread runs
+// it on its own memory.
+//
+// H is not normalised: H_ij = (-1)^popcount(i & j), and H H = count. A block has a power of two of at least 64 floats.
+// The sums are formed in the same order with every instruction set.
+
+internal import CPlatformShims
+
+/// Computes y = H D x and returns |x|^2. `y` may be `x`.
+///
+/// - `signs`: the state of a `SignWords` for D.
+@inline(never) package func wideRotate(
+    _ x: UnsafePointer<Float>, count: Int, signs: UInt64, into y: UnsafeMutablePointer<Float>
+) -> Float {
+    var words = SignWords(state: signs)
+    var squares = Floats()
+    var i = 0
+    while i < count {
+        let rows = unsafe FourRows(x + i)
+        squares = squares + rows.squares
+        let (a, b, c, d) = rows.negated(words.next()).transformed.all
+        unsafe storeFloats(a, to: y + i)
+        unsafe storeFloats(b, to: y + (i &+ 16))
+        unsafe storeFloats(c, to: y + (i &+ 32))
+        unsafe storeFloats(d, to: y + (i &+ 48))
+        i &+= 64
+    }
+    unsafe transformAcrossGroups(y, count: count)
+    return total(squares)
+}
+
+/// Computes v = (D H q) * `unit` * `factor`, limited to finite floats, and writes y = v or, if `adding`, y += scale * v.
+/// Overwrites `q`, which may be `y`.
+///
+/// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call
+///   `relaxed_store_fence` at the end.
+@inline(never) package func wideRotateBack(
+    _ q: UnsafeMutablePointer<Float>, count: Int, signs: UInt64, unit: Float, factor: Float, streaming: Bool,
+    adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
+) {
+    unsafe transformAcrossGroups(q, count: count)
+    let rows = unsafe RestoredRows(q: q, count: count, signs: signs, unit: unit, factor: factor, scale: scale, y: y)
+    switch Sink(streaming: streaming, adding: adding) {
+    case .store: unsafe rows.write(.store)
+    case .stream: unsafe rows.write(.stream)
+    case .add: unsafe rows.write(.add)
+    }
+}
+
+/// The state from which the signs of float `start` and the later ones follow. `start` is a multiple of 64.
+@inline(__always) func signState(seed: UInt64, start: Int) -> UInt64 {
+    seed &+ UInt64(truncatingIfNeeded: start &>> 6) &* SignWords.increment
+}
+
+/// The SplitMix64 sequence (Steele et al. 2014). Each word has the signs of 64 floats, the first one lowest.
+///
+/// It replaces `DrawBits` here because a decoder in another language must repeat it, and that takes three lines.
+private struct SignWords {
+    static var increment: UInt64 { @inline(__always) get { 0x9E37_79B9_7F4A_7C15 } }
+    var state: UInt64
+
+    @inline(__always) mutating func next() -> UInt64 {
+        state &+= Self.increment
+        var z = (state ^ (state &>> 30)) &* 0xBF58_476D_1CE4_E5B9
+        z = (z ^ (z &>> 27)) &* 0x94D0_49BB_1331_11EB
+        return z ^ (z &>> 31)
+    }
+}
+
+/// A group of 64 floats in registers.
+private struct FourRows {
+    let all: (Floats, Floats, Floats, Floats)
+
+    @inline(__always) init(_ a: Floats, _ b: Floats, _ c: Floats, _ d: Floats) { all = (a, b, c, d) }
+    @inline(__always) init(_ x: UnsafePointer<Float>) {
+        all = unsafe (load(x), load(x + 16), load(x + 32), load(x + 48))
+    }
+
+    var squares: Floats {
+        @inline(__always) get {
+            let (a, b, c, d) = all
+            return relaxed_fma16(d, d, relaxed_fma16(c, c, relaxed_fma16(b, b, a * a)))
+        }
+    }
+
+    @inline(__always) func negated(_ signs: UInt64) -> FourRows {
+        FourRows(
+            relaxed_negate16(all.0, UInt32(truncatingIfNeeded: signs)),
+            relaxed_negate16(all.1, UInt32(truncatingIfNeeded: signs &>> 16)),
+            relaxed_negate16(all.2, UInt32(truncatingIfNeeded: signs &>> 32)),
+            relaxed_negate16(all.3, UInt32(truncatingIfNeeded: signs &>> 48)))
+    }
+
+    /// The six stages of H that stay within the group.
+    var transformed: FourRows {
+        @inline(__always) get {
+            let (a, b) = (relaxed_hadamard16(all.0), relaxed_hadamard16(all.1))
+            let (c, d) = (relaxed_hadamard16(all.2), relaxed_hadamard16(all.3))
+            return FourRows((a + b) + (c + d), (a - b) + (c - d), (a + b) - (c + d), (a - b) - (c - d))
+        }
+    }
+}
+
+/// The stages of H that combine floats at least 64 apart, two stages in each pass.
+@inline(__always) private func transformAcrossGroups(_ y: UnsafeMutablePointer<Float>, count: Int) {
+    var distance = 64
+    while 4 &* distance <= count {
+        var start = 0
+        while start < count {
+            var i = start
+            while i < start &+ distance {
+                let (first, third) = unsafe (y + i, y + (i &+ 2 &* distance))
+                let (a, b, c, d) = unsafe (load(first), load(first + distance), load(third), load(third + distance))
+                unsafe storeFloats((a + b) + (c + d), to: first)
+                unsafe storeFloats((a - b) + (c - d), to: first + distance)
+                unsafe storeFloats((a + b) - (c + d), to: third)
+                unsafe storeFloats((a - b) - (c - d), to: third + distance)
+                i &+= 16
+            }
+            start &+= 4 &* distance
+        }
+        distance &*= 4
+    }
+    guard distance < count else { return }
+    var i = 0
+    while i < distance {
+        let (a, b) = unsafe (load(y + i), load(y + (i &+ distance)))
+        unsafe storeFloats(a + b, to: y + i)
+        unsafe storeFloats(a - b, to: y + (i &+ distance))
+        i &+= 16
+    }
+}
+
+/// The last pass of `wideRotateBack`.
+@unsafe private struct RestoredRows {
+    let q: UnsafePointer<Float>
+    let count: Int
+    let signs: UInt64
+    let unit, factor, scale: Float
+    let y: UnsafeMutablePointer<Float>
+
+    @inline(__always) func write(_ sink: Sink) {
+        var words = unsafe SignWords(state: signs)
+        let scales = unsafe Floats(repeating: scale)
+        var i = 0
+        while unsafe i < count {
+            let (a, b, c, d) = unsafe FourRows(q + i).transformed.negated(words.next()).all
+            unsafe sink.put(scaled(a), at: y + i, scale: scales)
+            unsafe sink.put(scaled(b), at: y + (i &+ 16), scale: scales)
+            unsafe sink.put(scaled(c), at: y + (i &+ 32), scale: scales)
+            unsafe sink.put(scaled(d), at: y + (i &+ 48), scale: scales)
+            i &+= 64
+        }
+    }
+
+    /// Multiplies twice, because `unit` * `factor` may be too small for a float. Adding 0 turns -0.0 into 0.0.
+    @inline(__always) private func scaled(_ row: Floats) -> Floats {
+        let values = unsafe relaxed_fma16(row * unit, Floats(repeating: factor), Floats())
+        let most = Floats(repeating: .greatestFiniteMagnitude)
+        return relaxed_max16(relaxed_min16(values, most), Floats(repeating: -.greatestFiniteMagnitude))
+    }
+}
