@@ -66,10 +66,22 @@ enum CodecSamples {
         "count-sketch:rows=5,width=20",
         "count-sketch:rows=1,width=40",
         "count-sketch:rows=2,width=9,recover=top-k,k=4",
+        "eden:bits=1",
+        "eden:bits=3,bucket=64",
+        "eden:bits=7,bucket=256",
+        "threshold:rms=0.4+eden:bits=4",
+        "fp8",
+        "fp8:format=e5m2,bucket=32,rounding=stochastic",
+        "fp8:bucket=whole,rounding=stochastic",
+        "fp8:format=e5m2,scale=none",
+        "threshold:rms=0.4+fp8",
     ]
 
     /// Whether some outcomes for an element are so rare that the draws may miss them.
     static func hasRareOutcomes(_ name: String) -> Bool { name.hasPrefix("sparsify:probability=optimal") }
+
+    /// Whether the codec counts as unbiased, but has a bias on short or heavy-tailed vectors. Its own tests measure it.
+    static func isNearlyUnbiased(_ name: String) -> Bool { name.hasPrefix("eden") }
 
     static let tails = [0, 1, 7, 8, 9, 511, 512, 513]
 
@@ -129,5 +141,14 @@ extension CodecSamples {
         var stream = RandomStream(seed: 78, step: UInt64(i))
         let x = 2 * stream.nextUnitFloat() - 1
         return x * x * x / (1.01 - abs(x))
+    }
+
+    /// The FNV-1a hash of the codecs' messages for a vector, and of the floats that they decode to.
+    static func fingerprint(of codecs: [any Codec], _ input: [Float]) throws -> UInt64 {
+        try codecs.reduce(0xCBF2_9CE4_8422_2325) { hash, codec in
+            let bytes = try codec.encoded(input)
+            let floats = try codec.decoded(bytes).withUnsafeBytes { Array($0) }
+            return (bytes + floats).reduce(hash) { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        }
     }
 }

@@ -1,5 +1,5 @@
-/// A formula of the documents. It can have numbers, names, + - / ^, parentheses, ceil, sqrt, log2 and min. A space
-/// multiplies.
+/// A formula of the documents. It can have numbers, names, + - / ^, parentheses, ceil, sqrt, log2, min and popcount.
+/// A space multiplies.
 struct Formula {
     private enum Token: Equatable {
         case number(Double)
@@ -101,6 +101,7 @@ struct Formula {
         // The documents only use log2 rounded up to a whole number.
         case "log2":
             return Double((0...64).first { Double(sign: .plus, exponent: $0, significand: 1) >= arguments[0] }!)
+        case "popcount": return Double(Int(arguments[0]).nonzeroBitCount)
         case "min": return arguments.min()!
         default: throw Unreadable(text: "\(name) in \(text)")
         }
