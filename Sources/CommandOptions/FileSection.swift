@@ -51,12 +51,16 @@ public final class FileSection: OptionSection {
         "Draw the timeline as SVG; for topology, the graph. train and bench collectives draw the first 300 events.",
         [.train, .simulate, .topology, .benchCollectives], OptionTraits(rare: true, soughtAs: ["plot", "draw"]))
 
+    public let axisEnd = time(
+        "axis-end", "End the time axis of --svg here, to draw several timelines on one scale. Default: the last event.",
+        [.train, .simulate, .benchCollectives], OptionTraits(rare: true), in: 0...1e9)
+
     public let trace = file(
         .trace, "Write the timeline as a Chrome trace, for Perfetto.", [.train, .simulate, .benchCollectives],
         OptionTraits(rare: true))
 
     public var rules: [OptionRule] {
-        [replay.excludes(recordOrder), replay.excludes(Options.run.seeds)]
+        [replay.excludes(recordOrder), replay.excludes(Options.run.seeds), axisEnd.needs(svg)]
             + [stalenessOut.excludes(Options.run.staleness, of: ["off"])]
             + [computeTrace.excludes(Options.clock.clock, of: ["wall", "virtual"])]
             + [replay.excludes(Options.clock.clock, of: ["mpi"])]

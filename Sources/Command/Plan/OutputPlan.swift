@@ -91,7 +91,7 @@ struct OutputPlan {
         if let svg = given.svg {
             let drawn = timeline.first(iterations: 3)
             let head = "\(title), \(workers) workers: the first \(Quantity.seconds(drawn.end - drawn.begin))"
-            try drawn.writeSVG(title: head, to: console.file(svg), rank: name)
+            try draw(drawn, title: head, to: svg, rank: name)
         }
         let aligned = given.clockKind == .mpi ? " (clock aligned at a barrier)" : ""
         if let trace = given.trace { try timeline.writeChromeTrace(to: console.file(trace)) { name($0) + aligned } }
@@ -102,8 +102,17 @@ struct OutputPlan {
 
     /// Writes the timeline to --svg and --trace. `name` returns the label of a rank.
     func write(_ timeline: Timeline, title: String, rank name: (Int) -> String) throws {
-        if let svg = given.svg { try timeline.writeSVG(title: title, to: console.file(svg), rank: name) }
+        if let svg = given.svg { try draw(timeline, title: title, to: svg, rank: name) }
         if let trace = given.trace { try timeline.writeChromeTrace(to: console.file(trace), rank: name) }
+    }
+
+    private func draw(_ timeline: Timeline, title: String, to path: String, rank name: (Int) -> String) throws {
+        let end = timeline.end
+        // Sums of times have rounding errors.
+        if let axisEnd = given.axisEnd, end > axisEnd * (1 + 1e-9) {
+            note("the timeline ends after \(Options.files.axisEnd), so its axis ends at \(Quantity.seconds(end))")
+        }
+        try timeline.writeSVG(title: title, to: console.file(path), axisEnd: given.axisEnd ?? end, rank: name)
     }
 
     // MARK: Notes

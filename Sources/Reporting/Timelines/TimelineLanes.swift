@@ -94,10 +94,9 @@ struct TimelineAxis {
     /// The positions of the marks in seconds, at round values of the unit.
     let marks: [Double]
 
-    /// Chooses round values for the marks, so that the timeline has between 1 and `count` + 1 of them. `count` must be
+    /// Chooses round values for the marks, so that the axis has between 1 and `count` + 1 of them. `count` must be
     /// at least 5.
-    init(of timeline: Timeline, marks count: Int) {
-        let (start, end) = (timeline.begin, timeline.end)
+    init(from start: Double, to end: Double, marks count: Int) {
         let largest = max(abs(start), abs(end))
         let units = [("ns", 1e-9, 1e-6), ("us", 1e-6, 1e-3), ("ms", 1e-3, 1)]
         let chosen = units.first { largest > 0 && largest < $0.2 } ?? ("s", 1, .infinity)

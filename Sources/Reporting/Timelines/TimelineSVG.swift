@@ -9,7 +9,7 @@ extension Timeline {
     /// Each block has a tooltip with its message and times. `name` returns the name of a rank.
     public func svg(title: String, rank name: (Int) -> String) -> String {
         var svg = GrowingText()
-        draw(into: &svg, title: title, rank: name)
+        draw(into: &svg, title: title, until: end, rank: name)
         return svg.text
     }
 
@@ -17,19 +17,26 @@ extension Timeline {
     public func writeSVG(
         title: String, to path: String, option: String = "\(Setting.svg)", rank name: (Int) -> String
     ) throws {
+        try writeSVG(title: title, to: path, option: option, axisEnd: end, rank: name)
+    }
+
+    /// Writes the document with a time axis that ends at `axisEnd` seconds, or at the last event if that is later.
+    package func writeSVG(
+        title: String, to path: String, option: String = "\(Setting.svg)", axisEnd: Double, rank name: (Int) -> String
+    ) throws {
         var svg = try GrowingText(replacing: path, option: option)
-        draw(into: &svg, title: title, rank: name)
+        draw(into: &svg, title: title, until: max(end, axisEnd), rank: name)
         try svg.commit()
     }
 
     private static let stageStyles =
         ".fetch { fill: #8a6d3b } .compute { fill: #666 } .communicate { fill: #2b6cb0 } .update { fill: #2f855a }\n"
 
-    private func draw(into svg: inout GrowingText, title: String, rank name: (Int) -> String) {
+    private func draw(into svg: inout GrowingText, title: String, until end: Double, rank name: (Int) -> String) {
         let lanes = TimelineLanes(of: self).lanes.filter { !$0.segments.isEmpty }
         let (left, right, top, height, drawing) = (120.0, 30.0, 70.0, 20.0, 1000.0)
         let bottom = top + Double(lanes.count) * height
-        let axis = TimelineAxis(of: self, marks: 12)
+        let axis = TimelineAxis(from: begin, to: end, marks: 12)
         func x(_ seconds: Double) -> Double { left + (end > begin ? (seconds - begin) / (end - begin) * drawing : 0) }
         func place(_ value: Double) -> String { Self.hundredths(value) }
         let names = (0..<ranks).map { HTML.escaped(name($0)) }

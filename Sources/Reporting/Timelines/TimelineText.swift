@@ -17,7 +17,7 @@ extension Timeline {
         }
         let margin = names.map(\.terminalWidth).max() ?? 0
         let columns = max(20, width - margin - 2)
-        let axis = TimelineAxis(of: self, marks: max(5, columns / 10))
+        let axis = TimelineAxis(from: begin, to: end, marks: max(5, columns / 10))
         func column(_ seconds: Double) -> Int {
             let share = end > begin ? (seconds - begin) / (end - begin) : 0
             return Int((share * Double(columns)).rounded())
