@@ -42,21 +42,21 @@ struct StalenessCommand: VerbCommand {
         let environment = console.environment(seed: plan.seeds[0])
         var session = try TrainingSession(plan, team: WorkerTeam(placement: all.placement), workers: counts[0])
         if Processes.isFollower { return try session.follow(team: WorkerTeam(placement: all.placement)) }
-        if let layout = given.processes {
-            if given.workers == nil {
-                let most = try session.mostWorkers(in: layout)
-                counts = Self.usualCounts(of: most).filter { $0 <= most }
-                places = counts.map { _ in all }
-            }
-            // If the largest run does not fit into the processes, this says so before the smaller ones run.
-            _ = try session.jobs(workers: counts.max() ?? 1, evaluators: all.placement.workers.count)
-            output.note(session.processNotes(workers: counts.max() ?? 1))
+        if let layout = given.processes, given.workers == nil {
+            let most = try session.mostWorkers(in: layout)
+            counts = Self.usualCounts(of: most).filter { $0 <= most }
+            places = counts.map { _ in all }
         }
         if given.clockKind == .native { session.sweep = (counts.max() ?? 1, all.placement.workers.count) }
+        // If the largest run is impossible, this says so before the smaller ones run.
+        let isSerial = session.algorithms.allSatisfy(\.facts.isSerial)
+        let largest = isSerial ? 0 : counts.indices.max { counts[$0] < counts[$1] } ?? 0
+        let largestJobs = try session.jobs(
+            workers: counts[largest], evaluators: places[largest].placement.workers.count)
         output.note(plan.leftOut)
         let stop = console.stopRequest()
         var notices: Set<String> = []
-        for notice in places.flatMap(\.notices) where notices.insert(notice).inserted { output.note(notice) }
+        session.note(places.flatMap(\.notices).filter { notices.insert($0).inserted }, largestJobs)
         if given.clockKind == .native, let most = counts.max(), most > 1, session.rows.rowCount < 1_000 * most {
             output.note("with under 1,000 rows each, workers may barely overlap, which lowers tau")
         }

@@ -53,6 +53,8 @@ struct TrainCommand: VerbCommand {
 
         var records: [RunRecord] = []
         var failures: [any Error] = []
+        var noted: Set<String> = []
+        func noteOnce(_ line: String) { if noted.insert(line).inserted { output.note(line) } }
         // The first run starts even after a stop request, so that there is always a record and a model.
         for (index, job) in jobs.enumerated() where index == 0 || !stop.isRequested {
             let own =
@@ -65,11 +67,11 @@ struct TrainCommand: VerbCommand {
             for (worker, cpu) in zip(own.placement.workers, trained.record.settings.cpus)
             where cpu == nil && !workersRunElsewhere {
                 if let lost = worker.cpu, count == placement.workers.count {
-                    output.note("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")
+                    noteOnce("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")
                 }
             }
             if given.measureCost != nil && trained.record.staleness.counts == .mergeDelay {
-                output.note(
+                noteOnce(
                     "\(Options.run.measureCost) has no effect: replicas count updates when they merge, "
                         + "which costs nothing; use layout=shared"
                 )

@@ -56,12 +56,10 @@ extension TrainingTables {
             + "\(text(losses.mean)) on average"
     }
 
-    /// The lines below a table of runs: notes on each run, and what seconds mean.
+    /// The lines below a table of runs: notes on each algorithm, and what seconds mean.
     public static func notes(below records: [RunRecord]) -> String {
-        let lines = records.flatMap { record in
-            [record.exchange?.note, lag(of: record)].compactMap { $0.map { "\(record.settings.algorithm): \($0)\n" } }
-        }
-        return lines.joined() + (records.first?.exchange.map { clock($0) + "\n" } ?? "")
+        SeedNotes.lines(on: records) { [$0.exchange?.note, lag(of: $0)] }
+            + (records.first?.exchange.map { clock($0) + "\n" } ?? "")
     }
 
     /// The injected faults, and how the algorithm reacted to them.

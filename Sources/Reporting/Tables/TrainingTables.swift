@@ -37,15 +37,15 @@ public enum TrainingTables {
     /// replicas and merge delay of each algorithm.
     public static func remarks(on records: [RunRecord]) -> String {
         var named: Set<String> = []
-        return records.map { record in
+        let endings = SeedNotes.lines(on: records) { [$0.status == .completed ? nil : ending($0.status)] }
+        let firsts = records.filter { named.insert($0.settings.algorithm).inserted }
+        let lines = firsts.map { record in
             let name = record.settings.algorithm
-            let ending = "\(name), seed \(record.settings.seed): \(ending(record.status))\n"
-            let text = record.status == .completed ? "" : ending
-            guard named.insert(name).inserted else { return text }
             let remarks = record.allFigures.filter(\.isRemark).compactMap { $0.text.map(Self.text) }
-            return text + remarks.map { "\(name): \($0)\n" }.joined()
+            return remarks.map { "\(name): \($0)\n" }.joined()
                 + (record.staleness.counts == .mergeDelay ? "\(name): \(mergeDelay(of: record))" : "")
-        }.joined()
+        }
+        return endings + lines.joined()
     }
 
     /// A table that compares runs. The runs that exchange messages are also in a second table, on communication. If all

@@ -6,6 +6,7 @@ import Testing
         "advise --parameters 1M --compute 10ms --codec-time none --workers 2 --csv -",
         "simulate --pattern parameter-server --megabytes 1 --workers 2",
         "train rows --algorithm asgd --clock virtual --compute 1ms --workers 2 --csv -",
+        "staleness rows --algorithm asgd --clock virtual --compute 1ms --workers 2 --csv -",
     ])
     func `the server is as slow as the workers, and a note says so`(line: String) throws {
         let workspace = try Workspace()

@@ -24,6 +24,14 @@ import Training
         #expect(outcome.errors.contains("the batch size is 2 instead of 64"))
     }
 
+    @Test func `a sweep says once that its batch size fits the largest number of workers`() throws {
+        let outcome = try workspace.relaxed(
+            "staleness rows --algorithm ad-psgd --workers 4,15 --order shuffled --clock virtual --compute 1ms "
+                + "--epochs 1 --seeds 2")
+        #expect(outcome.errors.ranges(of: "the batch size is 10 instead of 64").count == 1, "\(outcome.errors)")
+        #expect(outcome.output.contains("ad-psgd, batch size 10\n"))
+    }
+
     @Test(arguments: [
         (["algorithm": "dsgd"], 2), (["algorithm": "dsgd", "batch-size": "10"], 15), (["algorithm": "hogwild"], 150),
         (["algorithm": "dsgd", "faults": "stop:9:0:1"], 256),

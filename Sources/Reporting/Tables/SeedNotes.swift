@@ -1,0 +1,40 @@
+// Formats notes on runs with several seeds, so that each note appears once. Any thread may use it.
+
+import Measurement
+
+/// The lines below a table that say something about single runs.
+enum SeedNotes {
+    /// One note, with its text for each run of an algorithm that has it. The texts differ at most in their numbers.
+    private struct Note {
+        let algorithm: String
+        let words: String
+        var runs: [(seed: UInt64, text: String)] = []
+
+        /// The line names seeds, unless all `count` runs of the algorithm have the same text.
+        func line(ofRuns count: Int) -> String {
+            let (seed, text) = runs[0]
+            if runs.contains(where: { $0.text != text }) {
+                return "\(algorithm), seed \(seed): \(text) (similar in \(Quantity.plural(runs.count - 1, "more run")))\n"
+            }
+            if runs.count == count { return "\(algorithm): \(text)\n" }
+            let seeds = Set(runs.map(\.seed)).sorted().map { "\($0)" }
+            return "\(algorithm), \(seeds.count == 1 ? "seed" : "seeds") \(seeds.joined(separator: ", ")): \(text)\n"
+        }
+    }
+
+    /// A line for each algorithm and note, in order of first appearance. `texts` returns the notes on one run.
+    static func lines(on records: [RunRecord], _ texts: (RunRecord) -> [String?]) -> String {
+        var notes: [Note] = []
+        for record in records {
+            let algorithm = record.settings.algorithm
+            for case let text? in texts(record) {
+                let words = text.filter(\.isLetter)
+                let index = notes.firstIndex { $0.algorithm == algorithm && $0.words == words } ?? notes.count
+                if index == notes.count { notes.append(Note(algorithm: algorithm, words: words)) }
+                notes[index].runs.append((record.settings.seed, text))
+            }
+        }
+        return notes.map { note in note.line(ofRuns: records.count { $0.settings.algorithm == note.algorithm }) }
+            .joined()
+    }
+}
