@@ -86,7 +86,7 @@ import Testing
                 "algorithm: asgd sign", "N: 2", "seeds: 3", "loss: 0.3600 ± 0.026", "accuracy: 0.7680 ± 0.0053",
                 "mean tau: 5.020 ± 0.26", "updates/s: 340 ± 26",
                 "modelled time to target: 4.83 s ± 75.0 ms (2 of 3)", "MB sent to target: 3.072 (2 of 3)",
-                "ended: stoppedEarly",
+                "ended: stopped early",
             ])
     }
 

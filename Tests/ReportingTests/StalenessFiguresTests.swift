@@ -87,6 +87,13 @@ func figures(_ runs: [RunRecord]) throws -> ReportFigures {
                 """)
     }
 
+    @Test func `the distribution leaves out runs without stale updates, unless there are no others`() throws {
+        let (alone, two) = (run("asgd", workers: 1, [0: 8]), run("asgd", workers: 2, [0: 2, 1: 6]))
+        let drawn = try curves(figures([alone, two]).figure(named: "staleness", at: "--figure"))
+        #expect(drawn.map(\.label) == ["asgd, N = 2: mean 0.7500"] && drawn[0].dash == 0)
+        #expect(try curves(figures([alone]).figure(named: "staleness", at: "--figure")).count == 1)
+    }
+
     @Test func `the merge delay of replicas appears only in its own figure`() throws {
         let figures = try figures([
             run("hogwild", workers: 2, [9_000: 5], countsMerges: true), run("asgd", workers: 2, [1: 5]),

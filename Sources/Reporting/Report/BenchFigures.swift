@@ -10,7 +10,7 @@ extension ReportFigures {
         ) -> Figure {
             let own = sweeps.filter { ($0.rows[0].codec != nil) == ofCodecs }
             return Self.figure(
-                name, title: title, caption: caption + " Dashed: memcpy.", y: "GB/s", own,
+                name, title: title, caption: caption + " The curve of memcpy is for comparison.", y: "GB/s", own,
                 { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } })
         }
         return [

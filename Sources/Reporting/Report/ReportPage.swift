@@ -127,7 +127,7 @@ extension ReportFigures {
             main { max-width: 76rem; margin: auto; padding: 1rem; display: grid; gap: 1rem 2rem;
               grid-template-columns: repeat(auto-fit, minmax(min(100%, 34rem), 1fr)) }
             h1, main > p, section:has(table), section:has(.timeline), section:has(.panels) { grid-column: 1 / -1 }
-            .panels { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 20rem), 1fr)) }
+            .panels { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 20rem), 1fr)) }
             h1 { margin: 0 } h2 { font-size: 1.05rem; margin: 0.5rem 0 }
             main > p { margin: 0; overflow-wrap: anywhere }
             section { min-width: 0 } figure { margin: 0 } figure svg[role] { width: 100%; height: auto }

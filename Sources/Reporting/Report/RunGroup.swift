@@ -158,7 +158,7 @@ struct RunGroup {
 
     var finalLoss: Estimate? { mean { $0.points[$0.keptPoint].loss } }
     /// The different ways in which the runs ended, separated by commas.
-    var endings: String { Set(runs.map(\.status.rawValue)).sorted().joined(separator: ", ") }
+    var endings: String { Set(runs.map { TrainingTables.ending($0.status) }).sorted().joined(separator: ", ") }
 }
 
 extension RunRecord {

@@ -83,9 +83,15 @@ extension ReportFigures {
 
     /// The distribution function of tau, with marks at N - 1 and, for a single curve, at the mean.
     var stalenessDistribution: Figure {
-        let groups = tauGroups
-        let curves = groups.compactMap(Self.distribution)
+        // A run without stale updates is a single point in the corner, so it is left out unless there are no others.
+        let stale = tauGroups.filter { $0.runs.contains { $0.staleness.all.max > 0 } }
+        let groups = stale.isEmpty ? tauGroups : stale
         let workers = Set(groups.map(\.workers)).sorted()
+        let curves = groups.compactMap { group in
+            var curve = Self.distribution(of: group)
+            curve?.dash = workers.firstIndex(of: group.workers) ?? 0
+            return curve
+        }
         var marks = workers.count <= 4 ? workers.map { Figure.Mark(Double($0 - 1), "N - 1 = \($0 - 1)") } : []
         if curves.count == 1, let mean = groups[0].mean(\.staleness.all.mean)?.mean {
             marks.append(Figure.Mark(mean, "mean \(Quantity.number(mean))"))
