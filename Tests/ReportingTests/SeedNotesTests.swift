@@ -4,12 +4,13 @@ import Testing
 
 /// A note on runs with several seeds appears once.
 @Suite struct SeedNotesTests {
-    @Test(arguments: [
-        (["slow", "slow", "slow"], "asgd: slow"), ([nil, "slow", nil], "asgd, seed 80: slow"),
-        (["slow", nil, "slow"], "asgd, seeds 77, 86: slow"),
-        ([nil, "9 late", "12 late"], "asgd, seed 80: 9 late (similar in 1 more run)"),
-        (["slow", "odd", "slow"], "asgd, seeds 77, 86: slow\nasgd, seed 80: odd"),
-    ] as [([String?], String)])
+    @Test(
+        arguments: [
+            (["slow", "slow", "slow"], "asgd: slow"), ([nil, "slow", nil], "asgd, seed 80: slow"),
+            (["slow", nil, "slow"], "asgd, seeds 77, 86: slow"),
+            ([nil, "9 late", "12 late"], "asgd, seed 80: 9 late (similar in 1 more run)"),
+            (["slow", "odd", "slow"], "asgd, seeds 77, 86: slow\nasgd, seed 80: odd"),
+        ] as [([String?], String)])
     func `a note names the seeds that have it`(notes: [String?], expected: String) throws {
         var runs = try knownSeeds()
         for index in runs.indices { runs[index].exchange?.note = notes[index] }

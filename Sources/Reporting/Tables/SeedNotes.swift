@@ -14,7 +14,8 @@ enum SeedNotes {
         func line(ofRuns count: Int) -> String {
             let (seed, text) = runs[0]
             if runs.contains(where: { $0.text != text }) {
-                return "\(algorithm), seed \(seed): \(text) (similar in \(Quantity.plural(runs.count - 1, "more run")))\n"
+                return
+                    "\(algorithm), seed \(seed): \(text) (similar in \(Quantity.plural(runs.count - 1, "more run")))\n"
             }
             if runs.count == count { return "\(algorithm): \(text)\n" }
             let seeds = Set(runs.map(\.seed)).sorted().map { "\($0)" }

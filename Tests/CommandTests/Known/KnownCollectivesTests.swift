@@ -1,0 +1,64 @@
+import Collectives
+import Reporting
+import Testing
+
+@testable import Benchmarks
+@testable import Command
+
+/// Each column and key of `bench collectives` shows its own quantity, and disturbed times get a warning.
+@Suite struct KnownCollectivesTests {
+    private func row(_ seconds: Samples = Samples(known: 10), predicted: Double? = 16e-6) -> CollectiveRow {
+        CollectiveRow(
+            algorithm: .allReduce(.ring), workers: 4, bytes: 40_960, iterations: 3, seconds: seconds,
+            lateSeconds: [3e-6, 1e-6, 6e-6], wrong: 7, copyBytesPerSecond: 13e9, predictedSeconds: predicted)
+    }
+
+    @Test func `the tables`() {
+        func details(isModel: Bool) -> String {
+            TextTable([row()], CollectiveRow.details([.allReduce(.ring)], isModel: isModel)).rendered(width: nil)
+        }
+        let head = "algorithm|size (B)|count|mean (us)|algbw (GB/s)|busbw (GB/s)|#wrong|min|p50|p99|"
+        let line = "ring-allreduce|40960|10240|40.00|2.05|3.07|7|10.00|20.00|90.00|"
+        expectLines(details(isModel: false), [head + "memcpy (GB/s)", line + "13.0"])
+        expectLines(
+            details(isModel: true), [head + "predicted (us)|p50/predicted|late (us)", line + "16.00|1.2500|3.000"])
+        expectLines(
+            CollectiveRow.outline([row(), row(Samples(known: 40))]),
+            [
+                "size|time|algbw (GB/s)|busbw (GB/s)|predicted", "40.0 KiB|20 us|2.05|3.07|16 us",
+                "average bus bandwidth: 1.92 GB/s",
+            ])
+    }
+
+    @Test func `the record`() throws {
+        try expectNumbers(
+            JSONOutput.text(of: row()),
+            [
+                "workers": 4, "bytes": 40_960, "count": 10_240, "iterations": 3, "seconds.p50Seconds": 20e-6,
+                "algorithmBytesPerSecond": 2.048e9, "busBytesPerSecond": 3.072e9, "wrong": 7,
+                "copyBytesPerSecond": 13e9, "predictedSeconds": 16e-6, "p50OverPredicted": 1.25,
+                "lateP50Seconds": 3e-6, "lateMaximumSeconds": 6e-6,
+            ])
+    }
+
+    @Test func `a mean of more than 1.5 medians is a busy machine, unless times are meant to vary`() {
+        let rows = [row(Samples([2, 2, 5.1])), row(Samples([2, 2, 4.9])), row(Samples([2, 2, 2]))]
+        #expect(CollectiveRow.warnings(rows, isSteady: true).hasPrefix("the machine is busy: in 1 of 3 rows"))
+        #expect(CollectiveRow.warnings(rows, isSteady: false) == "21 elements of the results are wrong\n")
+    }
+
+    /// Workers that share a CPU nearly always disturb some rows. The record says how many.
+    @Test(arguments: ["", " --details"]) func `both outputs warn of the disturbed rows`(details: String) throws {
+        struct Record: Decodable {
+            struct Row: Decodable { let seconds: [String: Double] }
+            let rows: [Row]
+        }
+        let workspace = try Workspace()
+        let outcome = try workspace.relaxed(
+            "bench collectives --workers 5 --placement none -b 4 -e 256 -n 2 -w 0 -c 0 --json record" + details)
+        let rows = try decode(Record.self, workspace.text("record")).rows.map(\.seconds)
+        let disturbed = rows.count { $0["meanSeconds", default: 0] > 1.5 * $0["p50Seconds", default: 0] }
+        let warning = outcome.output.firstMatch(of: /the machine is busy: in (\d+) of/)
+        #expect((warning.flatMap { Int($0.1) } ?? 0) == disturbed, "\(outcome.output)")
+    }
+}
