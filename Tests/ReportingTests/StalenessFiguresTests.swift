@@ -90,8 +90,14 @@ func figures(_ runs: [RunRecord]) throws -> ReportFigures {
     @Test func `the distribution leaves out runs without stale updates, unless there are no others`() throws {
         let (alone, two) = (run("asgd", workers: 1, [0: 8]), run("asgd", workers: 2, [0: 2, 1: 6]))
         let drawn = try curves(figures([alone, two]).figure(named: "staleness", at: "--figure"))
-        #expect(drawn.map(\.label) == ["asgd, N = 2: mean 0.7500"] && drawn[0].dash == 0)
+        #expect(drawn.map(\.label) == ["asgd, N = 2: mean 0.7500"])
         #expect(try curves(figures([alone]).figure(named: "staleness", at: "--figure")).count == 1)
+    }
+
+    @Test(arguments: [(3, false), (9_000, true)] as [(UInt64, Bool)])
+    func `the distribution of one run has a logarithmic axis if it has a long tail`(most: UInt64, isWide: Bool) throws {
+        let figure = try figures([run("asgd", workers: 2, [1: 99, most: 1])]).figure(named: "staleness", at: "--figure")
+        #expect(figure.x.scale == (isWide ? .logarithmicFromZero : .linear))
     }
 
     @Test func `the merge delay of replicas appears only in its own figure`() throws {

@@ -90,7 +90,8 @@ struct OutputPlan {
         func name(_ rank: Int) -> String { rank < workers ? "worker \(rank)" : "server \(rank - workers)" }
         if let svg = given.svg {
             let drawn = timeline.first(iterations: 3)
-            let head = "\(title), \(workers) workers: the first \(Quantity.seconds(drawn.end - drawn.begin))"
+            let span = Quantity.seconds(drawn.end - drawn.begin)
+            let head = "\(title), \(Quantity.plural(workers, "worker")): the first \(span)"
             try draw(drawn, title: head, to: svg, rank: name)
         }
         let aligned = given.clockKind == .mpi ? " (clock aligned at a barrier)" : ""

@@ -96,8 +96,10 @@ extension ReportFigures {
         if curves.count == 1, let mean = groups[0].mean(\.staleness.all.mean)?.mean {
             marks.append(Figure.Mark(mean, "mean \(Quantity.number(mean))"))
         }
-        let most = curves.compactMap { $0.points.last?.x }
-        let isWide = (most.max() ?? 0) > 50 * max(1, most.min() ?? 0)
+        // On a linear axis, a few interrupted updates would push all others against its left end.
+        let most = curves.compactMap { $0.points.last?.x }.max() ?? 0
+        let medians = curves.compactMap { curve in curve.points.first { $0.y >= 0.5 }?.x }
+        let isWide = most > 50 * max(1, medians.min() ?? 0)
         return Figure(
             "staleness", title: "Staleness",
             caption: "The share of updates whose gradient missed at most tau updates by others.",

@@ -116,7 +116,10 @@ extension Timeline {
                         """
                     if segment.kind == .transfer {
                         style = "\(lane.place)"
-                        if width >= 24 { label = lane.place == .send ? "to \(passage.to)" : "from \(passage.from)" }
+                        if width >= 24 {
+                            let (word, peer) = lane.place == .send ? ("to", passage.to) : ("from", passage.from)
+                            label = ["\(word) \(peer)", "\(peer)"].first { 6 * Double($0.count) <= width }
+                        }
                     }
                 }
                 svg += """
