@@ -230,6 +230,7 @@ let package = Package(
             name: "CommandTests",
             dependencies: [
                 "TestSupport", "relaxed", "Command", "Training", "Measurement", "Objectives", "Datasets", "Platform",
+                "Benchmarks", "CommandOptions", "Reporting", "SwitchModel",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: tests),
         .testTarget(

@@ -6,6 +6,8 @@ package struct Samples: Encodable, Sendable {
     package let minimumSeconds: Double
     package let p50Seconds: Double
     package let p99Seconds: Double
+    package let p999Seconds: Double
+    package let maximumSeconds: Double
 
     package init(_ seconds: [Double]) {
         let sorted = seconds.sorted()
@@ -16,5 +18,7 @@ package struct Samples: Encodable, Sendable {
         minimumSeconds = quantile(0)
         p50Seconds = quantile(0.5)
         p99Seconds = quantile(0.99)
+        p999Seconds = quantile(0.999)
+        maximumSeconds = quantile(1)
     }
 }

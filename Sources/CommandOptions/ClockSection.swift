@@ -57,8 +57,8 @@ public final class ClockSection: OptionSection {
         .codecTime, "time",
         """
         Time to encode or decode on a modelled clock: none, measured, or a time per megabyte of floats, such as 1ms. \
-        Default: none; for advise: measured.
-        """, [.train, .staleness, .advise], OptionTraits(rare: true), example: "1ms")
+        Default: none; for advise and bench: measured.
+        """, [.train, .staleness, .advise, .benchCollectives], OptionTraits(rare: true), example: "1ms")
 
     public let asParameters = count(
         .asParameters, in: 1...1_000_000_000_000,

@@ -8,7 +8,10 @@ public final class ExchangeSection: OptionSection {
 
     public let codec = text(
         .codec, "codec", "Compress messages with this codec, such as sign. `relaxed codecs` lists all codecs.",
-        verbs.union([.benchCodecs]), OptionTraits(soughtAs: ["compression", "compress", "quantize"], separator: ";"),
+        verbs.union([.benchCodecs, .benchCollectives]),
+        OptionTraits(
+            soughtAs: ["compression", "compress", "quantize"], separator: ";",
+            help: [.benchCollectives: "Time AllReduce with these codecs, such as 'sign;fp16', and without."]),
         example: "sign")
 
     public let collective = text(

@@ -12,7 +12,7 @@ public final class OutputSection: OptionSection {
 
     public let csv = file(
         .csv, "Write the results as CSV; - is standard output.",
-        .training.union(Set<Verb>.benchmarks).union([.advise]), OptionTraits(soughtAs: ["table"]))
+        .training.union(Set<Verb>.benchmarks).union([.advise, .benchCompare]), OptionTraits(soughtAs: ["table"]))
 
     public let quiet = flag(
         .quiet, "Print no tables, notes or progress.",
@@ -21,7 +21,7 @@ public final class OutputSection: OptionSection {
 
     public let details = flag(
         .details, "Print all results, not only a summary.",
-        .training.union([.benchCodecs, .benchCollectives, .advise, .theory, .topology, .simulate]),
+        .training.union([.benchCodecs, .benchCollectives, .benchCompare, .advise, .theory, .topology, .simulate]),
         OptionTraits(soughtAs: ["verbose", "full", "v"]))
 
     public let out = file(

@@ -25,7 +25,7 @@ public final class RunSection: OptionSection {
 
     public let workers = text(
         .workers, "count",
-        "N, the number of workers. staleness and advise take several: 1-8 means 1, 2, 4 and 8.",
+        "N, the number of workers. staleness, advise and bench collectives take several: 1-8 means 1, 2, 4 and 8.",
         .problems.union([
             .predict, .simulate, .topology, .machine, .benchCollectives, .dataInfo, .generateQuadratic,
         ]),
@@ -33,7 +33,8 @@ public final class RunSection: OptionSection {
             otherNames: ["threads"], soughtAs: ["jobs", "np", "num-workers", "processes", "cores"],
             help: [
                 .train: "N. Default: one per core; for hogwild, the fastest.",
-                .machine: onePerCore, .benchCollectives: onePerCore,
+                .machine: onePerCore,
+                .benchCollectives: "N, or several: 2-16 means 2, 4, 8 and 16. Default: one per core.",
                 .staleness: "N, or several: 1-8 means 1, 2, 4 and 8. Default: 1, 2, 4 and so on, and all cores.",
                 .advise: "N, or several: 2-16 means 2, 4, 8 and 16. Default: 8.",
                 .theory: eight, .topology: eight, .generateQuadratic: eight, .simulate: "N, the number of workers.",

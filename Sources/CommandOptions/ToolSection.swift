@@ -103,6 +103,15 @@ public final class ToolSection: OptionSection {
     public let machineRoot = file(
         "machine-root", "Show another machine, from a folder with copies of its /sys, /proc and control groups.",
         [.machine])
+    public let measureLatency = flag(
+        "measure-latency", "Measure the time of a cache line between the CPUs of all pairs of workers.", [.machine],
+        OptionTraits(soughtAs: ["latency"]))
+
+    // For `relaxed bench compare`.
+    public let threshold = number(
+        "threshold", "share", "The share by which a time may grow, such as 0.25 for 25 percent. Default: 0.1.",
+        [.benchCompare], expected: "a share from 0 to below 5, such as 0.1 for 10 percent"
+    ) { (0..<5).contains($0) }
 
     // For `relaxed data convert`.
     public let to = choice(
@@ -150,6 +159,7 @@ public final class ToolSection: OptionSection {
         ]
         return ofPatterns.map { OptionRule($0, excludes: events.facts) }
             + [summary.excludes(Options.files.svg), summary.excludes(Options.files.trace), user.needs(top)]
+            + [measureLatency.excludes(machineRoot)]
             + [parameters.excludes(Options.clock.asParameters), figure.excludes(Options.run.targetLoss)]
             + [
                 summary.excludes(figure),

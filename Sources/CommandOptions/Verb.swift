@@ -7,6 +7,7 @@ public enum Verb: String, Sendable, CaseIterable {
     case benchCodecs = "bench codecs"
     case benchCollectives = "bench collectives"
     case benchMailboxes = "bench mailboxes"
+    case benchCompare = "bench compare"
     case dataInfo = "data info"
     case dataConvert = "data convert"
     case generateSparse = "data generate sparse"

@@ -27,6 +27,8 @@ import Training
         let workerChoice: RunRecord.WorkerChoice?
         let stepLimit: RunRecord.StepLimit?
     }
+    /// Only machines with two CPUs have this figure of benchmarks.
+    private struct Probed: Decodable { let cacheLineSeconds: Double? }
     private struct Runs: Decodable {
         let runs: [RunRecord]
         let summary: [RunSummary]?
@@ -34,6 +36,7 @@ import Training
     private struct Places: Decodable {
         let workers: [Placement.Worker]
         let verified: [PlacementEvidence]?
+        let latency: CoreLatencies?
     }
 
     /// Algorithms that report figures of their own on their messages.
@@ -84,14 +87,16 @@ import Training
             ("topology", [], ["topology one-peer-exponential --workers 4", "topology ring --workers 4"]),
             ("machine", [Topology.self, Places.self], ["machine --workers 1"]),
             (
-                "bench-collectives", [],
+                "bench-collectives", [Probed.self],
                 [
-                    "bench collectives --workers 2 -b 16 -e 16 -n 1",
+                    "bench collectives --workers 2 -b 16 -e 16 -n 1 --rounds 2 --algorithm hierarchical",
+                    "bench collectives --workers 2 -b 16 -e 16 -n 1 --codec sign",
                     "bench collectives --clock virtual --workers 2 -b 16 -e 64 -n 1 --fit",
                 ]
             ),
             ("bench-codecs", [], ["bench codecs -b 64 -e 64 -n 1 --codec qsgd"]),
-            ("bench-mailboxes", [], ["bench mailboxes --mailbox latest-value -b 64 -e 64 -n 1"]),
+            ("bench-mailboxes", [Probed.self], ["bench mailboxes --mailbox latest-value -b 64 -e 64 -n 1 --rounds 2"]),
+            ("bench-compare", [], ["bench compare times.json times.json"]),
             ("data", [], ["data info sparse"]),
             ("data-dense", [], ["data info dense.csv"]),
             ("data-ratings", [], ["data info ratings.csv --format ratings"]),
@@ -109,6 +114,12 @@ import Training
             "dense.csv": "x,y,class\n1,2,a\n2,3,b\n3,1,a\n4,4,b\n",
             "ratings.csv": "user,item,rating\n1,1,5\n1,2,3\n2,1,4\n",
             "links": "group 0-1\n", "model": "", "record.json": "",
+            "times.json": """
+            {"schema": 1, "cacheLineSeconds": 1, "rows": [
+             {"algorithm": "a", "workers": 2, "bytes": 4, "seconds": {"p50Seconds": 1}, "copyBytesPerSecond": 1},
+             {"mailbox": "m", "bytes": 4, "seconds": {"p50Seconds": 1}},
+             {"codec": "c", "bytes": 4, "encodeSeconds": {"p50Seconds": 1}}]}
+            """,
         ]
         for (name, text) in files { try Data(text.utf8).write(to: folder.appendingPathComponent(name)) }
         func run(_ line: String) throws {

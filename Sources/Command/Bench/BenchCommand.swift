@@ -9,8 +9,11 @@ import Reporting
 
 struct BenchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "bench", abstract: "Measure codecs, collectives or mailboxes over a sweep of sizes.",
-        subcommands: [BenchCodecsCommand.self, BenchCollectivesCommand.self, BenchMailboxesCommand.self])
+        commandName: "bench",
+        abstract: "Measure codecs, collectives or mailboxes over a sweep of sizes, and compare runs.",
+        subcommands: [
+            BenchCodecsCommand.self, BenchCollectivesCommand.self, BenchMailboxesCommand.self, BenchCompareCommand.self,
+        ])
 }
 
 /// One line of a benchmark's results.

@@ -40,43 +40,64 @@ struct BenchMailboxesCommand: VerbCommand {
         try given.requireMemory((contests.contains(.ringRoundTrip) ? 4 : 3) * largest, at: largest)
         let placement = try output.placement(workers: 2)
 
-        let team = try WorkerTeam(placement: placement)
-        var rows: [MailboxRow] = []
         let running = output.running()
         var table = RowTable(MailboxRow.fields(contests))
         running?.show(table.header)
-        for contest in contests {
-            for bytes in contest == .oneSlotRoundTrip ? [8] : sizes {
-                let row = try measure(contest, bytes: bytes, team: team)
-                rows.append(row)
-                running?.show(table.line(row))
+        let cases = contests.flatMap { contest in (contest == .oneSlotRoundTrip ? [8] : sizes).map { (contest, $0) } }
+        var found = cases.map { _ in [MailboxRound]() }
+        var rows: [MailboxRow] = []
+        var rounds = BenchRounds(given)
+        let planned = rounds.count
+        var line = ProgressLine(isQuiet: output.isQuiet)
+        try rounds.run(across: placement) { round, isLast in
+            let team = try WorkerTeam(placement: placement)
+            for (index, (contest, bytes)) in cases.enumerated() {
+                let done = Double(round * cases.count + index)
+                line.update(.init(label: contest.name, fraction: done / Double(planned * cases.count)))
+                found[index].append(try measure(contest, bytes: bytes, team: team, rounds: planned))
+                guard isLast else { continue }
+                rows.append(MailboxRow(contest, bytes: bytes, found[index], isChecked: given.checksResults))
+                line.clear()
+                running?.show(table.line(rows[index]))
             }
         }
         running?.show(table.rest)
-        let writes = contests.contains(.latestValue) ? try LatestValueWrites(bytes: sizes[0], team: team) : nil
+        let writes =
+            contests.contains(.latestValue)
+            ? try LatestValueWrites(bytes: sizes[0], team: WorkerTeam(placement: placement)) : nil
         if let writes { running?.show(writes.text) }
         try output.finish(
-            rows, ["placement": placement, "capacity": capacity, "latestValueWrites": writes],
-            console.environment(seed: nil), running)
+            rows,
+            [
+                "placement": placement, "capacity": capacity, "latestValueWrites": writes,
+                "cacheLineSeconds": rounds.cacheLineSeconds,
+            ], console.environment(seed: nil), running)
     }
 
-    private func measure(_ contest: MailboxContest, bytes: Int, team: WorkerTeam) throws
-        -> MailboxRow
-    {
+    /// One of `rounds` rounds. By default, they share 5 warm-up batches and 20 timed ones.
+    private func measure(_ contest: MailboxContest, bytes: Int, team: WorkerTeam, rounds: Int) throws -> MailboxRound {
         let count = min(contest.isRoundTrip ? 3_000 : 50_000, max(4, (64 << 20) / bytes))
         // The ring takes at most 64 MiB, unless a single slot is larger.
         let capacity = min(capacity, max(1, (64 << 20) / bytes))
+        let warmUps = given.w ?? max(1, given.warmUps / rounds)
         var seconds: [Double] = []
         var wrong = 0
-        for batch in 0..<given.warmUps + (given.n ?? 20) {
+        for batch in 0..<warmUps + (given.n ?? max(4, 20 / rounds)) {
             let (time, bad) = try contest.exchange(bytes: bytes, count: count, capacity: capacity, team: team)
             wrong += bad
-            if batch >= given.warmUps { seconds.append(time / Double(count)) }
+            if batch >= warmUps { seconds.append(time / Double(count)) }
         }
-        return MailboxRow(
-            mailbox: contest, bytes: bytes, messages: count, seconds: Samples(seconds),
-            wrong: given.checksResults ? wrong : nil, copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
+        return MailboxRound(
+            messages: count, seconds: seconds, wrong: wrong, copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
     }
+}
+
+/// The batches of one row in one round.
+private struct MailboxRound {
+    let messages: Int
+    let seconds: [Double]
+    let wrong: Int
+    let copyBytesPerSecond: Double
 }
 
 /// One way to pass messages, at one size.
@@ -87,8 +108,18 @@ struct MailboxRow: BenchRow {
     let messages: Int
     /// The time of a message or a round trip, averaged over a batch; one sample per batch.
     let seconds: Samples
+    /// The median of each round.
+    let roundSeconds: [Double]
     let wrong: Int?
     let copyBytesPerSecond: Double
+
+    fileprivate init(_ mailbox: MailboxContest, bytes: Int, _ rounds: [MailboxRound], isChecked: Bool) {
+        (self.mailbox, self.bytes, messages) = (mailbox, bytes, rounds[0].messages)
+        seconds = Samples(rounds.flatMap(\.seconds))
+        roundSeconds = rounds.map { Samples($0.seconds).p50Seconds }
+        wrong = isChecked ? rounds.reduce(0) { $0 + $1.wrong } : nil
+        copyBytesPerSecond = rounds.map(\.copyBytesPerSecond).sorted()[rounds.count / 2]
+    }
 
     private var messagesPerSecond: Double { 1 / seconds.meanSeconds }
     private var bytesPerSecond: Double { Double(bytes) / seconds.meanSeconds }
@@ -97,7 +128,7 @@ struct MailboxRow: BenchRow {
         [
             "mailbox": mailbox.name, "bytes": bytes, "messages": messages, "seconds": seconds, "wrong": wrong,
             "copyBytesPerSecond": copyBytesPerSecond, "messagesPerSecond": messagesPerSecond,
-            "bytesPerSecond": bytesPerSecond,
+            "bytesPerSecond": bytesPerSecond, "roundSeconds": roundSeconds.count > 1 ? roundSeconds : nil,
         ]
     }
 

@@ -2,6 +2,7 @@
 
 import Benchmarks
 import Collectives
+import Compression
 import Platform
 import Reporting
 import SwitchModel
@@ -9,8 +10,8 @@ import SwitchModel
 extension CollectiveRow: BenchRow {
     private var busFactor: Double { algorithm.busFactor(workers: workers) }
     /// algbw and busbw of all tables and records. They use the median, which interrupted iterations do not change.
-    private var bytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
-    private var busBytesPerSecond: Double { bytesPerSecond * busFactor }
+    var bytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
+    var busBytesPerSecond: Double { bytesPerSecond * busFactor }
     private var p50OverPredicted: Double? { predictedSeconds.flatMap { $0 > 0 ? seconds.p50Seconds / $0 : nil } }
     private var lateP50Seconds: Double? { lateSeconds.isEmpty ? nil : Samples(lateSeconds).p50Seconds }
 
@@ -30,24 +31,38 @@ extension CollectiveRow: BenchRow {
             "busBytesPerSecond": busBytesPerSecond, "wrong": wrong, "copyBytesPerSecond": copyBytesPerSecond,
             "predictedSeconds": predictedSeconds, "p50OverPredicted": p50OverPredicted,
             "lateP50Seconds": lateP50Seconds, "lateMaximumSeconds": lateSeconds.max(),
+            "roundSeconds": roundSeconds.count > 1 ? roundSeconds : nil, "groups": groups,
+            "fastestRank": fastest.rank, "fastestRankSeconds": fastest.seconds, "slowestRank": slowest.rank,
+            "slowestRankSeconds": slowest.seconds, "codec": algorithm.codec?.description, "ratio": compressionRatio,
+            "resultRelativeSquaredError": relativeSquaredError,
         ]
     }
 
     // MARK: Tables
 
-    private static func gigabytes(_ rate: Double?) -> String {
+    static func gigabytes(_ rate: Double?) -> String {
         rate.flatMap { $0.isFinite ? Quantity.number($0 / 1e9, digits: 3) : nil } ?? "-"
     }
 
+    static var workersField: TableField<Self> { .number("N", width: 3) { "\($0.workers)" } }
+
+    /// How many times smaller a codec's messages are, and the error of the result.
+    static var codecFields: [TableField<Self>] {
+        [
+            .number("ratio") { $0.compressionRatio.map { Quantity.number($0, digits: 3) } ?? "-" },
+            .number("error", width: 8) { $0.relativeSquaredError.map { Quantity.number($0, digits: 2) } ?? "-" },
+        ]
+    }
+
     /// The table of `--details`.
-    static func details(_ algorithms: [SweptCollective], isModel: Bool) -> [TableField<Self>] {
+    static func details(_ algorithms: [SweptCollective], isModel: Bool, namesWorkers: Bool) -> [TableField<Self>] {
         func time(_ name: String, unit: String? = nil, _ seconds: @escaping @Sendable (Self) -> Double?) -> TableField<
             Self
         > {
             .number(name, unit: unit, width: 7) { seconds($0).map(Samples.microseconds) ?? "-" }
         }
-        return [
-            .text("algorithm", width: algorithms.map(\.name.count).max() ?? 0) { $0.algorithm.name },
+        var fields: [TableField<Self>] = [
+            .text("algorithm", width: algorithms.map(\.label.count).max() ?? 0) { $0.algorithm.label },
             .number("size", unit: "B") { "\($0.bytes)" }, .number("count", width: 8) { "\($0.bytes / 4)" },
             time("mean", unit: "us") { $0.seconds.meanSeconds },
             .number("algbw", unit: "GB/s") { gigabytes($0.bytesPerSecond) },
@@ -55,12 +70,20 @@ extension CollectiveRow: BenchRow {
             time("min") { $0.seconds.minimumSeconds }, time("p50") { $0.seconds.p50Seconds },
             time("p99") { $0.seconds.p99Seconds },
         ]
-            + (isModel
-                ? [
-                    time("predicted", unit: "us") { $0.predictedSeconds },
-                    .number("p50/predicted") { $0.p50OverPredicted.map { Quantity.fixed($0, decimals: 4) } ?? "-" },
-                    time("late", unit: "us") { $0.lateP50Seconds },
-                ] : [.number("memcpy", unit: "GB/s") { gigabytes($0.copyBytesPerSecond) }])
+        if namesWorkers { fields.insert(workersField, at: 1) }
+        fields +=
+            isModel
+            ? [
+                time("predicted", unit: "us") { $0.predictedSeconds },
+                .number("p50/predicted") { $0.p50OverPredicted.map { Quantity.fixed($0, decimals: 4) } ?? "-" },
+                time("late", unit: "us") { $0.lateP50Seconds },
+            ] : [.number("memcpy", unit: "GB/s") { gigabytes($0.copyBytesPerSecond) }]
+        fields += [
+            time("p99.9") { $0.seconds.p999Seconds }, time("max") { $0.seconds.maximumSeconds },
+            time("fastest") { $0.fastest.seconds }, .number("rank") { "\($0.fastest.rank)" },
+            time("slowest") { $0.slowest.seconds }, .number("rank") { "\($0.slowest.rank)" },
+        ]
+        return fields + (algorithms.contains { $0.codec != nil } ? codecFields : [])
     }
 
     /// Lines that compare each AllReduce with that of MPI; empty if that was not measured.
@@ -79,73 +102,8 @@ extension CollectiveRow: BenchRow {
         }.joined()
     }
 
-    /// The number of sizes for which a table of 80 columns has room.
-    private static let mostSizes = 4
     /// If the mean is more than this many times the median, some iterations were interrupted.
     private static let disturbance = 1.5
-
-    /// The short output: median times by size, and the average bus bandwidth. The rows of each collective are adjacent.
-    static func outline(_ rows: [Self]) -> String {
-        var collectives: [[Self]] = []
-        for row in rows {
-            if collectives.last?[0].algorithm == row.algorithm {
-                collectives[collectives.count - 1].append(row)
-            } else {
-                collectives.append([row])
-            }
-        }
-        let table = collectives.count == 1 ? sizes(rows) : comparison(collectives)
-        return table.rendered(width: Terminal.shortWidth) + notes(collectives).joined(separator: "\n").wrapped() + "\n"
-    }
-
-    /// One line for each size of a single collective.
-    private static func sizes(_ rows: [Self]) -> TextTable {
-        let last: TableField<Self> =
-            rows.contains { $0.predictedSeconds != nil }
-            ? .number("predicted") { $0.predictedSeconds.map { Quantity.seconds($0) } ?? "-" }
-            : .number("memcpy", unit: "GB/s") { gigabytes($0.copyBytesPerSecond) }
-        return TextTable(
-            rows,
-            [
-                .number("size") { Quantity.bytes($0.bytes) },
-                .number("time") { Quantity.seconds($0.seconds.p50Seconds) },
-                .number("algbw", unit: "GB/s") { gigabytes($0.bytesPerSecond) },
-                .number("busbw", unit: "GB/s") { gigabytes($0.busBytesPerSecond) }, last,
-            ])
-    }
-
-    /// One line for each collective, with its times at a few sizes.
-    private static func comparison(_ collectives: [[Self]]) -> TextTable {
-        let sizes = collectives[0].map(\.bytes)
-        let step = Double(sizes.count - 1) / Double(mostSizes - 1)
-        let shown =
-            sizes.count <= mostSizes
-            ? Array(sizes.indices) : (0..<mostSizes).map { Int((Double($0) * step).rounded()) }
-        return TextTable(
-            collectives,
-            [.text("collective") { $0[0].algorithm.name }]
-                + shown.map { i in .number(Quantity.bytes(sizes[i])) { Quantity.seconds($0[i].seconds.p50Seconds) } }
-                + [.number("busbw", unit: "GB/s") { gigabytes(average($0)) }])
-    }
-
-    /// The mean bus bandwidth over all sizes, as in nccl-tests.
-    private static func average(_ rows: [Self]) -> Double {
-        let rates = rows.map(\.busBytesPerSecond).filter(\.isFinite)
-        return rates.reduce(0, +) / Double(max(1, rates.count))
-    }
-
-    private static func notes(_ collectives: [[Self]]) -> [String] {
-        var notes: [String] = []
-        if let best = collectives.max(by: { average($0) < average($1) }) {
-            let rate = gigabytes(average(best))
-            notes.append(
-                collectives.count == 1
-                    ? "average bus bandwidth: \(rate) GB/s"
-                    : "times are medians; busbw is the average bus bandwidth over all sizes. "
-                        + "Highest: \(best[0].algorithm.name), \(rate) GB/s")
-        }
-        return notes
-    }
 
     /// Lines on wrong results and on other programs that disturbed the measurement; empty if there is nothing to say.
     /// `isSteady` says that iterations of one size should take equally long in real time.
@@ -166,6 +124,7 @@ extension CollectiveRow: BenchRow {
 /// Latency and transfer time fitted to one algorithm's times, or the reason why there is no fit.
 struct CollectiveFit: Encodable {
     let algorithm: SweptCollective
+    let workers: Int
     let fit: NetworkFit?
     let reason: String?
 
@@ -175,15 +134,20 @@ struct CollectiveFit: Encodable {
         // On real networks, buffers and changes of protocol make the middle sizes deviate from any straight line.
         let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
         let rows = isOverMPI ? ends : rows
-        let samples = rows.compactMap { row in
+        let samples = rows.compactMap { row -> NetworkFit.Sample? in
             let (seconds, megabytes) = (row.seconds.p50Seconds, Double(row.bytes) / 1e6)
-            guard let pattern = algorithm.pattern ?? (isOverMPI ? .multiServer : nil) else {
+            if let groups = row.groups {
+                // The rings within and between the groups together move as many bytes as a single ring.
+                let (rounds, share) = (2 * (workers / groups + groups - 2), algorithm.busFactor(workers: workers))
+                return NetworkFit.Sample(seconds: seconds, latencies: Double(rounds), megabytes: share * megabytes)
+            }
+            guard let pattern = algorithm.pattern ?? (isOverMPI && algorithm != .pairs ? .multiServer : nil) else {
                 return NetworkFit.Sample(seconds: seconds, latencies: 1, megabytes: megabytes)
             }
             return NetworkFit.Sample(
                 seconds: seconds, pattern: pattern, workers: workers, megabytes: megabytes, ports: ports)
         }
-        self.algorithm = algorithm
+        (self.algorithm, self.workers) = (algorithm, workers)
         fit = NetworkFit(samples)
         reason =
             if fit != nil { nil } else if samples.count < rows.count {
@@ -194,11 +158,12 @@ struct CollectiveFit: Encodable {
             }
     }
 
-    var line: String {
-        guard let fit else { return "no fit of \(algorithm.name): \(reason ?? "")" }
+    func line(namingWorkers: Bool) -> String {
+        let name = algorithm.name + (namingWorkers ? ", N = \(workers)" : "")
+        guard let fit else { return "no fit of \(name): \(reason ?? "")" }
         let latency = Quantity.seconds(fit.latencySeconds)
         let transfer = Quantity.seconds(fit.secondsPerMegabyte)
-        return "fit of \(algorithm.name): t_latency \(latency), t_transfer \(transfer) per MB, "
+        return "fit of \(name): t_latency \(latency), t_transfer \(transfer) per MB, "
             + "residual \(Quantity.percent(fit.relativeResidual))"
     }
 }

@@ -2,6 +2,7 @@
 // the main thread.
 
 import ArgumentParser
+import Benchmarks
 import CommandOptions
 import Platform
 import Reporting
@@ -11,7 +12,8 @@ struct MachineCommand: VerbCommand {
     static let configuration = described(
         "Show cores, NUMA nodes and caches, and where a run would place its workers.",
         more: """
-            It starts the workers, and asks the kernel on which CPU each one runs and on which node its memory lies.
+            It starts the workers, and asks the kernel on which CPU each one runs and on which node its memory lies. \
+            `relaxed report` draws the record of --measure-latency as a matrix.
             """)
 
     @OptionGroup var arguments: VerbArguments<Self>
@@ -23,11 +25,27 @@ struct MachineCommand: VerbCommand {
         let topology = try machineRoot.map { try Topology(machineRoot: $0) } ?? Topology.ofThisMachine()
         let placement = try Placement(policy, workers: given.workerCount(), on: topology)
         let evidence = machineRoot == nil ? try PlacementEvidence.gather(for: placement) : nil
+        let latency = given.measureLatency == nil ? nil : try latencies(placement)
 
-        let record = MachineRecord(topology: topology, placement: placement, evidence: evidence)
+        let record = MachineRecord(topology: topology, placement: placement, evidence: evidence, latency: latency)
         output.note(record.notices)
-        output.show(topology.text(isDescribed: machineRoot != nil) + "\n" + placement.text(evidence: evidence))
+        output.show(
+            latency.map { $0.text + "\n" + topology.lastCacheLine }
+                ?? topology.text(isDescribed: machineRoot != nil) + "\n" + placement.text(evidence: evidence))
         try output.writeJSON(record)
+    }
+
+    /// Throws unless there are at least two workers, each pinned to a CPU of its own.
+    private func latencies(_ placement: Placement) throws(InputError) -> CoreLatencies {
+        let (workers, cpus) = (placement.workers.count, Set(placement.workers.compactMap(\.cpu)).count)
+        guard workers > 1, cpus == workers else {
+            throw InputError(
+                at: "\(Options.tools.measureLatency)",
+                found: Quantity.plural(workers, "worker")
+                    + (cpus == 0 ? " without pinning" : " on \(Quantity.plural(cpus, "CPU"))"),
+                expected: "at least 2 workers, each pinned to a CPU of its own")
+        }
+        return try CacheLineProbe.latencies(placement)
     }
 }
 
@@ -37,6 +55,7 @@ private struct MachineRecord: Encodable {
     let placement: Placement
     /// For each rank, its CPU and memory node as the kernel reports them; nil for a machine described by files.
     let evidence: [PlacementEvidence]?
+    let latency: CoreLatencies?
 
     var notices: [String] { topology.notices + placement.notices }
 
@@ -46,7 +65,7 @@ private struct MachineRecord: Encodable {
         // The CPU of a rank is null if the rank is not pinned. This `notices` key overwrites the one that the topology
         // and the placement wrote.
         let own: JSONObject = [
-            "placement": placement.workers.map(\.cpu), "verified": evidence, "notices": notices,
+            "placement": placement.workers.map(\.cpu), "verified": evidence, "notices": notices, "latency": latency,
         ]
         try own.encode(to: encoder)
     }

@@ -7,7 +7,13 @@ import Reporting
 extension Topology {
     /// Describes the machine. `isDescribed` says that files describe it, and that this process runs on another one.
     func text(isDescribed: Bool) -> String {
-        [summary(isDescribed: isDescribed), nodeTable, coreLines, cacheTable].joined(separator: "\n")
+        [summary(isDescribed: isDescribed), nodeTable, coreLines, cacheTable + lastCacheLine].joined(separator: "\n")
+    }
+
+    /// The CPUs of each last-level cache; empty if the caches are unknown.
+    var lastCacheLine: String {
+        guard let level = caches.filter({ $0.type != "Instruction" }).map(\.level).max() else { return "" }
+        return ("CPUs that share an L\(level): " + lastCaches.map(list).joined(separator: "; ")).wrapped() + "\n"
     }
 
     private func summary(isDescribed: Bool) -> String {

@@ -16,7 +16,7 @@ struct ReportCommand: VerbCommand {
 
     @Argument(
         help: .init(
-            "JSON files from train, staleness, bench or simulate; - is standard input.",
+            "JSON files from train, staleness, bench, simulate or machine --measure-latency; - is standard input.",
             valueName: "record"))
     var records: [String]
 

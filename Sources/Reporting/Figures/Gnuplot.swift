@@ -236,8 +236,8 @@ extension Figure {
     }
 
     private static func script(of rows: [[Double]], _ colors: FigurePalette) -> String {
-        // With more than 10 workers, only some have labels.
-        let step = max(1, (rows.count + 9) / 10)
+        // With more than 10 workers, only some have labels. Caches and sockets usually begin at powers of two.
+        let step = sequence(first: 1) { 2 * $0 }.first { 10 * $0 >= rows.count } ?? 1
         let most = max(rows.joined().max() ?? 0, 1e-300)
         var script = """
             unset key

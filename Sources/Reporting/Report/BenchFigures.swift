@@ -8,7 +8,7 @@ extension ReportFigures {
             _ name: String, _ title: String, _ caption: String, ofCodecs: Bool,
             _ bytesPerSecond: (StoredRecord.BenchRow) -> Double?
         ) -> Figure {
-            let own = sweeps.filter { ($0.rows[0].codec != nil) == ofCodecs }
+            let own = sweeps.filter { ($0.rows[0].codec != nil && $0.rows[0].algorithm == nil) == ofCodecs }
             return Self.figure(
                 name, title: title, caption: caption + " The curve of memcpy is for comparison.", y: "GB/s", own,
                 { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } })
@@ -41,10 +41,15 @@ extension ReportFigures {
         let sweeps = sweeps.filter { !$0.points(value).isEmpty }
         var files: [String] = []
         for sweep in sweeps where !files.contains(sweep.file) { files.append(sweep.file) }
+        var names: [String] = []
+        for sweep in sweeps where !names.contains(sweep.name) { names.append(sweep.name) }
         var curves: [Figure.Curve] = []
         for (index, sweep) in sweeps.enumerated() {
-            let (file, color) = (files.count > 1 ? " (\(sweep.file))" : "", Figure.Curve.color(ofSeries: index))
+            // Of two runs, the same sweep has the same colour, and the first run is dotted.
+            let series = files.count == 2 ? names.firstIndex(of: sweep.name) ?? index : index
+            let (file, color) = (files.count > 1 ? " (\(sweep.file))" : "", Figure.Curve.color(ofSeries: series))
             curves.append(Figure.Curve(sweep.name + file, sweep.points(value), color: color))
+            if files.count == 2 && sweep.file == files[0] { curves[curves.count - 1].dash = 2 }
             let limits = sweep.points(limit)
             guard !limits.isEmpty, isPrediction || index == 0 || sweeps[index - 1].file != sweep.file else { continue }
             // The memcpy of one of several records has the colour of that record's first curve.
@@ -88,7 +93,11 @@ private struct BenchSweep {
 }
 
 extension StoredRecord.BenchRow {
-    fileprivate var name: String { codec ?? (algorithm ?? mailbox ?? "") + (workers.map { ", N = \($0)" } ?? "") }
+    fileprivate var name: String {
+        let count = algorithm == nil && workers == 1 ? nil : workers
+        return [algorithm, mailbox, codec].compactMap(\.self).joined(separator: " ")
+            + (count.map { ", N = \($0)" } ?? "")
+    }
 
     /// The bus bandwidth at the median time. It is computed anew, because older records have it at the mean time.
     fileprivate var medianBusBytesPerSecond: Double? {

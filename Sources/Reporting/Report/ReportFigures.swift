@@ -32,7 +32,7 @@ public struct ReportFigures: Sendable {
     }
 
     /// All figures that have something to draw, in the order of the page.
-    public var all: [Figure] { staleness + losses + training + benches }
+    public var all: [Figure] { staleness + losses + training + ratios + benches + latencies }
 
     /// Staleness against the number of workers, and its distribution. A page begins with them.
     var staleness: [Figure] { [stalenessByWorkers, stalenessTail].filter { !$0.isEmpty } }

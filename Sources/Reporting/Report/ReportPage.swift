@@ -29,7 +29,7 @@ extension ReportFigures {
             page += try lossCurves()
             page += "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n"
         }
-        for figure in training + benches { page += try Self.section(figure) }
+        for figure in training + ratios + benches + latencies { page += try Self.section(figure) }
         for (title, timeline) in timelines {
             page += "<section><h2>\(HTML.escaped("Timeline: " + title))</h2><div class=\"wide timeline\">"
             page += timeline.svg(title: title) { "\($0)" } + "</div></section>\n"

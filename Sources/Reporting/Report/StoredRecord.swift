@@ -11,7 +11,7 @@ public struct StoredRecord: Decodable, Sendable {
 
     /// One line of a benchmark's table.
     public struct BenchRow: Decodable, Sendable {
-        /// The name of the collective. The row has either this, `codec` or `mailbox`.
+        /// The name of the collective. A row without it has `codec` or `mailbox`.
         let algorithm: String?
         let codec: String?
         let mailbox: String?
@@ -54,17 +54,22 @@ public struct StoredRecord: Decodable, Sendable {
         let latencySeconds: Double?
         let secondsPerMegabyte: Double?
         let links: [String]?
+        /// From `machine --measure-latency`.
+        let latency: CoreLatencies?
     }
 
     /// The path of the file.
     public private(set) var path = ""
     let content: Content
     private(set) var runs: [RunRecord]
+    /// The times of a record of `bench`, and the rows of `bench compare`; nil for other records.
+    let benchTimes: BenchTimes?
+    let ratios: [StoredRatio]?
 
     /// The version of the record format that this program writes and reads.
     private static let schema = 1
 
-    private enum CodingKeys: CodingKey { case schema, settings, runs }
+    private enum CodingKeys: CodingKey { case schema, settings, runs, rows }
 
     /// The number of model replicas in a run. Older records do not say whether their staleness is tau or merge delay;
     /// with replicas it is merge delay.
@@ -80,9 +85,14 @@ public struct StoredRecord: Decodable, Sendable {
         }
         content = try Content(from: decoder)
         runs = try content.runs ?? (container.contains(.settings) ? [RunRecord(from: decoder)] : [])
-        guard !runs.isEmpty || !(content.rows ?? []).isEmpty || content.events != nil else {
+        guard !runs.isEmpty || !(content.rows ?? []).isEmpty || content.events != nil || content.latency != nil else {
             throw Unusable(found: "a record without runs, rows or events")
         }
+        guard content.latency?.isValid != false else {
+            throw Unusable(found: "an impossible matrix \"latency.seconds\"", expected: "a time for each pair of CPUs")
+        }
+        benchTimes = try? BenchTimes(from: decoder)
+        ratios = try? container.decode([StoredRatio].self, forKey: .rows)
         let copies = try content.runs == nil ? [Copies(from: decoder)] : container.decode([Copies].self, forKey: .runs)
         for index in runs.indices {
             if let matrix = runs[index].staleness.delayedBy, !matrix.allSatisfy({ $0.count == matrix.count }) {
@@ -102,7 +112,8 @@ public struct StoredRecord: Decodable, Sendable {
 
     /// Reads the record at `path`; `-` is standard input. Throws if it is not a record, or has another schema.
     public init(readingFrom path: String) throws(InputError) {
-        let expected = "a record that relaxed train, staleness, bench or simulate wrote with \(Setting.json)"
+        let expected =
+            "a record that relaxed train, staleness, bench, simulate or machine \(Setting("measure-latency")) wrote with \(Setting.json)"
         let (name, bytes) = try TextLines.contents(of: path, expected: expected, atMost: Self.mostBytes)
         do {
             self = try JSONDecoder().decode(StoredRecord.self, from: Data(bytes))

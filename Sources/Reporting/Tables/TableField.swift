@@ -19,7 +19,7 @@ public struct TableField<Row>: Sendable {
     ) -> Self { Self(column: .number(header, unit: unit, width: width), cell: cell) }
 
     /// Adapts the column to another row type. `part` extracts the `Row` to format.
-    func of<Other>(_ part: @escaping @Sendable (Other) -> Row) -> TableField<Other> {
+    package func of<Other>(_ part: @escaping @Sendable (Other) -> Row) -> TableField<Other> {
         TableField<Other>(column: column) { cell(part($0)) }
     }
 }

@@ -1,0 +1,94 @@
+// Measures how long a cache line takes from one CPU to another. The main thread starts it, and pinned workers pass the
+// lines in pairs.
+
+package import Platform
+package import Reporting
+import Synchronization
+
+/// Two workers take turns to change a counter, so that each change has to fetch its cache line from the other CPU.
+package enum CacheLineProbe {
+    /// With this many round trips in a batch, reading the clock adds about 1 percent.
+    private static let roundTrips: UInt64 = 48
+
+    /// A line for each batch, because the time also depends on which part of the L3 is in charge of the address.
+    private final class Lines: Sendable {
+        let counters = InlineArray<9, PaddedCounter> { _ in PaddedCounter() }
+    }
+
+    /// The time between all pairs of the workers of `placement`, which must be pinned to different CPUs.
+    ///
+    /// N / 2 pairs measure at once, so the duration grows with N, not with N^2.
+    package static func latencies(_ placement: Placement) throws(InputError) -> CoreLatencies {
+        let team = try WorkerTeam(placement: placement)
+        var seconds = [[Double]](repeating: [Double](repeating: 0, count: team.count), count: team.count)
+        for partners in tournament(team.count) {
+            for (rank, time) in measure(partners, on: team) {
+                (seconds[rank][partners[rank]], seconds[partners[rank]][rank]) = (time, time)
+            }
+        }
+        return CoreLatencies(seconds: seconds, workers: placement.workers)
+    }
+
+    /// The time between the first and the last worker of `placement`; nil unless they are pinned to different CPUs.
+    package static func seconds(across placement: Placement) throws(InputError) -> Double? {
+        guard let first = placement.workers[0].cpu, let last = placement.workers.last?.cpu, first != last else {
+            return nil
+        }
+        let pair = try Placement(.explicit([first, last]), on: Topology.ofThisMachine())
+        return measure([1, 0], on: try WorkerTeam(placement: pair))[0]
+    }
+
+    /// For each round, the partner of each of `count` ranks. Any two ranks meet once. A rank that is its own partner
+    /// sits the round out.
+    package static func tournament(_ count: Int) -> [[Int]] {
+        // In round r, two ranks of an odd circle meet if their sum is r. The one left over meets the last of an even count.
+        let circle = count - 1 + count % 2
+        return (0..<circle).map { round in
+            var partners = (0..<circle).map { (round + circle - $0) % circle }
+            if circle < count, let free = partners.indices.first(where: { partners[$0] == $0 }) {
+                partners[free] = circle
+                partners.append(free)
+            }
+            return partners
+        }
+    }
+
+    /// The median time of one way for each pair, by the pair's lower rank.
+    private static func measure(_ partners: [Int], on team: WorkerTeam) -> [Int: Double] {
+        let lines = partners.map { _ in Lines() }
+        let found = Locked<[Int: Double]>([:])
+        team.run { rank in
+            let partner = partners[rank]
+            if partner == rank { return }
+            let shared = lines[min(rank, partner)]
+            let times = shared.counters.indices.map { pass(shared.counters[$0], firstTurn: rank < partner ? 0 : 1) }
+            if rank < partner { found.withLock { $0[rank] = Samples(times).p50Seconds } }
+        }
+        return found.withLock { $0 }
+    }
+
+    /// Takes every second turn, and returns the mean time of a turn.
+    private static func pass(_ counter: borrowing PaddedCounter, firstTurn: UInt64) -> Double {
+        // After its second turn a worker knows that its partner has arrived.
+        take(2, turnsOf: counter, from: firstTurn)
+        let start = monotonicNanoseconds()
+        take(roundTrips, turnsOf: counter, from: firstTurn + 4)
+        return Double(monotonicNanoseconds() - start) / 1e9 / Double(2 * roundTrips)
+    }
+
+    /// Waits with compare-and-swap, which moves the line once for each turn. A load and a store would move it twice.
+    private static func take(_ count: UInt64, turnsOf counter: borrowing PaddedCounter, from first: UInt64) {
+        var (turn, tries, backoff) = (first, 0, Backoff(.long))
+        let end = first + 2 * count
+        while turn < end {
+            // Relaxed: the counter publishes nothing.
+            if counter.value.compareExchange(expected: turn, desired: turn + 1, ordering: .relaxed).exchanged {
+                (turn, tries) = (turn + 2, 0)
+            } else {
+                tries += 1
+                // A pause would count as latency, so it comes only when the partner seems to be off its CPU.
+                if tries > 2_000 { backoff.pause() }
+            }
+        }
+    }
+}

@@ -1,0 +1,227 @@
+// Measures one collective over a sweep of sizes. The main thread creates a sweep, and the workers' threads run it.
+
+package import Collectives
+import Compression
+package import Messaging
+package import Platform
+package import SwitchModel
+import Synchronization
+
+/// Times a collective. Before each iteration, the ranks rewrite their vectors, wait for each other, and compute.
+package struct CollectiveSweep: Sendable {
+    package let collective: SweptCollective
+    /// The number of workers, without a dedicated server.
+    package let workers: Int
+    let clock: FabricClock
+    let computeSeconds: Double
+    let straggler: Straggler
+    /// The sizes of the vectors in bytes.
+    package let sizes: [Int]
+    /// The number of timed iterations for each size, in one round.
+    package var iterations: [Int] = []
+    package let warmups: Int
+    /// The number of messages and computations in the timeline, which only the virtual clock records.
+    let keptEvents: Int
+    /// After this time, the remaining timed iterations of a size are skipped. One always runs.
+    package var secondsPerSize = Double.infinity
+    /// The same for the warm-up iterations.
+    package var warmupSeconds = Double.infinity
+    /// The processes among which the ranks are divided; nil for this process alone.
+    package var processes: RankLayout?
+    /// The groups, which `hierarchical` requires.
+    package var hierarchy: Hierarchy?
+    /// The seed of a codec and of its input, and the codec's time on a modelled clock.
+    package var seed: UInt64 = 1
+    package var codecTime = CodecTime.measured
+
+    package init(
+        collective: SweptCollective, workers: Int, clock: FabricClock, computeSeconds: Double, straggler: Straggler,
+        sizes: [Int], warmups: Int, keptEvents: Int
+    ) {
+        (self.collective, self.workers, self.clock) = (collective, workers, clock)
+        (self.computeSeconds, self.straggler, self.sizes) = (computeSeconds, straggler, sizes)
+        (self.warmups, self.keptEvents) = (warmups, keptEvents)
+    }
+
+    /// Where the time limits have cut the iterations of one size. Iterations count from the first warm-up.
+    ///
+    /// Relaxed: rank 0 stores the number of an iteration before the barrier that begins it, and the others load it
+    /// after that barrier. A larger number, which they may see early, does not change what they do.
+    private final class Cuts: Sendable {
+        let firstTimed = Atomic(Int.max)
+        let end = Atomic(Int.max)
+    }
+
+    /// The measurements of one rank at one size.
+    private struct Times {
+        var starts: [Double] = []
+        var ends: [Double] = []
+        var late: [Double] = []
+        var copySeconds: [Double] = []
+        var check = CollectiveCheck(wrong: 0)
+        var compressionRatio: Double?
+
+        init() {}
+
+        /// Rows need the codec's figures only from rank 0, so they do not travel.
+        init(from message: inout ControlMessage) {
+            (starts, ends, copySeconds) = (message.takeAll(), message.takeAll(), message.takeAll())
+            check.wrong = message.take()
+        }
+
+        func add(to message: inout ControlMessage) {
+            for values in [starts, ends, copySeconds] { message.add(all: values) }
+            message.add(check.wrong)
+        }
+    }
+
+    /// The number of further vectors that a rank needs: two for the vectors of its neighbours in a ring exchange,
+    /// otherwise one as the target of the memcpy measurement. Modelled clocks need one only to check a codec.
+    private var others: Int { clock.isModel && collective.codec == nil ? 0 : collective == .ringExchange ? 2 : 1 }
+
+    /// The approximate memory for the ranks' vectors and the messages between them.
+    package var memoryBytes: Int {
+        let vectors = 1 + others + (clock.isModel ? 1 : 0) + (collective.codec == nil ? 0 : 2)
+        return min(collective.ranks(workers: workers), processes?.ranksPerProcess ?? .max) * vectors
+            * (sizes.max() ?? 0)
+    }
+
+    /// One rank's codecs for vectors of `bytes`; nil without a codec. Throws if the codec does not suit the collective
+    /// or the size.
+    package func compressedAverage(rank: Int, bytes: Int) throws(InputError) -> CompressedAverage? {
+        guard case .compressed(let compressed, let codec) = collective else { return nil }
+        return try CompressedAverage(
+            compressed, codec: codec, hasFeedback: false, elements: bytes / 4, rank: rank, workers: workers, seed: seed,
+            codecTime: clock.isModel ? codecTime : .none)
+    }
+
+    /// Runs one round, and returns a result for each size. `placement` is that of this process's ranks; nil if it has
+    /// none. Of several processes, only process 0 gets results.
+    package func run(placement: Placement?, isChecked: Bool) throws -> (round: [CollectiveRound], timeline: Timeline?) {
+        let fabric = try Fabric(
+            count: collective.ranks(workers: workers), clock: clock, straggler: straggler, placement: placement,
+            keptEvents: keptEvents, processes: processes)
+        let team = try clock.isVirtual ? nil : placement.map(WorkerTeam.init)
+        let cuts = sizes.map { _ in Cuts() }
+        var times = try fabric.run(on: team) { try measureSizes($0, cuts, isChecked: isChecked) }
+        if let group = processes?.group {
+            var message = ControlMessage(times.count)
+            for time in times.joined() { time.add(to: &message) }
+            let all = try group.gather(message).flatMap { message in
+                var message = message
+                return (0..<message.take(Int.self)).map { _ in sizes.map { _ in Times(from: &message) } }
+            }
+            if !group.isLeader { return ([], nil) }
+            times += all.dropFirst(times.count)
+        }
+        return (sizes.indices.map { i in round(of: times.map { $0[i] }, isChecked: isChecked) }, fabric.timeline)
+    }
+
+    private func round(of all: [Times], isChecked: Bool) -> CollectiveRound {
+        let busy = all.prefix(collective.busyRanks(workers: workers))
+        let iterations = all[0].starts.indices
+        let seconds = iterations.map { i in
+            clock.isModel
+                ? all.map { $0.ends[i] }.max()! - all.map { $0.starts[i] }.min()!
+                : busy.reduce(0) { $0 + ($1.ends[i] - $1.starts[i]) } / Double(busy.count)
+        }
+        var check = all[0].check
+        check.wrong = all.reduce(0) { $0 + $1.check.wrong }
+        return CollectiveRound(
+            seconds: seconds, rankSeconds: busy.map { Samples(zip($0.ends, $0.starts).map(-)).p50Seconds },
+            lateSeconds: all[0].late.isEmpty ? [] : iterations.map { i in all.map { $0.late[i] }.max()! },
+            copySeconds: all.map { Samples($0.copySeconds).p50Seconds }.max()!, check: isChecked ? check : nil,
+            compressionRatio: all[0].compressionRatio)
+    }
+
+    // MARK: One rank
+
+    private func measureSizes(_ communicator: Communicator, _ cuts: [Cuts], isChecked: Bool) throws -> [Times] {
+        let longest = sizes.max()! / 4
+        let memory = try PageBuffer<Float>(count: longest, hugePages: true)
+        let room = try PageBuffer<Float>(count: others * longest, hugePages: true)
+        return try sizes.indices.map { i in
+            let vector = unsafe FloatVector(start: memory.pointer, count: sizes[i] / 4)
+            let spares = unsafe (0..<others).map {
+                unsafe FloatVector(start: room.pointer + $0 * longest, count: vector.count)
+            }
+            func measureAll(_ timed: some TimedCollective) throws -> Times {
+                var times = try measure(timed, communicator, count: iterations[i], cuts[i])
+                times.compressionRatio = timed.compressionRatio
+                if !clock.isModel {
+                    times.copySeconds = try unsafe measureCopy(
+                        communicator, from: vector, to: spares[0], times.ends.count)
+                }
+                if isChecked { times.check = try timed.check() }
+                return times
+            }
+            guard let average = try compressedAverage(rank: communicator.rank, bytes: sizes[i]) else {
+                return try unsafe measureAll(ExactCollective(self, communicator, vector: vector, neighbours: spares))
+            }
+            return try unsafe measureAll(
+                CompressedAllReduce(average, seed: seed, communicator, vector: vector, spare: spares[0]))
+        }
+    }
+
+    private func measure(_ timed: some TimedCollective, _ communicator: Communicator, count: Int, _ cuts: Cuts) throws
+        -> Times
+    {
+        var times = Times()
+        times.starts.reserveCapacity(count)
+        times.ends.reserveCapacity(count)
+        var firstStart = 0.0
+        var end = 0.0
+        for iteration in 0..<warmups + count {
+            // Without this barrier, ranks that finish early would rewrite their vectors while the others still need the
+            // processors to meet the modelled times.
+            if clock.isModel { try communicator.barrier() }
+            timed.prepare(iteration: iteration)
+            if processes != nil {
+                if times.ends.count == 4 { try agree(on: cuts, before: iteration, after: times, communicator) }
+            } else if communicator.rank == 0 {
+                if let start = times.starts.first {
+                    if end - start > secondsPerSize { cuts.end.store(iteration, ordering: .relaxed) }
+                } else if end - firstStart > warmupSeconds {
+                    cuts.firstTimed.store(iteration, ordering: .relaxed)
+                }
+            }
+            let start = try communicator.beginTogether()
+            if iteration >= cuts.end.load(ordering: .relaxed) { break }
+            if computeSeconds > 0, communicator.rank < workers {
+                try communicator.compute(seconds: computeSeconds) {}
+            }
+            end = try timed.perform(from: start, iteration: iteration)
+            if iteration == 0 { firstStart = start }
+            if iteration < min(warmups, cuts.firstTimed.load(ordering: .relaxed)) { continue }
+            times.starts.append(start)
+            times.ends.append(end)
+            if case .wall = clock { times.late.append(communicator.largestLatenessSeconds) }
+            if times.ends.count == count { break }
+        }
+        return times
+    }
+
+    /// Across processes, rank 0 chooses the last iteration from the times of the first ones, and sends it to all.
+    private func agree(on cuts: Cuts, before iteration: Int, after times: Times, _ communicator: Communicator) throws {
+        let each = (times.ends[times.ends.count - 1] - times.starts[0]) / Double(times.ends.count)
+        var number = [Float(min(secondsPerSize / each, 1e7))]
+        try unsafe number.withUnsafeMutableBufferPointer { try unsafe communicator.broadcast($0) }
+        cuts.end.store(max(iteration, warmups + Int(number[0])) + 1, ordering: .relaxed)
+    }
+
+    /// Times a memcpy of the vector, the limit for a collective, while all workers copy.
+    private func measureCopy(
+        _ communicator: Communicator, from source: FloatVector, to target: FloatVector, _ count: Int
+    ) throws -> [Double] {
+        var seconds: [Double] = []
+        for iteration in 0...min(count, 200) {
+            unsafe source.update(repeating: Float(iteration))
+            try communicator.barrier()
+            let start = communicator.now
+            unsafe UnsafeMutableRawBufferPointer(target).copyMemory(from: UnsafeRawBufferPointer(source))
+            // The first copy warms up.
+            if iteration > 0 { seconds.append(communicator.now - start) }
+        }
+        return seconds
+    }
+}

@@ -1,0 +1,104 @@
+// Performs the collectives without a codec, and checks their results. Each worker's thread has instances of its own.
+
+import Collectives
+import Kernels
+import Messaging
+import Platform
+import SwitchModel
+
+/// A collective whose result is exact for whole numbers.
+@safe final class ExactCollective: TimedCollective {
+    private let collective: SweptCollective
+    private let workers: Int
+    private let hierarchy: Hierarchy?
+    private let communicator: Communicator
+    private let vector: FloatVector
+    /// Buffers as long as `vector`, into which the ring exchange and `pairs` copy what they receive. Empty on modelled
+    /// clocks, where copies take no time.
+    private let neighbours: [FloatVector]
+
+    init(_ sweep: CollectiveSweep, _ communicator: Communicator, vector: FloatVector, neighbours: [FloatVector]) {
+        (collective, workers, hierarchy) = (sweep.collective, sweep.workers, sweep.hierarchy)
+        self.communicator = communicator
+        unsafe self.vector = vector
+        unsafe self.neighbours = neighbours
+    }
+
+    func prepare(iteration: Int) {
+        unsafe vector.update(repeating: Float((communicator.rank + 1) * (1 + (iteration & 7))))
+    }
+
+    func perform(from start: Double, iteration: Int) throws -> Double {
+        switch collective {
+        case .allReduce(let algorithm): try unsafe communicator.allReduce(vector, by: algorithm)
+        case .hierarchical: try unsafe communicator.hierarchicalAllReduce(vector, in: hierarchy!)
+        case .reduceScatter: try unsafe communicator.reduceScatter(vector)
+        case .allGather: try unsafe communicator.allGather(vector)
+        case .broadcast: try unsafe communicator.broadcast(vector)
+        case .barrier: try communicator.barrier()
+        // Only the call itself counts, not the way to the service thread and back.
+        case .library: return start + (unsafe communicator.libraryAllReduce(vector))
+        case .ringExchange, .pairs:
+            try unsafe exchange { place, _, found in
+                if unsafe neighbours.isEmpty || found.isEmpty { return }
+                unsafe copy(into: neighbours[place].baseAddress!, from: found.baseAddress!, count: found.count)
+            }
+        case .compressed: preconditionFailure("\(collective.label) is not exact")
+        }
+        return communicator.now
+    }
+
+    /// Performs the ring exchange or `pairs`, and calls `body` with each vector that arrives.
+    private func exchange(_ body: (_ place: Int, _ peer: Int, UnsafeBufferPointer<Float>) -> Void) throws {
+        let rank = communicator.rank
+        if collective == .ringExchange {
+            return try unsafe communicator.ringExchange(UnsafeBufferPointer(vector)) { side, found in
+                unsafe body(side == .left ? 0 : 1, (rank + (side == .left ? workers - 1 : 1)) % workers, found)
+            }
+        }
+        guard let partner = SweptCollective.partner(of: rank, workers: workers) else { return }
+        try unsafe communicator.exchange(UnsafeRawBufferPointer(vector), with: partner) {
+            unsafe body(0, partner, $0.assumingMemoryBound(to: Float.self))
+        }
+    }
+
+    /// The whole number, at least 1, by which `rank` multiplies its elements in a check.
+    ///
+    /// Up to a thousand workers have different factors. With more workers the factors repeat, so that 31 times their
+    /// sum is at most 2^24, up to which float32 represents every whole number.
+    private func factor(_ rank: Int) -> Int { 1 + rank % max(1, (1 << 25) / (31 * workers) - 1) }
+
+    /// Uses whole numbers that differ by rank and element.
+    func check() throws -> CollectiveCheck {
+        let (rank, vector) = unsafe (communicator.rank, vector)
+        let own = factor(rank)
+        for i in 0..<vector.count { unsafe vector[i] = Float(own * (1 + i % 31)) }
+        try communicator.barrier()
+        /// Counts the elements in `range` that differ from `factor` times the input of rank 0.
+        func wrong(_ found: UnsafeBufferPointer<Float>, _ range: Range<Int>, factor: Int) -> Int {
+            range.count { i in unsafe found[i] != Float(factor * (1 + i % 31)) }
+        }
+        func chunk(_ c: Int) -> Range<Int> { vector.count * c / workers..<vector.count * (c + 1) / workers }
+        let found = UnsafeBufferPointer(vector)
+        if collective == .ringExchange || collective == .pairs {
+            var count = 0
+            try unsafe exchange { _, peer, theirs in count += unsafe wrong(theirs, theirs.indices, factor: factor(peer))
+            }
+            return CollectiveCheck(wrong: count)
+        }
+        _ = try perform(from: 0, iteration: 0)
+        let sum = (0..<workers).reduce(0) { $0 + factor($1) }
+        let count =
+            switch collective {
+            case .reduceScatter: unsafe wrong(found, chunk((rank + 1) % workers), factor: sum)
+            case .allGather:
+                // Chunk c comes from rank c - 1.
+                (0..<workers).reduce(0) {
+                    unsafe $0 + wrong(found, chunk($1), factor: factor(($1 + workers - 1) % workers))
+                }
+            case .broadcast: unsafe wrong(found, found.indices, factor: factor(0))
+            default: unsafe wrong(found, found.indices, factor: sum)
+            }
+        return CollectiveCheck(wrong: count)
+    }
+}

@@ -1,0 +1,21 @@
+// Chooses the groups of the hierarchical AllReduce from the places of the workers. Any thread may use it.
+
+package import Platform
+package import SwitchModel
+
+extension Hierarchy {
+    /// A group for each socket of the workers, else for each node, else for each L3 cache: the first of these that
+    /// gives several equal groups of several workers. Otherwise about sqrt(N) groups of consecutive ranks.
+    package init(following workers: [Placement.Worker], at place: String) throws(InputError) {
+        let parts: [(Placement.Worker) -> Int?] = [\.package, \.node, \.cache]
+        let found = parts.map { part in
+            Dictionary(grouping: workers.indices) { part(workers[$0]) }.values.sorted { $0[0] < $1[0] }
+        }
+        let even = found.first { groups in
+            groups.count > 1 && groups.allSatisfy { $0.count == groups[0].count && $0.count > 1 }
+        }
+        let count = (1...workers.count).prefix { $0 * $0 <= workers.count }.last(where: workers.count.isMultiple)!
+        let size = workers.count / count
+        try self.init(groups: even ?? (0..<count).map { Array($0 * size..<($0 + 1) * size) }, at: place)
+    }
+}

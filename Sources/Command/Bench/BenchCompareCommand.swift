@@ -1,0 +1,104 @@
+// `relaxed bench compare` says which rows of a benchmark have become slower. It runs on the main thread.
+
+import ArgumentParser
+import CommandOptions
+import Platform
+import Reporting
+
+struct BenchCompareCommand: VerbCommand {
+    static let verb = Verb.benchCompare
+    static let configuration = described(
+        "Compare the times in two records of a benchmark.", usage: "OLD NEW [OPTIONS]",
+        more: """
+            The exit code is 1 if a row is slower by more than --threshold and by more than its noise. The noise is \
+            estimated from the rounds of each run, from adjacent rows, and from the change of memcpy and of the latency \
+            between cores. `relaxed report OLD NEW` draws both runs and their ratio.
+            """)
+
+    @Argument(help: "The --json file of bench codecs, collectives or mailboxes.") var old: String
+    @Argument(help: "A later record of the same benchmark.") var new: String
+    @OptionGroup var arguments: VerbArguments<Self>
+
+    /// The number of rows in the default output.
+    private static let mostRows = 20
+
+    func run() throws {
+        let output = try OutputPlan(given, inputs: [old, new])
+        let threshold = given.threshold ?? 0.1
+        let comparison = try BenchComparison(
+            old: StoredRecord(readingFrom: old), new: StoredRecord(readingFrom: new), threshold: threshold)
+        output.note(comparison.differences.map { "the runs differ in their \($0)" })
+        output.show(text(comparison, threshold: threshold, isDetailed: output.isDetailed))
+        let record: JSONObject = [
+            "old": old, "new": new, "threshold": threshold, "rows": comparison.rows, "onlyOld": comparison.onlyOld,
+            "onlyNew": comparison.onlyNew, "medianTimeRatio": comparison.medianTimeRatio,
+            "medianNoiseRatio": comparison.medianNoiseRatio, "copyTimeRatio": comparison.copyTimeRatio,
+            "latencyRatio": comparison.latencyRatio, "differences": comparison.differences,
+        ]
+        try output.writeJSON(record)
+        try output.writeCSV(comparison.rows)
+        if comparison.rows.contains(where: { $0.verdict == .slower }) { throw ExitCode(1) }
+    }
+
+    private func text(_ comparison: BenchComparison, threshold: Double, isDetailed: Bool) -> String {
+        let rows = comparison.rows
+        func count(_ verdict: BenchComparison.Verdict) -> Int { rows.count { $0.verdict == verdict } }
+        func ratio(_ value: Double) -> String { Quantity.fixed(value, decimals: 2) }
+        let limit = Quantity.plain(100 * threshold) + "%"
+        let answer =
+            "\(count(.slower)) of \(Quantity.plural(rows.count, "row")) slower and \(count(.faster)) faster, "
+            + "by more than \(limit) and than their noise"
+        let isWhole = isDetailed || rows.count <= Self.mostRows
+        var notes = [
+            "median of all rows: new / old \(ratio(comparison.medianTimeRatio)); "
+                + "noise explains up to \(ratio(comparison.medianNoiseRatio))"
+        ]
+        if count(.unclear) > 0 {
+            notes.append(
+                "unclear: \(Quantity.plural(count(.unclear), "row")) changed by more than \(limit), within noise")
+        }
+        let drifts = [("memcpy", comparison.copyTimeRatio), ("latency between cores", comparison.latencyRatio)]
+            .compactMap { name, value in value.map { "\(name) \(ratio($0))" } }
+        if !drifts.isEmpty { notes.append("the machine itself, new / old: " + drifts.joined(separator: ", ")) }
+        if comparison.onlyOld + comparison.onlyNew > 0 {
+            notes.append(
+                "not compared: \(Quantity.plural(comparison.onlyOld, "row")) only in the old record, "
+                    + "\(comparison.onlyNew) only in the new one")
+        }
+        if !isWhole { notes.append("these are the largest changes; \(Options.output.details) shows all rows") }
+        let table = Self.table(isWhole ? rows : Self.largestChanges(rows), isDetailed: isDetailed)
+        return answer.wrapped() + "\n" + table.rendered(width: nil) + notes.joined(separator: "\n").wrapped() + "\n"
+    }
+
+    /// Slower rows, then faster ones, then the others, each by the size of their change.
+    private static func largestChanges(_ rows: [BenchComparison.Row]) -> [BenchComparison.Row] {
+        func order(_ row: BenchComparison.Row) -> (Int, Double) {
+            (row.verdict == .slower ? 2 : row.verdict == .faster ? 1 : 0, max(row.timeRatio, 1 / row.timeRatio))
+        }
+        return Array(rows.sorted { order($0) > order($1) }.prefix(mostRows))
+    }
+
+    /// In 80 columns, long names take the room of the two times.
+    private static func table(_ rows: [BenchComparison.Row], isDetailed: Bool) -> TextTable {
+        var fields: [TableField<BenchComparison.Row>] = [
+            .text("row") { $0.subject.name.shortened(to: isDetailed ? .max : 45) },
+            .number("size") { Quantity.bytes($0.subject.bytes) },
+            .number("old") { Quantity.seconds($0.oldSeconds) }, .number("new") { Quantity.seconds($0.newSeconds) },
+            .number("new / old") { row in
+                let decimals = max(row.timeRatio, row.standardError) < 9.995 ? 2 : 0
+                return Quantity.fixed(row.timeRatio, decimals: decimals)
+                    + (row.standardError > 0 ? " ± " + Quantity.fixed(row.standardError, decimals: decimals) : "")
+            },
+            .text("verdict") { $0.verdict.rawValue },
+        ]
+        if !isDetailed && rows.contains(where: { $0.subject.name.count > 27 }) { fields.removeSubrange(2...3) }
+        return TextTable(rows, fields)
+    }
+}
+
+extension String {
+    /// The text with dots in place of its middle if it is longer than `width`. Names of rows differ at both ends.
+    fileprivate func shortened(to width: Int) -> String {
+        count <= width ? self : "\(prefix(width - 20))..\(suffix(18))"
+    }
+}

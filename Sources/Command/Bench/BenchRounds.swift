@@ -1,0 +1,36 @@
+// Repeats a benchmark in rounds. The main thread uses it.
+
+import Benchmarks
+import CommandOptions
+import Platform
+
+/// The rounds of a benchmark. Each measures all rows once, so the times of one row come from different moments, threads
+/// and memory. Their spread tells `bench compare` how much the row varies by chance.
+struct BenchRounds {
+    /// The number of rounds that are planned.
+    let count: Int
+    private let isLimited: Bool
+    /// The median time of a cache line between the workers over the rounds; nil if it was not measured.
+    private(set) var cacheLineSeconds: Double?
+
+    /// By default, a round that begins after this time is the last.
+    private static let mostSeconds = 30.0
+
+    init(_ given: GivenOptions) {
+        count = given.rounds ?? (given.n == nil && given.clockKind == .native ? 5 : 1)
+        isLimited = given.rounds == nil
+    }
+
+    /// Calls `body` for each round. With a `placement`, it first measures a cache line between its workers.
+    mutating func run(across placement: Placement?, _ body: (_ round: Int, _ isLast: Bool) throws -> Void) throws {
+        let deadline = monotonicNanoseconds(in: isLimited ? Self.mostSeconds : .infinity)
+        var lines: [Double] = []
+        for round in 0..<count {
+            if let placement, let seconds = try CacheLineProbe.seconds(across: placement) { lines.append(seconds) }
+            let isLast = round == count - 1 || monotonicNanoseconds() > deadline
+            try body(round, isLast)
+            if isLast { break }
+        }
+        cacheLineSeconds = lines.isEmpty ? nil : Samples(lines).p50Seconds
+    }
+}

@@ -1,0 +1,132 @@
+// Formats the default output of `relaxed bench collectives`. The main thread uses it.
+
+import Benchmarks
+import Compression
+import Platform
+import Reporting
+
+/// Median times by size, the average bus bandwidth, and the spread between ranks.
+struct CollectiveOutline {
+    /// The rows of each collective at each worker count, by size. Barriers have no size, so they stand apart.
+    private let sweeps: [[CollectiveRow]]
+    private let barriers: [CollectiveRow]
+    private let namesWorkers: Bool
+    private let hasCodecs: Bool
+
+    /// The number of lines that leaves room for the notes on a screen.
+    private static let mostLines = 26
+
+    init(_ all: [[CollectiveRow]]) {
+        sweeps = all.filter { $0[0].algorithm != .barrier }
+        barriers = all.map { $0[0] }.filter { $0.algorithm == .barrier }
+        namesWorkers = Set(all.map { $0[0].workers }).count > 1
+        hasCodecs = all.contains { $0[0].algorithm.codec != nil }
+    }
+
+    var text: String {
+        let table = sweeps.isEmpty ? barrierTable : sweeps.count == 1 ? sizeTable : comparison
+        return table.rendered(width: Terminal.shortWidth) + notes.map { $0.wrapped() + "\n" }.joined()
+    }
+
+    private static var tail: [TableField<CollectiveRow>] {
+        [
+            .number("p99.9") { Quantity.seconds($0.seconds.p999Seconds) },
+            .number("max") { Quantity.seconds($0.seconds.maximumSeconds) },
+        ]
+    }
+
+    private var barrierTable: TextTable {
+        TextTable(
+            barriers,
+            [CollectiveRow.workersField, .number("barrier") { Quantity.seconds($0.seconds.p50Seconds) }] + Self.tail)
+    }
+
+    /// One line for each size of a single collective.
+    private var sizeTable: TextTable {
+        let limit: TableField<CollectiveRow> =
+            sweeps[0][0].predictedSeconds != nil
+            ? .number("predicted") { $0.predictedSeconds.map { Quantity.seconds($0) } ?? "-" }
+            : .number("memcpy", unit: "GB/s") { CollectiveRow.gigabytes($0.copyBytesPerSecond) }
+        return TextTable(
+            sweeps[0],
+            [
+                .number("size") { Quantity.bytes($0.bytes) },
+                .number("time") { Quantity.seconds($0.seconds.p50Seconds) },
+                .number("algbw", unit: "GB/s") { CollectiveRow.gigabytes($0.bytesPerSecond) },
+                .number("busbw", unit: "GB/s") { CollectiveRow.gigabytes($0.busBytesPerSecond) }, limit,
+            ] + Self.tail)
+    }
+
+    /// The indices of the sizes for which a table of 80 columns has room.
+    private var shownSizes: [Int] {
+        let (count, most) = (sweeps[0].count, hasCodecs ? 3 : 4)
+        let step = Double(count - 1) / Double(most - 1)
+        return count <= most ? Array(0..<count) : (0..<most).map { Int((Double($0) * step).rounded()) }
+    }
+
+    /// If there are too many sweeps, those that are the fastest of their worker count at a size of the table.
+    private var shownSweeps: [[CollectiveRow]] {
+        if sweeps.count <= Self.mostLines { return sweeps }
+        return sweeps.filter { sweep in
+            let rivals = sweeps.filter { $0[0].workers == sweep[0].workers }
+            return shownSizes.contains { i in
+                rivals.min { $0[i].seconds.p50Seconds < $1[i].seconds.p50Seconds }?[0].algorithm == sweep[0].algorithm
+            }
+        }
+    }
+
+    /// One line for each sweep, with its times at a few sizes.
+    private var comparison: TextTable {
+        var fields: [TableField<[CollectiveRow]>] = [.text("collective") { $0[0].algorithm.label }]
+        if namesWorkers { fields.append(.number("N") { "\($0[0].workers)" }) }
+        fields += shownSizes.map { i -> TableField<[CollectiveRow]> in
+            .number(Quantity.bytes(sweeps[0][i].bytes)) { Quantity.seconds($0[i].seconds.p50Seconds) }
+        }
+        fields +=
+            hasCodecs
+            ? CollectiveRow.codecFields.map { $0.of { (sweep: [CollectiveRow]) in sweep[sweep.count - 1] } }
+            : [.number("busbw", unit: "GB/s") { CollectiveRow.gigabytes(Self.average($0)) }]
+        return TextTable(shownSweeps, fields)
+    }
+
+    /// The mean bus bandwidth over all sizes, as in nccl-tests.
+    private static func average(_ rows: [CollectiveRow]) -> Double {
+        let rates = rows.map(\.busBytesPerSecond).filter(\.isFinite)
+        return rates.reduce(0, +) / Double(max(1, rates.count))
+    }
+
+    private func name(_ row: CollectiveRow) -> String {
+        row.algorithm.label + (namesWorkers ? " with N = \(row.workers)" : "")
+    }
+
+    private var notes: [String] {
+        guard let best = sweeps.max(by: { Self.average($0) < Self.average($1) }) else { return spread(barriers) }
+        let rate = CollectiveRow.gigabytes(Self.average(best))
+        var notes = [
+            sweeps.count == 1
+                ? "average bus bandwidth: \(rate) GB/s"
+                : hasCodecs
+                    ? "times are medians, and include the codec. At the largest size, messages are `ratio` times "
+                        + "smaller, and `error` is |result - mean|^2 / |mean|^2"
+                    : "times are medians; busbw is the average bus bandwidth over all sizes. "
+                        + "Highest: \(name(best[0])), \(rate) GB/s"
+        ]
+        if shownSweeps.count < sweeps.count { notes.append("these are the fastest for each N; --details shows all") }
+        let times = barriers.map {
+            Quantity.seconds($0.seconds.p50Seconds) + (namesWorkers ? " (N = \($0.workers))" : "")
+        }
+        if !times.isEmpty { notes.append("barrier: " + times.joined(separator: ", ")) }
+        return notes + spread(sweeps.map { $0[$0.count - 1] })
+    }
+
+    /// A line on the ranks of the fastest of `rows` at the largest worker count; none for a single worker.
+    private func spread(_ rows: [CollectiveRow]) -> [String] {
+        let most = rows.filter { $0.workers > 1 && $0.workers == rows.last?.workers }
+        guard let row = most.min(by: { $0.seconds.p50Seconds < $1.seconds.p50Seconds }) else { return [] }
+        let size = row.algorithm == .barrier ? "" : " at \(Quantity.bytes(row.bytes))"
+        return [
+            "\(name(row))\(size): fastest rank \(Quantity.seconds(row.fastest.seconds)) (\(row.fastest.rank)), "
+                + "slowest \(Quantity.seconds(row.slowest.seconds)) (\(row.slowest.rank))"
+        ]
+    }
+}

@@ -1,0 +1,236 @@
+// Turns the options of `relaxed bench collectives` into sweeps, and refuses those that cannot run. It runs on the main
+// thread.
+
+import Benchmarks
+import Collectives
+import CommandOptions
+import Compression
+import Messaging
+import Platform
+import Reporting
+import SwitchModel
+
+/// What `relaxed bench collectives` measures.
+struct CollectivePlan {
+    /// One collective at one worker count.
+    struct Part {
+        let sweep: CollectiveSweep
+        /// The places of this process's ranks; nil if it has none.
+        let placement: Placement?
+        /// The predicted median time of each size; nil if there is no prediction.
+        let predictedSeconds: [Double]?
+    }
+
+    let collectives: [SweptCollective]
+    /// Ascending.
+    let workerCounts: [Int]
+    /// The placement of the largest worker count.
+    let placement: Placement
+    /// The sizes in bytes, which are the same for all worker counts.
+    let sizes: [Int]
+    let cost: NetworkCost
+    let hasRandomDelays: Bool
+    private(set) var parts: [Part] = []
+    private(set) var notes: [String] = []
+
+    private let given: GivenOptions
+    /// The number of messages on a modelled clock, and their modelled duration, of all parts in one round.
+    private var messages = 0.0
+    private var modelledSeconds = 0.0
+
+    /// The longest sweep that the wall clock accepts, in seconds.
+    private static let longestWait = 3600.0
+    /// By default, one vector of each worker together take at most this many bytes.
+    private static let mostBytes = 512 << 20
+    /// By default, all rounds of one size take about this long on the native clock.
+    private static let secondsPerSize = 0.2
+
+    /// Throws if a sweep needs more memory than is free, if a modelled clock would have to carry more than
+    /// `SimulateCommand.mostMessages` messages, or if the wall clock would run for more than an hour.
+    init(_ given: GivenOptions, rounds: Int, keptEvents: Int) throws(InputError) {
+        self.given = given
+        cost = try given.networkCost()
+        let asked = try given.sizes(unit: 4, largest: given.clockKind == .mpi ? "4M" : "64M")
+        collectives = try given.sweptCollectives()
+        let counts = try Self.workerCounts(given, collectives)
+        let (placement, notices) = try given.place(workers: counts?.last)
+        let most = placement.workers.count
+        (self.placement, workerCounts) = (placement, counts ?? [most])
+        sizes = given.e == nil ? Self.affordable(asked, workers: most, given) : asked
+        hasRandomDelays = try Self.straggler(given, workers: most).isDrawn
+
+        // On the virtual clock all workers share one thread, so their placement does not matter.
+        if given.clockKind == .native || given.clockKind == .wall { notes = notices }
+        if let note = given.processes?.bindingNote { notes.append(note) }
+        if sizes.count < asked.count {
+            notes.append(
+                "with \(most) workers the sizes end at \(Quantity.bytes(sizes[sizes.count - 1])), to save time and "
+                    + "memory; \(Options.sweep.e) sets the largest size")
+        }
+        for workers in workerCounts {
+            for collective in collectives {
+                try add(collective, workers: workers, rounds: rounds, keptEvents: keptEvents)
+            }
+        }
+        let total = Double(rounds) * modelledSeconds
+        if given.clockKind == .wall, total > Self.longestWait {
+            throw InputError(
+                at: "\(Options.clock.clock) wall", found: "a sweep that takes \(Quantity.seconds(total))",
+                expected: "at most \(Quantity.seconds(Self.longestWait)): "
+                    + "reduce the iterations (\(Options.sweep.n)), sizes or delays")
+        }
+    }
+
+    /// The counts of `--workers`, ascending. Without it: with `--clock mpi` as many as fit, otherwise nil.
+    private static func workerCounts(_ given: GivenOptions, _ collectives: [SweptCollective]) throws(InputError)
+        -> [Int]?
+    {
+        // Only a single count may have a unit, as in 1k.
+        let counts =
+            if let count = try? given.workerCount() { Optional([count]) } else {
+                try given.workerCounts().map { Set($0).sorted() }
+            }
+        guard let layout = given.processes else { return counts }
+        let servers = collectives.map { $0.ranks(workers: 2) - 2 }.max() ?? 0
+        let found = counts ?? [max(1, layout.capacity - servers)]
+        if let workers = found.last, workers + servers > layout.capacity {
+            throw InputError(
+                at: "\(Options.run.workers)", found: "\(workers)" + (servers > 0 ? " and a server" : ""),
+                expected: "at most \(Quantity.plural(layout.capacity, "rank")): start more processes, or raise "
+                    + "\(Options.clock.ranksPerProcess)")
+        }
+        if collectives.contains(.library) && (layout.ranksPerProcess > 1 || found != [layout.capacity]) {
+            throw InputError(at: SweptCollective.library.name, "needs exactly one worker in each process")
+        }
+        return found
+    }
+
+    /// The first size, and the others if they fit the budget. A rank needs up to four vectors.
+    private static func affordable(_ sizes: [Int], workers: Int, _ given: GivenOptions) -> [Int] {
+        // All processes must choose the same sizes, whatever memory they have.
+        let free = given.processes == nil ? availableMemoryBytes() : nil
+        let budget = min(mostBytes, (free ?? .max) / 5) / min(workers, given.processes?.ranksPerProcess ?? .max)
+        return sizes.filter { $0 == sizes[0] || $0 <= budget }
+    }
+
+    /// The straggler model. Throws if it has no computation to slow down, or if `--seed` is given and nothing is random.
+    private static func straggler(_ given: GivenOptions, workers: Int) throws(InputError) -> Straggler {
+        let place = "\(Options.clock.straggler)"
+        let model = try given.stragglers(workers: workers, seed: given.seed ?? 1)
+        if model.isTrace {
+            throw InputError(at: "\(place) \(model.text)", "cannot be used with `relaxed bench collectives`")
+        }
+        if model != .none, given.compute ?? 0 == 0 { throw InputError(at: place, "needs \(Options.clock.compute)") }
+        if given.seed != nil, !model.isDrawn, given.codec == nil {
+            throw InputError(
+                at: "\(Options.run.seed)", "needs \(place) lognormal or exponential, or \(Options.exchange.codec)")
+        }
+        return model
+    }
+
+    // MARK: One part
+
+    private mutating func add(_ collective: SweptCollective, workers: Int, rounds: Int, keptEvents: Int)
+        throws(InputError)
+    {
+        let isModel = given.clockKind.isModel
+        let straggler = try Self.straggler(given, workers: workers)
+        let placement = try given.place(ranks: collective.ranks(workers: workers))
+        var sweep = CollectiveSweep(
+            collective: collective, workers: workers, clock: try given.fabricClock(workers: workers),
+            computeSeconds: given.compute ?? 0, straggler: straggler, sizes: collective == .barrier ? [0] : sizes,
+            warmups: isModel ? min(given.warmUps, 1) : given.warmUps, keptEvents: keptEvents)
+        (sweep.processes, sweep.seed) = (given.processes, given.seed ?? 1)
+        sweep.codecTime = try given.codingTime() ?? .measured
+        if case .hierarchical(let groups) = collective {
+            sweep.hierarchy = try hierarchy(groups: groups, workers: workers, placement)
+        }
+        var predicted: [Double]?
+        if isModel {
+            predicted = try model(&sweep, straggler)
+        } else {
+            let counts = sweep.sizes.map { min(max((256 << 20) / (workers * $0 + (16 << 10)), 20), 5_000) }
+            sweep.iterations = counts.map { given.n ?? max($0 / rounds, 4) }
+            // With many workers or on a busy machine, an iteration can take a thousand times as long as planned.
+            if given.n == nil { sweep.secondsPerSize = Self.secondsPerSize / Double(min(rounds, 5)) }
+            if given.w == nil { sweep.warmupSeconds = sweep.secondsPerSize / 4 }
+        }
+        try given.requireMemory(sweep.memoryBytes, at: sweep.sizes.max() ?? 0)
+        for bytes in sweep.sizes {
+            do { _ = try sweep.compressedAverage(rank: 0, bytes: bytes) } catch {
+                guard error.place == "\(Options.exchange.collective)" else { throw error }
+                throw InputError(at: "\(Options.run.algorithm)", found: error.found, expected: error.expected)
+            }
+        }
+        parts.append(
+            Part(sweep: sweep, placement: placement, predictedSeconds: collective.codec == nil ? predicted : nil))
+    }
+
+    /// Only real threads of one process follow the machine. Over MPI, each process is a group by default.
+    private func hierarchy(groups: Int?, workers: Int, _ placement: Placement?) throws(InputError) -> Hierarchy {
+        let place = "\(Options.run.algorithm) \(Hierarchy.name)"
+        let perProcess = given.processes?.ranksPerProcess ?? 1
+        guard let count = groups ?? (perProcess > 1 && workers.isMultiple(of: perProcess) ? workers / perProcess : nil)
+        else {
+            let real = given.clockKind == .native ? placement : nil
+            return try Hierarchy(following: (real ?? .unpinned(workers: workers)).workers, at: place)
+        }
+        guard workers.isMultiple(of: count) else {
+            throw InputError(
+                at: place, found: "\(count) groups of \(Quantity.plural(workers, "worker"))",
+                expected: "a number of groups that divides the number of workers")
+        }
+        let size = workers / count
+        return try Hierarchy(groups: (0..<count).map { Array($0 * size..<($0 + 1) * size) }, at: place)
+    }
+
+    /// Sets the iterations of a sweep on a modelled clock, and returns the predicted median time of each size.
+    private mutating func model(_ sweep: inout CollectiveSweep, _ straggler: Straggler) throws(InputError) -> [Double] {
+        let cost = cost.placingServers(after: sweep.workers)
+        try requireEnd(messages: Double(sweep.messageCount * sizes.count))
+        let first = sizes.map { sweep.predictedSeconds(over: cost, bytes: $0, steps: 0..<1)[0] }
+        try requireFinite(first)
+        sweep.iterations = first.map { modelledIterations(sweep, predicted: $0, straggler) }
+        messages += sweep.iterations.reduce(0) { $0 + Double($1 + 2) * Double(sweep.messageCount) }
+        try requireEnd(messages: messages)
+        var predicted: [Double] = []
+        for i in sizes.indices {
+            let timed = sweep.steps(size: i)
+            // The run that checks the results takes less time than this, because its workers do not compute.
+            if given.checksResults { modelledSeconds += first[i] }
+            let start = timed.lowerBound - UInt64(sweep.warmups)
+            let seconds = sweep.predictedSeconds(over: cost, bytes: sizes[i], steps: start..<timed.upperBound)
+            modelledSeconds += seconds.reduce(0, +)
+            predicted.append(Samples(Array(seconds.dropFirst(sweep.warmups))).p50Seconds)
+        }
+        try requireFinite([modelledSeconds])
+        return predicted
+    }
+
+    /// The number of timed iterations, `-n` or by default:
+    /// - wall clock: about a second, from 5 to 200 iterations,
+    /// - virtual clock: 1, because all take the same time. With random stragglers 2 to 20, and with a codec 2 to 5, for
+    ///   about 300,000 messages.
+    private func modelledIterations(_ sweep: CollectiveSweep, predicted: Double, _ straggler: Straggler) -> Int {
+        if let n = given.n { return n }
+        if given.clockKind == .wall { return min(max(Int(1 / max(predicted, 1e-4)), 5), 200) }
+        let most = straggler.isDrawn ? 20 : sweep.collective.codec == nil ? 1 : 5
+        return min(max(300_000 / max(1, sweep.messageCount), 2), most)
+    }
+
+    private func requireEnd(messages: Double) throws(InputError) {
+        guard messages > Double(SimulateCommand.mostMessages) else { return }
+        throw InputError(
+            at: "\(Options.clock.clock) \(given.clockKind.rawValue)",
+            found: "about \(Quantity.count(messages)) messages",
+            expected: "at most \(Quantity.grouped(SimulateCommand.mostMessages)): "
+                + "reduce the workers, sizes or iterations")
+    }
+
+    /// Throws if a time exceeds 1e300 seconds. Below this limit, sums of times and times in microseconds stay finite.
+    private func requireFinite(_ seconds: [Double]) throws(InputError) {
+        guard let last = seconds.max(), !(last <= 1e300) else { return }
+        throw InputError(
+            at: "\(Options.clock.latency)", found: "times beyond 1e300 seconds", expected: "smaller messages or times")
+    }
+}

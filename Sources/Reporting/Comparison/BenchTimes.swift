@@ -1,0 +1,112 @@
+// Reads the times in a record of `relaxed bench`, in one form for codecs, collectives and mailboxes. Any thread may
+// use it.
+
+/// The timed operations of one run of a benchmark, and the circumstances of the run.
+struct BenchTimes: Decodable, Sendable {
+    /// One operation at one size.
+    struct Timing: Sendable {
+        let subject: BenchSubject
+        /// The median time. It is above 0.
+        let seconds: Double
+        let minimumSeconds: Double?
+        /// The median of each round; empty if the record has no rounds.
+        let roundSeconds: [Double]
+        /// The rate of memcpy, measured next to the operation.
+        let copyBytesPerSecond: Double?
+    }
+
+    /// In the order of the record, but the decoding of all codecs follows their encoding.
+    let timings: [Timing]
+    let clock: String
+    /// The time of a message that hardly depends on the code: that of a cache line, and a round trip of 8 bytes.
+    let cacheLineSeconds: Double?
+    let pingPongSeconds: Double?
+    /// The settings on which times depend, by name. The first two describe the CPUs that were used.
+    let settings: [(name: String, value: String?)]
+
+    private struct Record: Decodable {
+        struct Place: Decodable { let policy: String? }
+        struct Cost: Decodable {
+            let latencySeconds, secondsPerMegabyte: Double?
+            let ports: String?
+        }
+        let rows: [Row]
+        let machine: RunEnvironment.Machine?
+        let toolchain: RunEnvironment.Toolchain?
+        let placement: Place?
+        let cost: Cost?
+        let clock, input, straggler: String?
+        let computeSeconds, cacheLineSeconds, pingPongSeconds: Double?
+    }
+
+    private struct Row: Decodable {
+        struct Times: Decodable { let p50Seconds, minimumSeconds: Double? }
+        let algorithm, codec, mailbox, tensor: String?
+        let workers: Int?
+        let bytes: Int
+        let seconds, encodeSeconds, decodeSeconds: Times?
+        let roundSeconds: [Double]?
+        let copyBytesPerSecond, encodeBytesPerSecond, decodeBytesPerSecond: Double?
+
+        /// Nil if the row has no time for this operation. `rate` stands in for missing `times`.
+        func timing(_ operation: String?, _ times: Times?, rate: Double? = nil) -> Timing? {
+            guard let seconds = times?.p50Seconds ?? rate.map({ Double(bytes) / $0 }), Self.isUsable(seconds)
+            else { return nil }
+            // Released versions ran codecs on one worker, and did not say so.
+            let subject = BenchSubject(
+                algorithm: algorithm, mailbox: mailbox, codec: codec, operation: operation, tensor: tensor,
+                workers: operation != nil && workers == 1 ? nil : workers, bytes: bytes)
+            return Timing(
+                subject: subject, seconds: seconds, minimumSeconds: Self.usable(times?.minimumSeconds),
+                roundSeconds: (roundSeconds ?? []).filter(Self.isUsable),
+                copyBytesPerSecond: Self.usable(copyBytesPerSecond))
+        }
+
+        /// Ratios of such numbers and their logarithms are finite.
+        private static func isUsable(_ value: Double) -> Bool { (1e-100...1e100).contains(value) }
+        static func usable(_ value: Double?) -> Double? { value.flatMap { isUsable($0) ? $0 : nil } }
+    }
+
+    init(from decoder: any Decoder) throws {
+        let record = try Record(from: decoder)
+        timings =
+            record.rows.compactMap { $0.timing(nil, $0.seconds) }
+            + record.rows.compactMap { $0.timing("encode", $0.encodeSeconds, rate: $0.encodeBytesPerSecond) }
+            + record.rows.compactMap { $0.timing("decode", $0.decodeSeconds, rate: $0.decodeBytesPerSecond) }
+        clock = record.clock ?? "native"
+        (cacheLineSeconds, pingPongSeconds) = (Row.usable(record.cacheLineSeconds), Row.usable(record.pingPongSeconds))
+        settings = [
+            ("processor", record.machine?.processor), ("placement", record.placement?.policy),
+            ("build", record.toolchain.map { $0.debug ? "debug" : "release" }), ("input", record.input),
+            ("latency", record.cost?.latencySeconds.map(Quantity.seconds)),
+            ("time per megabyte", record.cost?.secondsPerMegabyte.map(Quantity.seconds)),
+            ("ports", record.cost?.ports), ("computation", record.computeSeconds.map(Quantity.seconds)),
+            ("straggler", record.straggler),
+        ]
+    }
+
+    func usesSameCPUs(as other: BenchTimes) -> Bool {
+        zip(settings, other.settings).prefix(2).allSatisfy { $0.value == $1.value }
+    }
+}
+
+/// What a row of a benchmark is about. Rows of two records are compared if their subjects are equal.
+package struct BenchSubject: Codable, Hashable, Sendable {
+    let algorithm: String?
+    let mailbox: String?
+    let codec: String?
+    /// For a codec alone: `encode` or `decode`.
+    let operation: String?
+    let tensor: String?
+    let workers: Int?
+    package let bytes: Int
+
+    /// Everything but the size, such as `ring-allreduce, N = 4`.
+    package var name: String { [series, tensor].compactMap(\.self).joined(separator: ", ") }
+
+    /// The name without the tensor.
+    var series: String {
+        [operation, algorithm, mailbox, codec].compactMap(\.self).joined(separator: " ")
+            + (workers.map { ", N = \($0)" } ?? "")
+    }
+}

@@ -1,0 +1,63 @@
+// Makes the figure that compares two runs of a benchmark. Any thread may use it.
+
+import Glibc
+
+/// A point of the figure. It is also the part of a row of `relaxed bench compare` that the figure needs.
+struct StoredRatio: Decodable, Sendable {
+    let subject: BenchSubject
+    let timeRatio: Double
+    let standardError: Double
+
+    private enum CodingKeys: CodingKey { case timeRatio, timeRatioStandardError }
+
+    init(_ row: BenchComparison.Row) {
+        (subject, timeRatio, standardError) = (row.subject, row.timeRatio, row.standardError)
+    }
+
+    init(from decoder: any Decoder) throws {
+        let container = try decoder.container(keyedBy: CodingKeys.self)
+        subject = try BenchSubject(from: decoder)
+        timeRatio = try container.decode(Double.self, forKey: .timeRatio)
+        standardError = try container.decode(Double.self, forKey: .timeRatioStandardError)
+    }
+}
+
+extension ReportFigures {
+    /// The figure `bench-ratio`, from a record of `bench compare`, or from exactly two records that can be compared.
+    var ratios: [Figure] {
+        let runs = records.filter { $0.benchTimes?.timings.isEmpty == false }
+        let comparison = runs.count == 2 ? try? BenchComparison(old: runs[0], new: runs[1], threshold: 0) : nil
+        let stored = records.lazy.compactMap(\.ratios).first
+        guard let rows = stored ?? comparison?.rows.map(StoredRatio.init) else { return [] }
+        let files = stored == nil ? StoredRecord.shortNames(of: runs) : ["old", "new"]
+        let series = Dictionary(grouping: rows, by: \.subject.series)
+        var seen: Set<String> = []
+        var curves = rows.map(\.subject.series).filter { seen.insert($0).inserted }.enumerated().map { index, name in
+            let own = series[name, default: []]
+            let points = own.map { row in
+                // The error is relative, so its bar is symmetric on the logarithmic axis.
+                let factor = exp(min(row.standardError / row.timeRatio, 3))
+                return Figure.Point(
+                    Double(row.subject.bytes), row.timeRatio, low: row.timeRatio / factor, high: row.timeRatio * factor)
+            }
+            var curve = Figure.Curve(
+                name, points, style: own.contains { $0.subject.tensor != nil } ? .points : .line,
+                color: Figure.Curve.color(ofSeries: index))
+            curve.hasErrorBars = true
+            return curve
+        }
+        let sizes = rows.map { Double($0.subject.bytes) }.filter { $0 > 0 }
+        guard let first = sizes.min(), let last = sizes.max() else { return [] }
+        curves.append(Figure.Curve("no change", [.init(first / 2, 1), .init(2 * last, 1)], color: 7, isDashed: true))
+        var y = Figure.Axis("time, \(files[1]) / \(files[0])", .logarithmic)
+        let widest = curves.flatMap(\.points).map { max($0.high ?? 1, 1 / ($0.low ?? 1)) }.max() ?? 1
+        if widest < 10 { y.tics = [0.125, 0.25, 0.5, 0.67, 0.8, 0.9, 1, 1.1, 1.25, 1.5, 2, 4, 8] }
+        if widest > 2 { y.tics.removeAll { [0.8, 0.9, 1.1, 1.25].contains($0) } }
+        return [
+            Figure(
+                "bench-ratio", title: "One run against the other",
+                caption: "The ratio of the median times, ± one standard error. Above 1, \(files[1]) is slower.",
+                x: .init("bytes", .logarithmic), y: y, .curves(curves))
+        ]
+    }
+}

@@ -1,0 +1,60 @@
+// Stores the time that a cache line takes between the CPUs of a machine. Any thread may use it.
+
+package import Platform
+
+/// The result of `relaxed machine --measure-latency`.
+package struct CoreLatencies: Codable, Sendable {
+    /// The nearest part of the machine that two CPUs share.
+    package enum Distance: String, Codable, Sendable, CaseIterable {
+        case sameCore = "same-core"
+        case sameCache = "same-cache"
+        case sameSocket = "same-socket"
+        case otherSocket = "other-socket"
+
+        init(_ a: Placement.Worker, _ b: Placement.Worker) {
+            // Core numbers can start again on each die, so equal numbers alone do not mean one core.
+            self =
+                if a.package != b.package { .otherSocket } else if a.cache != b.cache {
+                    .sameSocket
+                } else if a.core == b.core && a.node == b.node { .sameCore } else { .sameCache }
+        }
+    }
+
+    /// The times of all pairs at one distance.
+    package struct Summary: Codable, Sendable {
+        package let distance: Distance
+        package let pairs: Int
+        package let minimumSeconds: Double
+        package let p50Seconds: Double
+        package let maximumSeconds: Double
+    }
+
+    /// The CPU of each row and column.
+    package let cpus: [Int]
+    /// The time of one way, as a symmetric matrix with zeros on its diagonal.
+    package let seconds: [[Double]]
+    /// From near to far, without distances that no pair has.
+    package let byDistance: [Summary]
+
+    /// `workers` has the place of each row. All are pinned.
+    package init(seconds: [[Double]], workers: [Placement.Worker]) {
+        var times: [Distance: [Double]] = [:]
+        for a in workers.indices {
+            for b in 0..<a { times[Distance(workers[a], workers[b]), default: []].append(seconds[a][b]) }
+        }
+        self.seconds = seconds
+        cpus = workers.compactMap(\.cpu)
+        byDistance = Distance.allCases.compactMap { distance in
+            guard let sorted = times[distance]?.sorted() else { return nil }
+            return Summary(
+                distance: distance, pairs: sorted.count, minimumSeconds: sorted[0],
+                p50Seconds: sorted[(sorted.count - 1) / 2], maximumSeconds: sorted[sorted.count - 1])
+        }
+    }
+
+    /// Whether the matrix has a row and a column for each of at least two CPUs, and only times below a minute.
+    var isValid: Bool {
+        cpus.count > 1 && seconds.count == cpus.count
+            && seconds.allSatisfy { $0.count == cpus.count && $0.allSatisfy((0..<60).contains) }
+    }
+}
