@@ -139,7 +139,9 @@ struct TrainingPlan {
         var jobs: [TrainingJob] = []
         for algorithm in algorithms(for: format) {
             var options = try options(of: algorithm, on: format)
-            options.batchSize = given.batchSize ?? min(rowsPerWorker, usualBatchSize(of: algorithm, on: format))
+            let batch = given.batchSize ?? usualBatchSize(of: algorithm, on: format)
+            options.batchSize = given.batchSize ?? min(rowsPerWorker, batch)
+            options.shareOfUsualBatch = Double(options.batchSize) / Double(batch)
             let usual = Self.usualEpochs(on: format)
             options.epochs = given.epochs ?? epochs(usual, options.batchSize)
             if given.stepSize == nil { options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs) }

@@ -57,6 +57,10 @@ extension RunPlan {
         let facts = options.algorithm.facts
         if let own = try (algorithm as? any AutomaticStepChooser)?.automaticStepSize() { return own }
         if options.stepRule.usesAdam { return AdamMoments.usualStepSize }
+        // A network's step size suits the usual batch. With noisier gradients, models that nobody waits for diverge.
+        if facts.evaluates == .windows, capabilities.layers?.parameters.count ?? 1 > 1 {
+            return problem.automaticStepSize * options.shareOfUsualBatch
+        }
         if facts.automaticStep != .forRows { return problem.automaticStepSize }
         if facts.stepsAlongRows, let problem = capabilities.inPlace, problem.canStepInPlace {
             return problem.automaticInPlaceStepSize

@@ -24,6 +24,18 @@ import Training
         #expect(outcome.errors.contains("the batch size is 2 instead of 64"))
     }
 
+    @Test func `ad-psgd on a network shortens its default step with its default batch`() throws {
+        struct Run: Decodable {
+            struct Settings: Decodable { let stepSize: String }
+            let settings: Settings
+        }
+        try workspace.write(
+            "table.csv", "a,b,y\n" + (0..<64).map { "\($0 % 7),\($0 % 5),\(Double($0) / 9)\n" }.joined())
+        let command = "train table.csv --label y --hidden 2 --algorithm ad-psgd --workers 4 --epochs 1 --json -"
+        #expect(try decode(Run.self, workspace.relaxed(command).output).settings.stepSize == "0.025")
+        #expect(try decode(Run.self, workspace.relaxed(command + " --batch-size 16").output).settings.stepSize == "0.1")
+    }
+
     @Test func `a sweep says once that its batch size fits the largest number of workers`() throws {
         let outcome = try workspace.relaxed(
             "staleness rows --algorithm ad-psgd --workers 4,15 --order shuffled --clock virtual --compute 1ms "

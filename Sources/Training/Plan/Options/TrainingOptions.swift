@@ -47,6 +47,8 @@ public struct TrainingOptions: Sendable {
     public var epochs = 5
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1
+    /// B divided by the algorithm's usual batch size, if a front end has lowered this default for lack of rows.
+    package var shareOfUsualBatch = 1.0
     public var order: RowOrder = .shuffleOnce
     /// A variant of the row order. If it is not nil, its base takes the place of `order`.
     public var orderVariant: OrderVariant?
