@@ -79,6 +79,9 @@ package struct TextFile: ~Copyable {
     /// Whether the file can be mapped; otherwise it can only be read from start to end.
     private var isRegular: Bool { status.st_mode & S_IFMT == S_IFREG && !isStandardInput }
 
+    /// Whether `mapped` can be called.
+    var isMappable: Bool { isRegular && status.st_size > 0 }
+
     /// The text of the file. A plain regular file is mapped; anything else is a stream, decompressed if its first bytes name a compression.
     func source(roundBytes: Int) throws(InputError) -> any TextSource {
         try refuseIfEmpty()

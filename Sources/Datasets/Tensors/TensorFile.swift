@@ -1,0 +1,244 @@
+// Lists the tensors of a file in safetensors, NPY, NPZ or raw float32, and reads one at a time. One thread at a time
+// uses an instance.
+
+package import Platform
+
+/// A file of named tensors. Only the tensor that is being read takes memory, unless the file is a pipe.
+package final class TensorFile {
+    /// The path, or `standard input`, for messages.
+    package var name: String { file.name }
+    /// The tensors in the order of the file. The only tensor of an NPY or raw file has the name of the file, without
+    /// folder and extension.
+    package private(set) var tensors: [StoredTensor] = []
+    /// The members of an NPZ file that are not arrays of real numbers, such as texts.
+    package private(set) var otherMembers: [String] = []
+    /// Whether the file is just one vector of float32: raw, or as NPY.
+    package private(set) var isVector = false
+    /// Whether the file has numbers without a header.
+    package private(set) var isRaw = false
+
+    private let file: FileBytes
+    private var places: [String: Place] = [:]
+    private var zip: ZipFile?
+    /// The open NPZ file and the number of its next member, so that reading all tensors in order takes one pass.
+    private var cursor: (archive: ZipArchive, member: Int)?
+
+    /// Where and how the elements of a tensor are stored.
+    private struct Place {
+        /// The offset in the file, or the number of the member of an NPZ file.
+        let start: Int
+        var isBigEndian = false
+        var isColumnMajor = false
+    }
+
+    private static let formats = "safetensors, .npy, .npz or raw little-endian float32 numbers"
+
+    /// Opens `path`, or standard input for `-`, and recognises the format by the first bytes. A file named `.f32` is raw
+    /// unless it begins like an NPY file.
+    package init(_ path: String) throws(InputError) {
+        file = try FileBytes(path, expected: "a file of \(Self.formats)")
+        let fileName = path.split(separator: "/").last ?? ""
+        let stem = path == "-" ? "input" : String(fileName[..<(fileName.lastIndex(of: ".") ?? fileName.endIndex)])
+        let head = unsafe Array(file.buffer.prefix(512))
+        let ends = unsafe head + file.buffer.dropFirst(512).suffix(1)
+        let format = path.lowercased().hasSuffix(".f32") ? nil : BinaryFormat.name(of: ends[...])
+        if head.starts(with: NPYHeader.magic) || path.hasSuffix(".npy") {
+            try listArray(named: stem)
+        } else if format == "safetensors" || path.hasSuffix(".safetensors") {
+            try listSafeTensors()
+        } else if format != nil && ZipFile.isZip(head) || path.hasSuffix(".npz") {
+            try listArchive()
+        } else if let format {
+            throw InputError(
+                at: name, found: "\(format) data",
+                expected: "\(Self.formats). A file named .f32 is always read as numbers")
+        } else {
+            try listRaw(named: stem)
+        }
+    }
+
+    // MARK: Listing
+
+    private func add(_ tensor: StoredTensor, at place: Place) throws(InputError) {
+        guard places.updateValue(place, forKey: tensor.name) == nil else {
+            throw InputError(at: name, found: "two tensors \"\(tensor.name)\"", expected: "each name once")
+        }
+        tensors.append(tensor)
+    }
+
+    private func add(_ header: NPYHeader, named tensor: String, start: Int) throws(InputError) {
+        guard let count = StoredTensor.elements(of: header.shape) else {
+            throw InputError(
+                at: place(of: tensor), found: "the shape \(header.shape)", expected: "an array that fits into memory")
+        }
+        try add(
+            StoredTensor(
+                name: tensor, shape: header.shape, type: TensorType(header.type),
+                byteCount: count * header.type.byteCount),
+            at: Place(start: start, isBigEndian: header.type.isBigEndian, isColumnMajor: header.isColumnMajor))
+    }
+
+    private func listRaw(named tensor: String) throws(InputError) {
+        let bytes = unsafe file.buffer.count
+        guard bytes > 0, bytes.isMultiple(of: 4) else {
+            throw InputError(at: name, found: "\(bytes) bytes", expected: Self.formats)
+        }
+        try add(StoredTensor(name: tensor, shape: [bytes / 4], type: .float32, byteCount: bytes), at: Place(start: 0))
+        (isVector, isRaw) = (true, true)
+    }
+
+    private func listArray(named tensor: String) throws(InputError) {
+        let reader = try ByteReader(file.decoder())
+        let header = try NPYHeader(name: name, reader)
+        try add(header, named: tensor, start: reader.headerBytes)
+        try require(unsafe file.buffer.count - reader.headerBytes, bytesOf: tensors[0])
+        isVector = header.shape.count == 1 && header.shape[0] > 0 && tensors[0].type == .float32
+    }
+
+    private func listSafeTensors() throws(InputError) {
+        let (header, dataStart) = try unsafe SafeTensorsHeader.parse(file.buffer, name: name)
+        for (tensor, offset) in try unsafe header.layout(dataBytes: file.buffer.count - dataStart, name: name) {
+            try add(tensor, at: Place(start: dataStart + offset))
+        }
+    }
+
+    private func listArchive() throws(InputError) {
+        let zip = try file.zipFile()
+        let archive = try ZipArchive(zip)
+        var member = 0
+        while let array = try archive.nextArray() {
+            defer { member += 1 }
+            let header: NPYHeader
+            do { header = try NPYHeader(name: place(of: array), ByteReader(archive)) } catch {
+                // Errors of the zip file itself have another place.
+                guard error.place == place(of: array) else { throw error }
+                otherMembers.append(array)
+                continue
+            }
+            try add(header, named: array, start: member)
+        }
+        guard !tensors.isEmpty else {
+            throw InputError(
+                at: name, found: "a zip file without NumPy arrays of numbers, such as a .pt file",
+                expected: Self.formats)
+        }
+        self.zip = zip
+    }
+
+    /// The place of a tensor in errors.
+    package func place(of tensor: String) -> String {
+        isVector ? name : "\(name), tensor \"\(tensor)\""
+    }
+
+    private func require(_ bytes: Int, bytesOf tensor: StoredTensor) throws(InputError) {
+        guard bytes != tensor.byteCount else { return }
+        throw InputError(
+            at: place(of: tensor.name), found: "\(bytes) bytes of numbers",
+            expected: "\(tensor.byteCount), for \(tensor.type) in the shape \(tensor.shape)")
+    }
+
+    // MARK: Reading
+
+    /// Writes the elements of a tensor of floats to `values` in row-major order. Throws if one is not finite as a
+    /// float32.
+    package func read(_ tensor: StoredTensor, into values: inout MutableSpan<Float>) throws {
+        precondition(values.count == tensor.count, "\(values.count) floats for a tensor of \(tensor.count)")
+        guard tensor.count > 0 else { return }
+        try withBytes(of: tensor) { bytes in
+            try unsafe bytes.withUnsafeBytes { bytes in
+                let raw = bytes.baseAddress!
+                let isFinite = unsafe values.withUnsafeMutableBufferPointer {
+                    unsafe tensor.type.convert(tensor.count, at: raw, into: $0.baseAddress!)
+                }
+                if isFinite { return }
+                let index = (0..<tensor.count).first { unsafe !Float(tensor.type.value($0, at: raw)).isFinite } ?? 0
+                throw unsafe InputError(
+                    at: "\(place(of: tensor.name)), element \(index)", found: "\(tensor.type.value(index, at: raw))",
+                    expected: "a finite number within the range of float32")
+            }
+        }
+    }
+
+    /// The elements of a tensor of floats in row-major order.
+    package func values(of tensor: StoredTensor) throws -> [Float] {
+        var values = [Float](repeating: 0, count: tensor.count)
+        var span = values.mutableSpan
+        try read(tensor, into: &span)
+        return values
+    }
+
+    /// Calls `body` with the elements of a tensor of any type, little-endian and in row-major order.
+    package func withBytes(of tensor: StoredTensor, _ body: (RawSpan) throws -> Void) throws {
+        let place = places[tensor.name]!
+        let unpacked = try PageBuffer<UInt8>(count: zip == nil ? 0 : tensor.byteCount, hugePages: true)
+        if let zip { try unsafe unpack(tensor, member: place.start, of: zip, into: unpacked.pointer) }
+        var start = unsafe zip == nil ? file.buffer.baseAddress! + place.start : UnsafeRawPointer(unpacked.pointer)
+        let isReordered = place.isBigEndian || place.isColumnMajor
+        let reordered = try PageBuffer<UInt8>(count: isReordered ? tensor.byteCount : 0, hugePages: true)
+        if isReordered {
+            unsafe Self.reorder(tensor, place, from: start, into: reordered.pointer)
+            unsafe start = UnsafeRawPointer(reordered.pointer)
+        }
+        try unsafe body(RawSpan(_unsafeStart: start, byteCount: tensor.byteCount))
+        _ = consume unpacked
+        _ = consume reordered
+        file.releasePages()
+        try file.checkUnchanged()
+    }
+
+    private func unpack(
+        _ tensor: StoredTensor, member: Int, of zip: ZipFile, into target: UnsafeMutablePointer<UInt8>
+    ) throws(InputError) {
+        if cursor?.member ?? .max > member { cursor = (try ZipArchive(zip), 0) }
+        let (archive, first) = cursor.take()!
+        for _ in first...member {
+            guard try archive.nextFile() != nil else {
+                throw InputError(at: name, found: "a file that changed while it was read", expected: TextFile.untouched)
+            }
+        }
+        let reader = try ByteReader(archive)
+        _ = try NPYHeader(name: place(of: tensor.name), reader)
+        var bytes = 0
+        while bytes < tensor.byteCount {
+            let more = try unsafe archive.read(into: target + bytes, capacity: min(tensor.byteCount - bytes, 1 << 30))
+            if more == 0 { break }
+            bytes += more
+        }
+        // libarchive verifies the checksum at the end of the member.
+        try require(bytes + reader.skipRest(), bytesOf: tensor)
+        cursor = (archive, member + 1)
+    }
+
+    /// Copies the elements of a NumPy array so that they are little-endian and in row-major order.
+    private static func reorder(
+        _ tensor: StoredTensor, _ place: Place, from source: UnsafeRawPointer, into target: UnsafeMutableRawPointer
+    ) {
+        func copy<Word: FixedWidthInteger & BitwiseCopyable>(_: Word.Type) {
+            // Row-major elements are in the order of a single axis.
+            let shape = place.isColumnMajor && !tensor.shape.isEmpty ? tensor.shape : [tensor.count]
+            let (size, length) = (MemoryLayout<Word>.size, shape[shape.count - 1])
+            let rows = tensor.count / length
+            for row in 0..<rows {
+                // In column-major order the first axis varies fastest.
+                var (rest, first) = (row, 0)
+                for extent in shape.dropLast().reversed() {
+                    first = first * extent + rest % extent
+                    rest /= extent
+                }
+                for k in 0..<length {
+                    let word = unsafe source.loadUnaligned(fromByteOffset: size * (first + k * rows), as: Word.self)
+                    unsafe target.storeBytes(
+                        of: place.isBigEndian ? word.byteSwapped : word, toByteOffset: size * (row * length + k),
+                        as: Word.self)
+                }
+            }
+        }
+        guard tensor.count > 0 else { return }
+        switch tensor.type.byteCount {
+        case 1: copy(UInt8.self)
+        case 2: copy(UInt16.self)
+        case 4: copy(UInt32.self)
+        default: copy(UInt64.self)
+        }
+    }
+}

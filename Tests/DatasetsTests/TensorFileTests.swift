@@ -1,0 +1,117 @@
+import Datasets
+import Platform
+import TestSupport
+import Testing
+
+/// Tensors in safetensors, NPY, NPZ and raw files.
+@Suite struct TensorFileTests {
+    private let scratch: Scratch
+    /// Every type of floats holds these exactly. There are more than a vector register takes.
+    private static let values: [Float] = (0..<24).map { Float($0) / 4 - 2 }
+
+    init() throws { scratch = try Scratch() }
+
+    private static func bytes(as type: String, _ values: [Float] = values) -> [UInt8] {
+        switch type {
+        case "F16": rawBytes(values.map(Float16.init))
+        case "BF16": rawBytes(values.map { UInt16($0.bitPattern >> 16) })
+        case "F32": rawBytes(values)
+        default: rawBytes(values.map(Double.init))
+        }
+    }
+
+    private func read(_ name: String, _ bytes: [UInt8]) throws -> [[Float]] {
+        let file = try TensorFile(scratch.file(name, bytes))
+        return try file.tensors.filter(\.type.isFloat).map(file.values)
+    }
+
+    private func refusal(_ name: String, _ bytes: [UInt8]) throws -> String {
+        do { _ = try read(name, bytes) } catch let error as InputError { return error.description }
+        return "none"
+    }
+
+    @Test func `safetensors has floats of four types, unaligned and between other tensors`() throws {
+        let types = ["F64", "BF16", "F32", "F16"]
+        let bytes = safetensors(
+            [("mask", "F8_E4M3", [3], [1, 2, 3])] + types.map { ("t" + $0, $0, [2, 3, 4], Self.bytes(as: $0)) })
+        let tensors = try TensorFile(scratch.file("model", bytes)).tensors
+        #expect(tensors.map(\.name) == ["mask"] + types.map { "t" + $0 } && tensors[1].shape == [2, 3, 4])
+        #expect(tensors.map(\.byteCount) == [3, 192, 48, 96, 48])
+        #expect(try read("model", bytes) == types.map { _ in Self.values })
+    }
+
+    @Test(arguments: [2, 4, 8], [false, true])
+    func `NumPy arrays in any byte order and axis order become row-major`(size: Int, isBigEndian: Bool) throws {
+        var columnMajor = Self.values
+        for k in 0..<24 { columnMajor[k / 12 + k / 4 % 3 * 2 + k % 4 * 6] = Self.values[k] }
+        for (order, values) in [("False", Self.values), ("True", columnMajor)] {
+            let numbers = values.flatMap { value -> [UInt8] in
+                let bytes = Self.bytes(as: "F\(8 * size)", [value])
+                return isBigEndian ? bytes.reversed() : bytes
+            }
+            let array = npy("\(isBigEndian ? ">" : "<")f\(size)", "(2, 3, 4)", numbers, order: order)
+            #expect(try read("a", array) == [Self.values] && read("b", zip([("a.npy", array)])) == [Self.values])
+        }
+    }
+
+    @Test func `the arrays of an NPZ file are read in any order, and texts are listed apart`() throws {
+        let members = [
+            ("a.npy", npy("<f4", "()", rawBytes([Float(1)]))), ("names.npy", npy("<U1", "(1,)", [65, 0, 0, 0])),
+            ("b.npy", npy("<f4", "(1,)", rawBytes([Float(2)]))), ("n.npy", npy("<i2", "(1,)", [3, 0])),
+        ]
+        let file = try TensorFile(scratch.file("x.npz", zip(members)))
+        #expect(file.tensors.map { "\($0.name) \($0.type)" } == ["a F32", "b F32", "n I16"])
+        #expect(file.otherMembers == ["names"] && !file.isVector)
+        #expect(try [1, 1, 0, 1].map { try file.values(of: file.tensors[$0]) } == [[2], [2], [1], [2]])
+    }
+
+    @Test func `a file named f32 is raw whatever its first bytes are`() throws {
+        let bytes = Array("plain text\n\n".utf8)
+        #expect(try refusal("x", bytes).contains("found text data") && read("x.f32", bytes)[0].count == 3)
+    }
+
+    @Test(arguments: ["F16", "BF16", "F32", "F64"]) func `an element that is not finite is named`(type: String) throws {
+        let values = Self.values.enumerated().map { $0 == 9 ? -Float.infinity : $1 }
+        let bytes = safetensors([("w", type, [24], Self.bytes(as: type, values))])
+        #expect(try refusal("m", bytes).contains("tensor \"w\", element 9: found -inf"))
+    }
+
+    @Test func `files that would be misread are refused`() throws {
+        let array = npy("<f4", "(2, 12)", Self.bytes(as: "F32"))
+        var flipped = zip([("a.npy", array)])
+        flipped[150] ^= 1
+        let cases: [(name: String, bytes: [UInt8], fragment: String)] = [
+            ("a", array.dropLast(4), "92 bytes of numbers"), ("a", array + array, "expected 96"),
+            ("a", zip([("a.npy", array.dropLast(4))]), "92 bytes"), ("a", zip([("a.npy", array + [0])]), "97 bytes"),
+            ("a", flipped, "cannot be read"), ("a", zip([("a.npy", array), ("a.npy", array)]), "two tensors \"a\""),
+            ("a.pt", zip([("a/data.pkl", [0x80, 2])]), "without NumPy arrays"),
+            ("a", npy("<f8", "(1,)", rawBytes([1e300])), "found 1e+300"),
+            ("a", npy("<f4", "(4294967296, 4294967296)", []), "fits into memory"),
+            ("a", safetensors([("w", "F32", [24], Self.bytes(as: "F32"))]).dropLast(4), "a complete safetensors file"),
+            ("a.safetensors", Self.bytes(as: "F32"), "safetensors"), ("a.npy", Self.bytes(as: "F32"), "a NumPy array"),
+            ("a.npz", Self.bytes(as: "F32"), "zip"), ("a", [], "found 0 bytes"), ("a.safetensors", [], "found 0 bytes"),
+            ("a.npy", [], "an empty file"),
+        ]
+        for (name, bytes, fragment) in cases {
+            let found = try refusal(name, bytes)
+            #expect(found.contains(fragment), "\(found)")
+        }
+    }
+
+    @Test func `random changes give an error or tensors`() throws {
+        let array = npy(">f2", "(2, 3, 4)", Self.bytes(as: "F16"), order: "True")
+        let model = safetensors([("a", "BF16", [4, 6], Self.bytes(as: "BF16")), ("b", "I8", [1], [1])])
+        var generator = SplitMix(seed: 1)
+        for original in [array, zip([("a.npy", array)]), model] {
+            var accepted = 0
+            for _ in 0..<200 {
+                var bytes = original
+                let index = bytes.indices.randomElement(using: &generator)!
+                bytes[index] = "019-,([\"\u{7F}\0".utf8.randomElement(using: &generator)!
+                if index.isMultiple(of: 7) { bytes.removeLast(bytes.count - index) }
+                if try refusal("x", bytes) == "none" { accepted += 1 }
+            }
+            #expect((1..<200).contains(accepted))
+        }
+    }
+}
