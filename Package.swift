@@ -107,7 +107,7 @@ let package = Package(
             dependencies: ["Compression", "Messaging", "SwitchModel", "Kernels", "Platform"],
             swiftSettings: hot),
         .target(
-            name: "Compression", dependencies: ["Kernels", "Platform", "CPlatformShims"],
+            name: "Compression", dependencies: ["Kernels", "Platform", "CPlatformShims", "CZlib"],
             swiftSettings: hot),
         .target(
             name: "Objectives", dependencies: ["Datasets", "Kernels", "Platform", "COpenBLAS"],
@@ -230,7 +230,7 @@ let package = Package(
             name: "CommandTests",
             dependencies: [
                 "TestSupport", "relaxed", "Command", "Training", "Measurement", "Objectives", "Datasets", "Platform",
-                "Benchmarks", "CommandOptions", "Reporting", "SwitchModel",
+                "Benchmarks", "CommandOptions", "Compression", "Reporting", "SwitchModel",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: tests),
         .testTarget(

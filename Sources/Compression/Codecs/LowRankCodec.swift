@@ -29,7 +29,7 @@ public final class LowRankCodec: SummedCodec {
         section: "PowerSGD, Vogels et al. 2019",
         settings: [
             SettingFacts("rank", default: "4", "rank of the approximation"),
-            SettingFacts("rows", default: nil, "rows of the matrix. Default: about sqrt(d)"),
+            SettingFacts("rows", default: nil, "rows of the matrix. Default: a tensor's first axis, or about sqrt(d)"),
             SettingFacts("start", default: "warm", "`warm` (reuse the last factor) or `random`"),
         ],
         forms: [.init(bytes: "4 rank (rows + columns)", isUnbiased: false, alpha: "1")], examples: ["low-rank:rank=4"])
@@ -46,6 +46,8 @@ public final class LowRankCodec: SummedCodec {
     public let rank: Int
     public let start: Start
 
+    /// The rank and the rows as they were requested.
+    private let request: (rank: Int, rows: Int?)
     private let header: CodecHeader
     /// P, Q, the Q to start from, and the padded last row of the matrix.
     private let memory: FactorMemory
@@ -61,6 +63,7 @@ public final class LowRankCodec: SummedCodec {
         precondition(rows.map { $0 >= 1 } ?? true, "rows \(rows ?? 0)")
         self.count = count
         self.start = start
+        request = (rank, rows)
         let wanted = min(max(1, rows ?? Int(Double(count).squareRoot().rounded(.up))), max(1, count))
         columns = (count + wanted - 1) / wanted
         self.rows = columns == 0 ? 0 : (count + columns - 1) / columns
@@ -242,6 +245,15 @@ public final class LowRankCodec: SummedCodec {
         let index = unsafe firstNonFinite(factor, count: length)
         guard index < length else { return }
         throw unsafe .corrupt(byte: byte + 4 * index, found: "\(factor[index])", expected: "a finite float")
+    }
+}
+
+extension LowRankCodec: ShapedCodec {
+    /// Unless `rows` is set, the first axis longer than 1 becomes the rows, and all later axes the columns, as in PowerSGD.
+    func shaped(_ shape: [Int]) throws(InputError) -> any Codec {
+        let extents = shape.filter { $0 > 1 }
+        guard request.rows == nil, extents.count > 1 else { return self }
+        return try LowRankCodec(count: count, rank: request.rank, rows: extents[0], start: start)
     }
 }
 

@@ -1,0 +1,86 @@
+// Writes a container of encoded tensors to a file or to memory, one tensor at a time. Only one thread at a time uses an
+// instance.
+
+package import Platform
+
+/// A destination for bytes.
+package protocol ByteSink: ~Copyable {
+    /// Appends all of `bytes`.
+    mutating func write(_ bytes: RawSpan) throws
+}
+
+extension AtomicFile: ByteSink {}
+
+extension [UInt8]: ByteSink {
+    package mutating func write(_ bytes: RawSpan) { unsafe bytes.withUnsafeBytes { unsafe append(contentsOf: $0) } }
+}
+
+/// Writes the format that `TensorContainer` describes. After an error, the bytes so far are not a container.
+package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
+    /// The tensors so far.
+    package private(set) var entries: [TensorContainer.Entry] = []
+    private var sink: Sink
+    private let tensorCount: Int
+    private var byteCount = 0
+    private var checksum = CRC32()
+
+    /// Begins a container of exactly `tensorCount` tensors, whose names must differ.
+    package init(tensorCount: Int, to sink: consuming Sink) throws {
+        self.sink = sink
+        self.tensorCount = tensorCount
+        try write(TensorContainer.magic + Self.integer(TensorContainer.version) + Self.integer(tensorCount))
+    }
+
+    /// Encodes a row-major tensor. `type` names the type from which the floats were converted.
+    ///
+    /// Throws `InputError` if the codec does not suit the shape, and `CodecError` if it refuses the values.
+    package mutating func append(
+        _ values: Span<Float>, name: String, type: String, shape: [Int], codec configuration: CodecConfiguration,
+        draw: CodecDraw
+    ) throws {
+        let codec = try configuration.makeCodec(shape: shape)
+        guard values.count == codec.count else {
+            throw CodecError.wrongCount(found: values.count, expected: codec.count)
+        }
+        // The names of some codecs are not valid settings for an empty vector.
+        guard values.count > 0 else { return try append(unencoded: RawSpan(), name: name, type: "F32", shape: shape) }
+        let message = try PageBuffer<UInt8>(count: codec.maximumEncodedBytes, hugePages: true)
+        var space = unsafe MutableRawSpan(_unsafeStart: message.pointer, byteCount: message.count)
+        let length = try codec.encode(values, draw: draw, into: &space)
+        try append(space.bytes.extracting(first: length), name: name, type: type, shape: shape, codec: codec.name)
+        _ = consume message
+    }
+
+    /// Stores the little-endian, row-major elements of a tensor as they are.
+    package mutating func append(unencoded bytes: RawSpan, name: String, type: String, shape: [Int]) throws {
+        try append(bytes, name: name, type: type, shape: shape, codec: nil)
+    }
+
+    /// Writes the checksum, and returns the sink.
+    package consuming func finish() throws -> Sink {
+        precondition(entries.count == tensorCount, "\(entries.count) of \(tensorCount) tensors")
+        try write(Self.integer(Int(checksum.value), bytes: 4))
+        return sink
+    }
+
+    private mutating func append(_ payload: RawSpan, name: String, type: String, shape: [Int], codec: String?) throws {
+        let texts = [name, type, codec ?? ""].flatMap { Self.integer($0.utf8.count) + $0.utf8 }
+        try write(texts + ([shape.count] + shape + [payload.byteCount]).flatMap { Self.integer($0) })
+        entries.append(
+            TensorContainer.Entry(
+                name: name, type: type, codec: codec, shape: shape, payload: byteCount..<byteCount + payload.byteCount))
+        try write(payload)
+    }
+
+    private mutating func write(_ bytes: [UInt8]) throws { try unsafe write(bytes.span.bytes) }
+
+    private mutating func write(_ bytes: RawSpan) throws {
+        checksum.add(bytes)
+        byteCount += bytes.byteCount
+        try sink.write(bytes)
+    }
+
+    private static func integer(_ value: Int, bytes: Int = 8) -> [UInt8] {
+        (0..<bytes).map { UInt8(truncatingIfNeeded: value >> (8 * $0)) }
+    }
+}

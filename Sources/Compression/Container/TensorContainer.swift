@@ -1,0 +1,182 @@
+// Parses a container of encoded tensors, and decodes them. These are plain values, which any thread may use.
+
+package import Platform
+
+/// The list of tensors in a container: the bytes that hold encoded tensors with all that is needed to decode them.
+///
+/// An integer has 8 bytes, little-endian. A text is its length in bytes as an integer, then UTF-8.
+///
+/// | part | holds |
+/// | --- | --- |
+/// | start | the 8 bytes `RLXCODEC`, the version, the number of tensors |
+/// | each tensor | the texts name, type and codec; the number of extents, and each extent; the payload's length, and the payload |
+/// | end | the CRC-32 of all earlier bytes, in 4 bytes |
+///
+/// The payload is the codec's message. If the codec is the empty text, it is the elements themselves.
+package struct TensorContainer: Sendable {
+    package struct Entry: Sendable, Equatable {
+        package let name: String
+        /// The type of the elements before they were encoded, as safetensors names it.
+        package let type: String
+        /// The codec with all its settings; nil if the elements are stored as they are.
+        package let codec: String?
+        package let shape: [Int]
+        /// The place of the payload in the container.
+        package let payload: Range<Int>
+
+        /// The number of elements.
+        package var count: Int { shape.reduce(1, *) }
+    }
+
+    package let entries: [Entry]
+    /// The container's name in errors.
+    package let name: String
+
+    static let magic = Array("RLXCODEC".utf8)
+    package static let version = 1
+    package static let expectedFile = "a file that relaxed codecs \(Setting("encode-file")) wrote"
+
+    /// Lists the tensors of `bytes`. Throws if the bytes are not a container, or if they are cut off or damaged.
+    package init(parsing bytes: RawSpan, name: String) throws(InputError) {
+        let head = (0..<min(8, bytes.byteCount)).map { bytes.littleEndian(at: $0, as: UInt8.self) }
+        guard !head.isEmpty, Self.magic.starts(with: head) else {
+            throw InputError(
+                at: name, found: head.isEmpty ? "no bytes" : "another kind of file", expected: Self.expectedFile)
+        }
+        var fields = Fields(name: name)
+        _ = try fields.skip(Self.magic.count, in: bytes)
+        let version = try fields.integer(in: bytes)
+        guard version == Self.version else {
+            throw InputError(at: name, found: "format version \(version)", expected: "version \(Self.version)")
+        }
+        let count = try fields.integer(in: bytes)
+        var entries: [Entry] = []
+        while entries.count < count {
+            fields.part = "tensor \(entries.count + 1) of \(count)"
+            entries.append(try fields.entry(in: bytes))
+        }
+        fields.part = "the checksum"
+        let end = try fields.skip(4, in: bytes)
+        guard end.upperBound == bytes.byteCount else {
+            throw fields.damage("\(bytes.byteCount - end.upperBound) bytes after the end")
+        }
+        var checksum = CRC32()
+        checksum.add(bytes.extracting(first: end.lowerBound))
+        guard checksum.value == bytes.littleEndian(at: end.lowerBound, as: UInt32.self) else {
+            throw fields.damage("a wrong checksum")
+        }
+        (self.entries, self.name) = (entries, name)
+        try checkEntries(in: bytes)
+    }
+
+    /// Throws for mistakes of another program that wrote the container, which the checksum cannot show.
+    private func checkEntries(in bytes: RawSpan) throws(InputError) {
+        var names: Set<String> = []
+        for entry in entries {
+            guard names.insert(entry.name).inserted else {
+                throw InputError(at: name, found: "two tensors \"\(entry.name)\"", expected: "each name once")
+            }
+            // Zeros are left out, so that no partial product overflows.
+            guard entry.shape.reduce(1, { $0.multiplied(by: max(1, $1)) }) <= Int.max / 8 else {
+                throw InputError(at: place(of: entry), found: "the shape \(entry.shape)", expected: "a smaller tensor")
+            }
+            guard entry.codec != nil, (try? CodecHeader.count(of: bytes.extracting(entry.payload))) != entry.count
+            else { continue }
+            throw InputError(
+                at: place(of: entry), found: "a message that does not match the shape \(entry.shape)",
+                expected: "a message of \(entry.count) floats")
+        }
+    }
+
+    /// The place of a tensor in errors.
+    package func place(of entry: Entry) -> String { "\(name), tensor \"\(entry.name)\"" }
+
+    /// Decodes a tensor that has a codec. `bytes` are those that were parsed, and `kinds` are the known codecs.
+    package func decode(
+        _ entry: Entry, from bytes: RawSpan, into values: inout MutableSpan<Float>,
+        of kinds: [CodecKind] = CodecKind.builtIn
+    ) throws(InputError) {
+        let configuration = try CodecConfiguration(parsing: entry.codec ?? "", option: place(of: entry), of: kinds)
+        let codec = try configuration.makeCodec(count: entry.count)
+        do { try codec.decode(bytes.extracting(entry.payload), into: &values) } catch {
+            throw InputError(at: place(of: entry) + ",", "\(error)")
+        }
+    }
+}
+
+extension TensorContainer {
+    /// A container of one row-major tensor. Throws like `ContainerWriter.append`.
+    package static func encode(
+        _ values: Span<Float>, shape: [Int], codec: CodecConfiguration, draw: CodecDraw
+    ) throws -> [UInt8] {
+        var writer = try ContainerWriter(tensorCount: 1, to: [UInt8]())
+        try writer.append(values, name: "tensor", type: "F32", shape: shape, codec: codec, draw: draw)
+        return try writer.finish()
+    }
+
+    /// The shape and the row-major values of a container with one tensor of floats.
+    package static func decode(_ bytes: RawSpan, name: String, of kinds: [CodecKind] = CodecKind.builtIn)
+        throws(InputError) -> (shape: [Int], values: [Float])
+    {
+        let container = try TensorContainer(parsing: bytes, name: name)
+        guard container.entries.count == 1, let entry = container.entries.first else {
+            throw InputError(at: name, found: "\(container.entries.count) tensors", expected: "one")
+        }
+        if entry.count == 0 { return (entry.shape, []) }
+        guard entry.codec != nil else {
+            throw InputError(at: name, found: "a tensor of \(entry.type) without a codec", expected: "encoded floats")
+        }
+        var estimate = MemoryEstimate()
+        estimate.add(4, times: entry.count)
+        try estimate.requireFit(at: name, "a tensor in the shape \(entry.shape)")
+        var values = [Float](repeating: 0, count: entry.count)
+        var span = values.mutableSpan
+        try container.decode(entry, from: bytes, into: &span, of: kinds)
+        return (entry.shape, values)
+    }
+}
+
+/// Reads the fields of a container one after the other.
+private struct Fields {
+    let name: String
+    /// The part that is being read, for errors.
+    var part = "the header"
+    private var position = 0
+
+    init(name: String) { self.name = name }
+
+    func damage(_ found: String) -> InputError {
+        InputError(at: name, found: found, expected: "a file that is neither cut off nor damaged")
+    }
+
+    /// The place of the next `count` bytes.
+    mutating func skip(_ count: Int, in bytes: RawSpan) throws(InputError) -> Range<Int> {
+        guard count <= bytes.byteCount - position else {
+            throw damage("the end after \(bytes.byteCount) bytes, within \(part)")
+        }
+        position += count
+        return position - count..<position
+    }
+
+    mutating func integer(in bytes: RawSpan) throws(InputError) -> Int {
+        Int(clamping: bytes.littleEndian(at: try skip(8, in: bytes).lowerBound, as: UInt64.self))
+    }
+
+    private mutating func text(in bytes: RawSpan) throws(InputError) -> String {
+        let place = try skip(integer(in: bytes), in: bytes)
+        let text = unsafe bytes.extracting(place).withUnsafeBytes { unsafe String(validating: $0, as: UTF8.self) }
+        guard let text else { throw damage("a text that is not UTF-8 in \(part)") }
+        return text
+    }
+
+    mutating func entry(in bytes: RawSpan) throws(InputError) -> TensorContainer.Entry {
+        let (name, type, codec) = (try text(in: bytes), try text(in: bytes), try text(in: bytes))
+        let extents = try skip(integer(in: bytes).multiplied(by: 8), in: bytes)
+        let shape = stride(from: extents.lowerBound, to: extents.upperBound, by: 8).map {
+            Int(clamping: bytes.littleEndian(at: $0, as: UInt64.self))
+        }
+        return TensorContainer.Entry(
+            name: name, type: type, codec: codec.isEmpty ? nil : codec, shape: shape,
+            payload: try skip(integer(in: bytes), in: bytes))
+    }
+}
