@@ -63,6 +63,8 @@ public struct Figure: Sendable {
         var dash = 0
         /// Whether errors are drawn as bars instead of a band.
         var hasErrorBars = false
+        /// Whether its points are large, with a shape that distinguishes it from other curves with its colour.
+        var hasMarkers = false
         /// The title of the panel that the curve belongs to; nil if the figure is not divided into panels.
         var panel: String?
 

@@ -187,6 +187,8 @@ extension Figure {
             }
             let style =
                 switch curve.style {
+                case .line where curve.hasMarkers:
+                    "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize 1"
                 case .line where points.count < 40 && !curve.isDashed:
                     "linespoints linewidth 1.8 pointtype 7 pointsize \(points.count == 1 ? 0.7 : 0.35) \(dash)"
                 case .line: "lines linewidth 1.8 \(dash)"
@@ -222,9 +224,11 @@ extension Figure {
         let lines = keyCurves.enumerated().map { place, curve in
             let color = "var(--c\(3 + curve.color % FigurePalette.placeholder.curves.count))"
             let sign =
-                curve.style == .points
-                ? "<circle cx=\"14\" cy=\"5\" r=\"3\" fill=\"\(color)\"/>"
-                : "<path d=\"M0 5h28\" stroke=\"\(color)\" stroke-width=\"2\" stroke-dasharray=\"\(dashes[curve.dashes])\"/>"
+                curve.hasMarkers
+                ? "<path d=\"\(curve.marker.path)\" fill=\"\(color)\"/>"
+                : curve.style == .points
+                    ? "<circle cx=\"14\" cy=\"5\" r=\"3\" fill=\"\(color)\"/>"
+                    : "<path d=\"M0 5h28\" stroke=\"\(color)\" stroke-width=\"2\" stroke-dasharray=\"\(dashes[curve.dashes])\"/>"
             // Settings of a codec have no spaces, so this allows line breaks after their commas.
             let label = HTML.escaped(curve.label).replacing(",", with: ",<wbr>")
             return """
@@ -266,6 +270,15 @@ extension Figure {
 extension Figure.Curve {
     /// The dash pattern, from 0 for solid to 4. It distinguishes curves with the same colour, such as the first and the ninth.
     fileprivate var dashes: Int { isDashed ? 1 : (dash + 3 * (color / FigurePalette.placeholder.curves.count)) % 5 }
+
+    /// The shape of its points, as gnuplot's number and as a path of SVG: a disc, a triangle, a square or a diamond.
+    fileprivate var marker: (gnuplot: Int, path: String) {
+        [
+            (7, "M10 5a4 4 0 1 0 8 0a4 4 0 1 0 -8 0"), (9, "M9 9h10l-5 -9z"), (5, "M10 1h8v8h-8z"),
+            (13, "M9 5l5 5l5 -5l-5 -5z"),
+        ][
+            color / FigurePalette.placeholder.curves.count % 4]
+    }
 
     /// Whether these points have errors to draw. They need a separate plot.
     fileprivate func hasBand(_ points: [Figure.Point]) -> Bool {

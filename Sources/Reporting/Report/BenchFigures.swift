@@ -14,6 +14,7 @@ extension ReportFigures {
                 { bytesPerSecond($0).map { $0 / 1e9 } }, limit: { $0.copyBytesPerSecond.map { $0 / 1e9 } })
         }
         return [
+            codecError,
             Self.figure(
                 "bench-time", title: "Time against size",
                 caption: "The median time of each collective or mailbox. Dashed: the switch model's prediction.",
@@ -74,7 +75,8 @@ private struct BenchSweep {
     static func all(_ records: [StoredRecord]) -> [BenchSweep] {
         zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
             var sweeps: [BenchSweep] = []
-            for row in record.content.rows ?? [] {
+            // Tensors are not a sweep of sizes.
+            for row in record.content.totals ?? record.content.rows ?? [] {
                 let alike = sweeps.indices.filter { sweeps[$0].rows[0].name == row.name }
                 if let open = alike.first(where: { index in sweeps[index].rows.allSatisfy { $0.bytes < row.bytes } }) {
                     sweeps[open].rows.append(row)

@@ -25,6 +25,8 @@ public struct StoredRecord: Decodable, Sendable {
         let predictedSeconds: Double?
         let encodeBytesPerSecond: Double?
         let decodeBytesPerSecond: Double?
+        let encodedBytes: Double?
+        let relativeSquaredError: Double?
     }
 
     /// One message of a simulation, in seconds.
@@ -47,6 +49,8 @@ public struct StoredRecord: Decodable, Sendable {
         let runs: [RunRecord]?
         /// From `bench`. The rows of `topology` have other keys, and no figure needs them.
         let rows: [BenchRow]?
+        /// From `bench codecs` on tensors: one row for each codec.
+        let totals: [BenchRow]?
         /// From `simulate`.
         let events: [Event]?
         let ranks: Int?

@@ -1,0 +1,65 @@
+// Makes the figure of the codecs' errors against their bits per value. Any thread may use it.
+
+internal import Glibc
+
+extension ReportFigures {
+    /// The error of each codec in records of `bench codecs`: for all tensors, or for the largest vector.
+    var codecError: Figure {
+        let found = zip(records, StoredRecord.shortNames(of: records)).map { ($0.codecFamilies, $1) }
+            .filter { !$0.0.isEmpty }
+        var curves: [Figure.Curve] = []
+        for (families, file) in found {
+            for (name, points) in families {
+                var curve = Figure.Curve(
+                    name + (found.count > 1 ? " (\(file))" : ""), points,
+                    color: Figure.Curve.color(ofSeries: curves.count))
+                curve.hasMarkers = true
+                curves.append(curve)
+            }
+        }
+        let bits = curves.flatMap(\.points).map(\.x)
+        var x = Figure.Axis("bits per value", .logarithmic)
+        if let least = bits.min(), let most = bits.max(), let lowest = curves.flatMap(\.points).map(\.y).min() {
+            // Reaches beyond the points on both sides, but not far below the lowest error.
+            let first = least / 1.25
+            let last = min(most * 1.25, max(2 * first, -log2(lowest / 100) / 2))
+            let limit = (0...48).map { first * pow(last / first, Double($0) / 48) }
+            curves.append(
+                Figure.Curve(
+                    "limit 2^(-2 bits)", limit.map { Figure.Point($0, exp2(-2 * $0)) }, color: 7, isDashed: true))
+            x.tics = (-20...20).map { exp2(Double($0)) }.filter { (least / 2...2 * most).contains($0) }
+        }
+        return Figure(
+            "codec-error", title: "Error against bits per value",
+            caption: "One line for each family of codecs; errors below 1e-14 are left out. Dashed: the least error "
+                + "that any codec can have on independent normal numbers.",
+            x: x, y: .init("|Q(y) - y|^2 / |y|^2", .logarithmic), .curves(curves))
+    }
+}
+
+extension StoredRecord {
+    /// The points of each family by increasing bits. A family is a codec, or a composition of two, with any settings.
+    fileprivate var codecFamilies: [(name: String, points: [Figure.Point])] {
+        let rows = (content.rows ?? []).filter { $0.codec != nil }
+        let largest = rows.map(\.bytes).max()
+        var families: [(name: String, points: [Figure.Point])] = []
+        for row in content.totals ?? rows.filter({ $0.bytes == largest }) {
+            // Smaller errors are below the rounding of float32, and would squeeze all others.
+            guard let codec = row.codec, let encoded = row.encodedBytes, let error = row.relativeSquaredError,
+                error > 1e-14
+            else { continue }
+            // `bytes` is the size as float32.
+            let point = Figure.Point(32 * encoded / row.bytes, error)
+            guard (1e-12...1e12).contains(point.x) else { continue }
+            // A plus sign inside a number is followed by a digit.
+            let name = codec.split(separator: "+").filter { $0.first?.isNumber == false }
+                .map { $0.prefix { $0 != ":" } }.joined(separator: "+")
+            if let index = families.firstIndex(where: { $0.name == name }) {
+                families[index].points.append(point)
+            } else {
+                families.append((name, [point]))
+            }
+        }
+        return families.map { ($0.name, $0.points.sorted { ($0.x, $1.y) < ($1.x, $0.y) }) }
+    }
+}
