@@ -1,8 +1,6 @@
 // Makes the vectors that `relaxed bench codecs` encodes. They are random or read from a file. Any thread may use it.
 
-import Datasets
 import Kernels
-package import Platform
 
 /// The kind of vector that `--input` names.
 package enum CodecInput: Sendable {
@@ -15,20 +13,14 @@ package enum CodecInput: Sendable {
     /// The numbers of a file, repeated as often as needed.
     case recorded([Float], path: String)
 
-    package init(parsing text: String) throws(InputError) {
-        switch text {
-        case "heavy-tailed": self = .heavyTailed
-        case "normal": self = .normal
-        case "sparse": self = .sparse
-        default:
-            do {
-                self = .recorded(try FloatVectorFile.read(text), path: text)
-            } catch {
-                guard let nearest = ["heavy-tailed", "normal", "sparse"].nearest(to: text) else { throw error }
-                throw InputError(
-                    at: error.place, found: error.found, expected: error.expected + "; did you mean \(nearest)?")
-            }
-        }
+    private static let random = [Self.heavyTailed, .normal, .sparse]
+    /// The names of the random vectors.
+    package static var names: [String] { random.map(\.name) }
+
+    /// The random vector with this name; nil if there is none.
+    package init?(named name: String) {
+        guard let found = Self.random.first(where: { $0.name == name }) else { return nil }
+        self = found
     }
 
     package var name: String {

@@ -1,51 +1,25 @@
 // Measures the speed and the error of one codec at one size, and the memory bandwidth for comparison. The main thread
-// creates a sweep, and one pinned worker runs it.
+// creates a sweep, and all workers run it at once.
 
 package import Compression
 import Glibc
 import Kernels
 package import Measurement
-package import Platform
-
-/// The vectors that all codecs of a run share, in memory of the worker that measures.
-package final class CodecArena: Sendable {
-    /// The number of places in the input where timed vectors start, `windowStep` elements apart.
-    /// If every call encoded the same vector, the processor would learn to predict its branches.
-    static let windows = 16
-    static let windowStep = 64
-
-    let input: PageBuffer<Float>
-    let target: PageBuffer<Float>
-    let other: PageBuffer<Float>
-
-    /// Allocates vectors of up to `count` elements. Call it on the worker, so that they lie on its memory node.
-    package init(count: Int, input source: CodecInput, seed: UInt64) throws(InputError) {
-        input = try PageBuffer(count: count + Self.windows * Self.windowStep, hugePages: true)
-        target = try PageBuffer(count: count, hugePages: true)
-        other = try PageBuffer(count: count, hugePages: true)
-        unsafe source.fill(input.pointer, count: input.count, seed: seed)
-    }
-}
+import Platform
 
 /// Measures one codec at one size.
 package struct CodecSweep: Sendable {
     let configuration: CodecConfiguration
-    /// The number of elements of a vector.
+    /// The shape of the tensor; a vector has one extent.
+    let shape: [Int]
+    /// The number of elements.
     let count: Int
     let seed: UInt64
-    /// The number of timed rounds. Nil means as many as take a quarter of a second, but at least 5 and at most 5,000.
-    let rounds: Int?
-    let warmups: Int
-    /// The number of independent encodings from which errors are estimated. It must be even.
-    let draws: Int
-    let isChecked: Bool
+    let effort: CodecEffort
 
-    package init(
-        configuration: CodecConfiguration, count: Int, seed: UInt64, rounds: Int?, warmups: Int, draws: Int,
-        isChecked: Bool
-    ) {
-        (self.configuration, self.count, self.seed) = (configuration, count, seed)
-        (self.rounds, self.warmups, self.draws, self.isChecked) = (rounds, warmups, draws, isChecked)
+    package init(configuration: CodecConfiguration, shape: [Int], seed: UInt64, effort: CodecEffort) {
+        (self.configuration, self.shape, self.seed, self.effort) = (configuration, shape, seed, effort)
+        count = shape.reduce(1, *)
     }
 
     package struct Outcome: Sendable {
@@ -55,6 +29,8 @@ package struct CodecSweep: Sendable {
         package let isUnbiased: Bool
         /// The number of elements of the vector.
         package let count: Int
+        /// The number of workers that were timed at once.
+        package let workers: Int
         package let draws: Int
         package let speed: Speed
         package let accuracy: Accuracy
@@ -62,7 +38,7 @@ package struct CodecSweep: Sendable {
         package let wrong: Int?
     }
 
-    /// Times of one call of each operation.
+    /// Times until all workers have finished one call of each operation.
     package struct Speed: Sendable {
         package let encode: Samples
         package let decode: Samples
@@ -83,26 +59,35 @@ package struct CodecSweep: Sendable {
         /// Estimate of |E Q(y) - y|^2: the inner product of the errors of two draws, averaged over pairs of draws. The
         /// estimate is unbiased, because the two errors are independent.
         package let squaredBias: EstimatedConstant
-        /// The codec's own bound on E|Q(y) - y|^2.
+        /// The codec's own bound on E|Q(y) - y|^2; nil if it has none, or if it was not computed.
         package let bound: Double?
     }
 
-    package func run(on arena: CodecArena) throws -> Outcome {
-        let codec = try configuration.makeCodec(count: count)
-        let message = try PageBuffer<UInt8>(count: codec.maximumEncodedBytes, hugePages: true)
-        let speed = try unsafe measureSpeed(codec, arena, message: message.pointer)
-        let accuracy = try unsafe measureAccuracy(codec, arena, message: message.pointer)
-        let wrong = isChecked ? try unsafe check(arena, message: message.pointer) : nil
+    /// Every worker times the codec, and worker 0 then measures its errors. Returns nil on the other workers.
+    func run(on arena: CodecArena, rank: Int, in lockstep: Lockstep) throws -> Outcome? {
+        var codec: (any Codec)?
+        var message: Message?
+        try lockstep.time(rank: rank) {
+            codec = try configuration.makeCodec(shape: shape)
+            message = try Message(byteCount: codec!.maximumEncodedBytes)
+        }
+        defer { withExtendedLifetime(message) {} }
+        let (name, isUnbiased, bytes) = (codec!.name, codec!.isUnbiased, unsafe message!.buffer.pointer)
+        let speed = try unsafe measureSpeed(codec!, arena, message: bytes, rank: rank, in: lockstep)
+        guard rank == 0 else { return nil }
+        // Frees the codec's buffers before `check` makes more instances.
+        let accuracy = try unsafe measureAccuracy(codec.take()!, arena, message: bytes)
+        let wrong = effort.isChecked ? try unsafe check(arena, message: bytes) : nil
         return Outcome(
-            configuration: configuration, name: codec.name, isUnbiased: codec.isUnbiased, count: count, draws: draws,
-            speed: speed, accuracy: accuracy, wrong: wrong)
+            configuration: configuration, name: name, isUnbiased: isUnbiased, count: count, workers: lockstep.count,
+            draws: effort.draws, speed: speed, accuracy: accuracy, wrong: wrong)
     }
 
     // MARK: Speed
 
-    private func measureSpeed(_ codec: any Codec, _ arena: CodecArena, message: UnsafeMutablePointer<UInt8>) throws
-        -> Speed
-    {
+    private func measureSpeed(
+        _ codec: any Codec, _ arena: CodecArena, message: UnsafeMutablePointer<UInt8>, rank: Int, in lockstep: Lockstep
+    ) throws -> Speed {
         func window(_ call: Int) -> UnsafePointer<Float> {
             unsafe UnsafePointer(arena.input.pointer) + CodecArena.windowStep * (call % CodecArena.windows)
         }
@@ -110,7 +95,7 @@ package struct CodecSweep: Sendable {
         let target = unsafe arena.target.pointer
         var length = 0
         var total: Float = 0
-        let seconds = try time([
+        let operations: [(Int) throws -> Void] = [
             { call in
                 length = try unsafe codec.encode(window(call), step: UInt64(call), seed: seed, into: message)
             },
@@ -119,7 +104,8 @@ package struct CodecSweep: Sendable {
             { call in unsafe UnsafeMutableRawPointer(target).copyMemory(from: window(call), byteCount: 4 * count) },
             { call in unsafe copyPastCaches(into: target, from: window(call), count: count) },
             { call in unsafe total += sum(window(call), count: count) },
-        ])
+        ]
+        let seconds = try time(operations, rank: rank, in: lockstep)
         // Without a use of `total`, the compiler would remove the reads.
         unsafe target[0] = total
         return Speed(
@@ -128,27 +114,32 @@ package struct CodecSweep: Sendable {
     }
 
     /// The times of one call of each operation. The operations take turns. Each call gets its number as an argument.
-    private func time(_ operations: [(Int) throws -> Void]) throws -> [Samples] {
-        // A sample times a batch of calls that take at least 20 microseconds, so that the cost of reading the clock is
-        // negligible.
+    private func time(_ operations: [(Int) throws -> Void], rank: Int, in lockstep: Lockstep) throws -> [Samples] {
+        func time(_ k: Int, calls: Range<Int>) throws -> UInt64 {
+            let operation = operations[k]
+            return max(1, try lockstep.time(rank: rank) { for call in calls { try operation(call) } })
+        }
+        // A sample times a batch of calls that take about this many nanoseconds or more, so that the cost of reading
+        // the clock is negligible. Several workers also need microseconds to leave the barrier.
+        let least: UInt64 = lockstep.count == 1 ? 20_000 : 200_000
         var batches = [Int](repeating: 1, count: operations.count)
-        for (k, operation) in operations.enumerated() {
-            for call in 0..<warmups { try operation(call) }
-            let start = monotonicNanoseconds()
-            try operation(0)
-            batches[k] = Int(20_000 / max(1, monotonicNanoseconds() - start)) + 1
+        for k in operations.indices {
+            _ = try time(k, calls: 0..<effort.warmups)
+            var nanoseconds: UInt64
+            repeat {
+                nanoseconds = try time(k, calls: 0..<batches[k])
+                batches[k] = Int(UInt64(batches[k]) * least / nanoseconds) + 1
+            } while nanoseconds < least / 2
         }
         var seconds = [[Double]](repeating: [], count: operations.count)
-        let begin = monotonicNanoseconds()
-        var round = 0
-        while round < rounds ?? 5_000 {
-            if rounds == nil && round >= 5 && monotonicNanoseconds() - begin > 250_000_000 { break }
-            for (k, operation) in operations.enumerated() {
-                let start = monotonicNanoseconds()
-                for call in 0..<batches[k] { try operation(round &* batches[k] &+ call) }
-                seconds[k].append(Double(monotonicNanoseconds() - start) / 1e9 / Double(batches[k]))
+        var elapsed = 0.0
+        for round in 0..<(effort.rounds ?? 5_000) {
+            if effort.rounds == nil && round >= effort.leastRounds && elapsed > effort.seconds { break }
+            for (k, batch) in batches.enumerated() {
+                let sample = Double(try time(k, calls: round * batch..<(round + 1) * batch)) / 1e9
+                seconds[k].append(sample / Double(batch))
+                elapsed += sample
             }
-            round += 1
         }
         return seconds.map(Samples.init)
     }
@@ -161,16 +152,15 @@ package struct CodecSweep: Sendable {
         let input = unsafe UnsafePointer(arena.input.pointer)
         var lengths = 0
         func draw(_ step: Int, into target: UnsafeMutablePointer<Float>) throws {
+            let codec = effort.startsAnew && codec.hasMemory ? try configuration.makeCodec(shape: shape) : codec
             let length = try unsafe codec.encode(input, step: UInt64(step), seed: seed, into: message)
             try unsafe codec.decode(message, length, into: target)
             lengths += length
         }
-        var squaredNorm = 0.0
-        for i in 0..<count { unsafe squaredNorm += Double(input[i]) * Double(input[i]) }
         var errors: [Double] = []
         var products: [Double] = []
         let (first, second) = unsafe (arena.target.pointer, arena.other.pointer)
-        for step in stride(from: 0, to: draws, by: 2) {
+        for step in stride(from: 0, to: effort.draws, by: 2) {
             try unsafe draw(step, into: first)
             try unsafe draw(step + 1, into: second)
             var (ofFirst, ofSecond, product) = (0.0, 0.0, 0.0)
@@ -185,10 +175,10 @@ package struct CodecSweep: Sendable {
             products.append(product)
         }
         return Accuracy(
-            encodedBytes: Double(lengths) / Double(draws), squaredNorm: squaredNorm,
+            encodedBytes: Double(lengths) / Double(effort.draws), squaredNorm: unsafe sumOfSquares(input, count: count),
             squaredError: EstimatedConstant(meanOf: errors),
             squaredBias: EstimatedConstant(meanOf: products),
-            bound: unsafe codec.errorBound(for: Span(_unsafeStart: input, count: count)))
+            bound: effort.findsBound ? unsafe codec.errorBound(for: Span(_unsafeStart: input, count: count)) : nil)
     }
 
     /// Counts the results that contradict each other. They do if
@@ -198,12 +188,13 @@ package struct CodecSweep: Sendable {
     ///
     /// It uses new instances, because a codec may remember vectors that it encoded before.
     private func check(_ arena: CodecArena, message: UnsafeMutablePointer<UInt8>) throws -> Int {
-        let (codec, twin) = (try configuration.makeCodec(count: count), try configuration.makeCodec(count: count))
         let input = unsafe UnsafePointer(arena.input.pointer)
         let (decoded, other) = unsafe (arena.target.pointer, arena.other.pointer)
-        let length = try unsafe codec.encode(input, step: 0, seed: seed, into: message)
+        // The first instance is freed after this call, so that only one has large buffers at a time.
+        let length = try unsafe configuration.makeCodec(shape: shape).encode(input, step: 0, seed: seed, into: message)
+        let codec = try configuration.makeCodec(shape: shape)
         try unsafe codec.decode(message, length, into: decoded)
-        let again = try unsafe twin.encode(input, step: 0, seed: seed, into: message)
+        let again = try unsafe codec.encode(input, step: 0, seed: seed, into: message)
         try unsafe codec.decode(message, again, into: other)
         var wrong = again != length || codec.hasFixedSize && length != codec.maximumEncodedBytes ? 1 : 0
         for i in 0..<count where unsafe decoded[i].bitPattern != other[i].bitPattern { wrong += 1 }
@@ -221,6 +212,13 @@ package struct CodecSweep: Sendable {
         }
         return wrong
     }
+}
+
+/// Room for one message.
+private final class Message {
+    let buffer: PageBuffer<UInt8>
+
+    init(byteCount: Int) throws { buffer = try PageBuffer(count: byteCount, hugePages: true) }
 }
 
 /// The codec's methods with pointers in place of spans. The sizes are those of the codec.

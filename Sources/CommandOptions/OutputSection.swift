@@ -26,7 +26,7 @@ public final class OutputSection: OptionSection {
 
     public let out = file(
         .out, "Write the result to this file; - is standard output.",
-        Set<Verb>.generators.union([.predict, .report, .theory, .simulate]),
+        Set<Verb>.generators.union([.predict, .report, .theory, .simulate, .codecs]),
         OptionTraits(
             rareVerbs: [.theory, .simulate], soughtAs: ["output"],
             help: [

@@ -28,6 +28,7 @@ public final class RunSection: OptionSection {
         "N, the number of workers. staleness, advise and bench collectives take several: 1-8 means 1, 2, 4 and 8.",
         .problems.union([
             .predict, .simulate, .topology, .machine, .benchCollectives, .dataInfo, .generateQuadratic,
+            .benchCodecs,
         ]),
         OptionTraits(
             otherNames: ["threads"], soughtAs: ["jobs", "np", "num-workers", "processes", "cores"],
@@ -40,6 +41,8 @@ public final class RunSection: OptionSection {
                 .theory: eight, .topology: eight, .generateQuadratic: eight, .simulate: "N, the number of workers.",
                 .predict: "The number of threads. Default: one per core.",
                 .dataInfo: "The number of threads. Default: one per core.",
+                .benchCodecs:
+                    "N, the number of workers that encode at once and share the memory's bandwidth. Default: 1.",
             ]),
         example: "2")
 
@@ -209,7 +212,6 @@ public final class RunSection: OptionSection {
         [
             nesterov.needs(momentum), stalenessEvery.excludes(staleness, of: ["exact", "off"]),
             measureCost.excludes(staleness, of: ["off"]), momentum.excludes(optimizer, of: ["adam"]),
-            OptionRule(seed.facts, needs: Options.tools.encode.facts, verbs: [.codecs]),
         ]
     }
 }

@@ -28,13 +28,24 @@ public final class SweepSection: OptionSection {
     public let input = text(
         "input", "kind",
         """
-        The vectors to encode: heavy-tailed, normal or sparse random numbers, or a file (float32 or NumPy), such as \
-        one from train --gradient-out. Default: heavy-tailed.
+        The vectors to encode: heavy-tailed, normal or sparse random numbers, or a file: safetensors, .npy, .npz, or \
+        float32 as from train --gradient-out. Default: heavy-tailed.
         """, [.benchCodecs], example: "normal")
+
+    public let tensors = text(
+        "tensors", "pattern",
+        "Use only the tensors with these names, separated by commas. * stands for any text, as in '*.mlp.*'.",
+        [.benchCodecs, .codecs], OptionTraits(soughtAs: ["tensor", "layers"], separator: ","), example: "*.weight")
+
+    public let maxError = number(
+        "max-error", "alpha",
+        "Recommend only codecs with at most this error. Default: 1 for csgd, 0.9 for ec-sgd.", [.benchCodecs],
+        expected: "a number of at least 0"
+    ) { $0 >= 0 }
 
     public let draws = count(
         "draws", in: 2...100_000,
-        "Even number of encodings for estimating errors. Default: 16 to 2,048, fewer for larger sizes.", [.benchCodecs],
+        "Even number of encodings for estimating errors. Default: 2 to 2,048, fewer for larger inputs.", [.benchCodecs],
         OptionTraits(rare: true))
 
     public let fit = flag(

@@ -51,6 +51,12 @@ public final class ToolSection: OptionSection {
     public let encode = text(
         "encode", "numbers", "Encode these numbers, separated by commas, and show the message and what it decodes to.",
         [.codecs], example: "0.3,-0.5,1.3")
+    public let encodeFile = file(
+        "encode-file", "Encode the tensors of this file into --out. It may be safetensors, .npy, .npz or float32.",
+        [.codecs])
+    public let decodeFile = file(
+        "decode-file", "Decode a file from --encode-file into --out, whose name ends in .npy or .safetensors.",
+        [.codecs])
 
     // For `relaxed theory`.
     public let accuracy = number(
@@ -160,6 +166,8 @@ public final class ToolSection: OptionSection {
         return ofPatterns.map { OptionRule($0, excludes: events.facts) }
             + [summary.excludes(Options.files.svg), summary.excludes(Options.files.trace), user.needs(top)]
             + [measureLatency.excludes(machineRoot)]
+            + [encodeFile, decodeFile].flatMap { [$0.excludes(encode), $0.needs(Options.output.out)] }
+            + [decodeFile.excludes(encodeFile), decodeFile.excludes(Options.run.seed)]
             + [parameters.excludes(Options.clock.asParameters), figure.excludes(Options.run.targetLoss)]
             + [
                 summary.excludes(figure),

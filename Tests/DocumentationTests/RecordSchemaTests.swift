@@ -94,7 +94,14 @@ import Training
                     "bench collectives --clock virtual --workers 2 -b 16 -e 64 -n 1 --fit",
                 ]
             ),
-            ("bench-codecs", [], ["bench codecs -b 64 -e 64 -n 1 --codec qsgd"]),
+            (
+                "bench-codecs", [],
+                [
+                    "bench codecs -b 64 -e 64 -n 1 --codec qsgd",
+                    "bench codecs --input tensors -n 1 --draws 2 --codec bf16 --max-error 0",
+                ]
+            ),
+            ("container", [], ["codecs sign --encode-file tensors --out encoded"]),
             ("bench-mailboxes", [Probed.self], ["bench mailboxes --mailbox latest-value -b 64 -e 64 -n 1 --rounds 2"]),
             ("bench-compare", [], ["bench compare times.json times.json"]),
             ("data", [], ["data info sparse"]),
@@ -113,7 +120,10 @@ import Training
             "sparse": String(repeating: "1 1:1 2:0.5\n-1 2:1 3:1\n", count: 30),
             "dense.csv": "x,y,class\n1,2,a\n2,3,b\n3,1,a\n4,4,b\n",
             "ratings.csv": "user,item,rating\n1,1,5\n1,2,3\n2,1,4\n",
-            "links": "group 0-1\n", "model": "", "record.json": "",
+            "links": "group 0-1\n", "model": "", "record.json": "", "encoded": "",
+            // A safetensors file with one tensor of floats and one of bytes. The header has 108 bytes.
+            "tensors": "l\0\0\0\0\0\0\0" + #"{"a":{"dtype":"F32","shape":[1],"data_offsets":[0,4]},"#
+                + #""b":{"dtype":"U8","shape":[1],"data_offsets":[4,5]}}  1111b"#,
             "times.json": """
             {"schema": 1, "cacheLineSeconds": 1, "rows": [
              {"algorithm": "a", "workers": 2, "bytes": 4, "seconds": {"p50Seconds": 1}, "copyBytesPerSecond": 1},

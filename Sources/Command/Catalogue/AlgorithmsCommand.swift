@@ -21,31 +21,8 @@ struct AlgorithmsCommand: VerbCommand {
     }
 }
 
-struct CodecsCommand: VerbCommand {
-    static let verb = Verb.codecs
-    static let configuration = described(
-        "List the codecs, show one with its settings, or encode numbers with it.", usage: "[NAME]",
-        "CODEC \(Options.tools.encode) NUMBERS")
-
-    @Argument(help: .init("A codec, such as quantize.", valueName: "name")) var name: String?
-    @OptionGroup var arguments: VerbArguments<Self>
-
-    func run() throws {
-        if let numbers = given.encode {
-            guard let name else {
-                throw InputError(at: "\(Options.tools.encode)", "needs a codec, as in `relaxed codecs quantize:bits=2`")
-            }
-            let output = try OutputPlan(given)
-            let example = try EncodedExample(numbers, codec: name, seed: given.seed ?? 1)
-            output.show(example.text)
-            return try output.writeJSON(example)
-        }
-        try CatalogueEntry.show(CodecFacts.all.map(CatalogueEntry.init), named: name, at: "relaxed codecs", given)
-    }
-}
-
 /// An algorithm or a codec, for the tables and the JSON record.
-private struct CatalogueEntry: JSONRecord {
+struct CatalogueEntry: JSONRecord {
     let name: String
     let summary: String
     /// The source: a section of the book, or a paper.

@@ -40,7 +40,7 @@ import Testing
         let page = try workspace.text("report.html")
         for figure in [
             "loss-epochs", "loss-seconds", "loss-virtual-seconds", "loss-bytes", "consensus", "staleness",
-            "staleness-per-server", "delays-1", "predictions", "bench-encode", "bench-decode",
+            "staleness-per-server", "delays-1", "predictions", "bench-encode", "bench-decode", "codec-error",
         ] {
             #expect(page.contains("<figure id=\"\(figure)\"><svg"), "\(figure)")
         }

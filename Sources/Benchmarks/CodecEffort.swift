@@ -1,0 +1,39 @@
+// Chooses how often `relaxed bench codecs` repeats each measurement. These are plain values, which any thread may use.
+
+/// The repetitions with which one codec is measured on one vector or tensor.
+package struct CodecEffort: Sendable {
+    /// The number of timed rounds. Nil means as many as take `seconds`, but at least `leastRounds` and at most 5,000.
+    package var rounds: Int?
+    package var warmups = 5
+    /// The number of independent encodings from which errors are estimated. It must be even.
+    package var draws: Int
+    package var isChecked = true
+    var leastRounds = 5
+    var seconds = 0.25
+    /// Whether to compute the codec's bound on the error, which takes longer than many encodings.
+    var findsBound = true
+    /// Whether a codec that remembers earlier vectors starts anew for each draw.
+    var startsAnew = false
+
+    /// The default for a vector of `count` floats, which stands for the gradients of a run.
+    package init(vectorOf count: Int) { draws = min(max((1 << 24) / count, 8), 1_024) * 2 }
+
+    /// The default for each tensor of a file, where `counts` are their numbers of elements.
+    ///
+    /// The tensors share the time of one vector. A tensor is encoded once, so nothing is remembered between draws. A
+    /// large file has so many elements that the fewest repetitions give stable totals.
+    package static func ofTensors(_ counts: [Int]) -> [CodecEffort] {
+        // Below 4,096 floats, the time depends on the number of calls.
+        let weights = counts.map { max($0, 4_096) }
+        let total = weights.reduce(0, +)
+        return weights.map { weight in
+            var effort = CodecEffort(vectorOf: total)
+            effort.seconds *= Double(weight) / Double(total)
+            effort.startsAnew = true
+            if total > 4 << 20 {
+                (effort.draws, effort.warmups, effort.leastRounds, effort.findsBound) = (2, 0, 3, false)
+            }
+            return effort
+        }
+    }
+}

@@ -1,0 +1,79 @@
+// Checks the options of `relaxed bench codecs` that apply to every input. The main thread uses it.
+
+import Benchmarks
+import CommandOptions
+import Compression
+import Platform
+import Reporting
+
+/// The codecs to measure, and how to measure them.
+struct CodecPlan {
+    let given: GivenOptions
+    let configurations: [CodecConfiguration]
+    let workers: Int
+
+    var seed: UInt64 { given.seed ?? 1 }
+    var hasSizes: Bool { given.b != nil || given.e != nil }
+
+    init(_ given: GivenOptions) throws(InputError) {
+        self.given = given
+        if let list = given.codec {
+            configurations = try list.split(separator: ";", omittingEmptySubsequences: false).map {
+                text throws(InputError) in try CodecConfiguration(parsing: String(text))
+            }
+        } else {
+            configurations = try CodecConfiguration.examples
+        }
+        if let draws = given.draws, !draws.isMultiple(of: 2) {
+            throw InputError(at: "\(Options.sweep.draws)", found: "\(draws)", expected: "an even number")
+        }
+        workers = try given.workerCount() ?? 1
+        _ = try given.placementPolicy()
+    }
+
+    /// The bytes that all workers need for vectors of `count` floats.
+    func memory(for count: Int) -> Int { count.multiplied(by: 4 * CodecBench.vectorsPerWorker * workers) }
+
+    /// Throws if a codec cannot encode one of the shapes, or if the workers' longest messages take more than a third of
+    /// the free memory. The rest is for the codec's buffers.
+    func check(_ shapes: [[Int]]) throws(InputError) {
+        let most = availableMemoryBytes().map { $0 / 3 / workers } ?? .max
+        for configuration in configurations {
+            for shape in shapes {
+                let message = try configuration.makeCodec(shape: shape).maximumEncodedBytes
+                guard message > most else { continue }
+                throw InputError(
+                    at: "\(Options.exchange.codec)",
+                    found: "\(configuration) with messages of up to \(Quantity.bytes(message))",
+                    expected: "at most \(Quantity.bytes(most)), a third of the free memory"
+                        + (workers > 1 ? " for each worker" : ""))
+            }
+        }
+    }
+
+    /// Measures a codec on the input of `bench`, which errors call `place`. Options override the `usual` effort.
+    func measure(
+        _ configuration: CodecConfiguration, shape: [Int], usual: CodecEffort, on bench: CodecBench, place: String
+    ) throws -> CodecSweep.Outcome {
+        var effort = usual
+        (effort.rounds, effort.isChecked) = (given.n, given.checksResults)
+        (effort.warmups, effort.draws) = (given.w ?? usual.warmups, given.draws ?? usual.draws)
+        return try configuration.encoding(at: place) {
+            try bench.run(CodecSweep(configuration: configuration, shape: shape, seed: seed, effort: effort))
+        }
+    }
+}
+
+extension CodecConfiguration {
+    /// Runs `body`, which encodes the numbers at `place`. If this codec refuses them, that becomes an `InputError`.
+    func encoding<Result>(at place: String, _ body: () throws -> Result) throws -> Result {
+        do { return try body() } catch CodecError.notFinite(let index, let value) {
+            throw InputError(
+                at: "\(place), element \(index)", found: "\(value) in \(self)",
+                expected: "a number that stays finite when the codec scales it")
+        } catch CodecError.tooLarge {
+            throw InputError(
+                at: place, found: "elements whose sums overflow in \(self)", expected: "sums that fit into a float")
+        }
+    }
+}

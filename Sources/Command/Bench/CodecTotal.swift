@@ -1,0 +1,72 @@
+// Adds up the results of one codec over tensors, for `relaxed bench codecs`. The main thread uses it.
+
+import Benchmarks
+import Compression
+import Measurement
+import Reporting
+
+/// The size, error and time of one codec for all tensors together, or for one vector.
+struct CodecTotal: JSONRecord {
+    let configuration: CodecConfiguration
+    let isUnbiased: Bool
+    let storedBytes: Int
+    let encodedBytes: Double
+    /// The sum of the squared errors, divided by the sum of the squared norms.
+    let relativeError: Double
+    /// The sums of the median times.
+    let seconds: (encode: Double, decode: Double, copy: Double)
+    /// The codec with all its settings, or as it was given if they depend on the tensor.
+    private let name: String
+    private let count: Int
+    private let workers: Int
+
+    /// `rows` have the same codec, and must not be empty.
+    init(_ rows: [CodecRow]) {
+        let outcomes = rows.map(\.outcome)
+        func sum(_ value: (CodecSweep.Outcome) -> Double) -> Double { outcomes.reduce(0) { $0 + value($1) } }
+        (configuration, workers) = (outcomes[0].configuration, outcomes[0].workers)
+        name = Set(outcomes.map(\.name)).count == 1 ? outcomes[0].name : configuration.description
+        isUnbiased = outcomes.allSatisfy(\.isUnbiased)
+        count = outcomes.reduce(0) { $0 + $1.count }
+        storedBytes = rows.reduce(0) { $0 + $1.storedBytes }
+        encodedBytes = sum(\.accuracy.encodedBytes)
+        let error = sum(\.accuracy.squaredError.value)
+        relativeError = error == 0 ? 0 : error / sum(\.accuracy.squaredNorm)
+        seconds = (sum(\.speed.encode.p50Seconds), sum(\.speed.decode.p50Seconds), sum(\.speed.copy.p50Seconds))
+    }
+
+    private var bitsPerValue: Double { 8 * encodedBytes / Double(count) }
+    private var ratio: Double { Double(storedBytes) / encodedBytes }
+    private func rate(_ seconds: Double) -> Double { Double(4 * count) / seconds }
+
+    var json: JSONObject {
+        [
+            "codec": name, "givenCodec": configuration.description, "workers": workers, "bytes": 4 * count,
+            "count": count, "storedBytes": storedBytes, "encodedBytes": encodedBytes, "bitsPerValue": bitsPerValue,
+            "ratio": ratio, "relativeSquaredError": relativeError, "isUnbiased": isUnbiased,
+            "encodeBytesPerSecond": rate(seconds.encode), "decodeBytesPerSecond": rate(seconds.decode),
+            "copyBytesPerSecond": rate(seconds.copy), "jointCopyBytesPerSecond": Double(workers) * rate(seconds.copy),
+            "breakEvenBytesPerSecond": max(0, Double(storedBytes) - encodedBytes) / (seconds.encode + seconds.decode),
+        ]
+    }
+
+    static var fields: [TableField<Self>] {
+        [
+            .text("codec") { $0.configuration.description },
+            .number("bits") { Quantity.fixed($0.bitsPerValue, decimals: 2) },
+            .number("ratio") { Quantity.number($0.ratio, digits: 3) },
+            .number("encode") { CodecRow.gigabytes($0.rate($0.seconds.encode)) },
+            .number("decode") { CodecRow.gigabytes($0.rate($0.seconds.decode)) },
+            .number("error") { Quantity.number($0.relativeError, digits: 2) },
+        ]
+    }
+
+    /// A line with the speed of memcpy, the median of those measured next to each codec. Empty for one worker.
+    static func copyLine(_ totals: [Self]) -> String {
+        let workers = totals[0].workers
+        guard workers > 1 else { return "" }
+        let rate = totals.map { $0.rate($0.seconds.copy) }.sorted()[totals.count / 2]
+        return "memcpy of \(workers) workers at once: \(CodecRow.gigabytes(rate)) GB/s each, "
+            + "\(CodecRow.gigabytes(Double(workers) * rate)) GB/s together\n"
+    }
+}

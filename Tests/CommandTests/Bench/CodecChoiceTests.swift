@@ -1,0 +1,47 @@
+import Compression
+import Measurement
+import Testing
+
+@testable import Benchmarks
+@testable import Command
+
+/// The recommendation of `relaxed bench codecs` from given times, and its default repetitions.
+struct CodecChoiceTests {
+    /// A vector of a million bytes, which takes 8 ms at 1 Gbit/s. Decoding takes twice as long as encoding.
+    private func total(_ name: String, bytes: Double, seconds: Double, error: Double, isUnbiased: Bool) throws
+        -> CodecTotal
+    {
+        let (encode, decode) = (Samples([seconds / 3]), Samples([2 * seconds / 3]))
+        let outcome = CodecSweep.Outcome(
+            configuration: try CodecConfiguration(parsing: name), name: name, isUnbiased: isUnbiased, count: 250_000,
+            workers: 1, draws: 2,
+            speed: CodecSweep.Speed(
+                encode: encode, decode: decode, decodeAdd: decode, copy: encode, copyPastCaches: encode, read: encode),
+            accuracy: CodecSweep.Accuracy(
+                encodedBytes: bytes, squaredNorm: 2, squaredError: EstimatedConstant(2 * error, standardError: 0),
+                squaredBias: EstimatedConstant(0, standardError: 0), bound: nil), wrong: 0)
+        return CodecTotal([CodecRow(outcome: outcome, tensor: nil)])
+    }
+
+    @Test func `the fastest codec within the limit is chosen, if it saves time`() throws {
+        let totals = [
+            try total("sign", bytes: 31_250, seconds: 3e-4, error: 0.4, isUnbiased: false),
+            try total("ternary", bytes: 62_500, seconds: 3e-4, error: 1.5, isUnbiased: true),
+            try total("qsgd", bytes: 250_000, seconds: 9e-4, error: 0.01, isUnbiased: true),
+        ]
+        func choices(_ limit: Double?) -> [String?] { CodecChoices(totals, largestError: limit).all.map(\.best?.codec) }
+        #expect(choices(nil) == ["qsgd", "sign", nil, "sign", nil, nil])
+        #expect(choices(2) == ["ternary", "sign", "ternary", "sign", nil, nil])
+        #expect(choices(0.1) == ["qsgd", "qsgd", nil, nil, nil, nil])
+        let text = CodecChoices(totals, largestError: nil).text(of: "it").replacing("\n  ", with: " ")
+        #expect(
+            text.contains("csgd with qsgd (2.90 ms) or ec-sgd with sign (550 us); without a codec 8 ms"), "\(text)")
+    }
+
+    @Test func `the tensors of a file share the time of one vector, and a large file has few repetitions`() {
+        let small = CodecEffort.ofTensors([1 << 20, 3 << 20])
+        #expect(small.map(\.seconds) == [0.0625, 0.1875] && small.allSatisfy { $0.draws == 16 && $0.findsBound })
+        let large = CodecEffort.ofTensors([1 << 20, 3 << 20, 1])
+        #expect(large.allSatisfy { $0.draws == 2 && $0.warmups == 0 && $0.leastRounds == 3 && !$0.findsBound })
+    }
+}
