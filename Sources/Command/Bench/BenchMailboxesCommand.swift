@@ -93,7 +93,7 @@ struct BenchMailboxesCommand: VerbCommand {
 }
 
 /// The batches of one row in one round.
-private struct MailboxRound {
+struct MailboxRound {
     let messages: Int
     let seconds: [Double]
     let wrong: Int
@@ -113,7 +113,7 @@ struct MailboxRow: BenchRow {
     let wrong: Int?
     let copyBytesPerSecond: Double
 
-    fileprivate init(_ mailbox: MailboxContest, bytes: Int, _ rounds: [MailboxRound], isChecked: Bool) {
+    init(_ mailbox: MailboxContest, bytes: Int, _ rounds: [MailboxRound], isChecked: Bool) {
         (self.mailbox, self.bytes, messages) = (mailbox, bytes, rounds[0].messages)
         seconds = Samples(rounds.flatMap(\.seconds))
         roundSeconds = rounds.map { Samples($0.seconds).p50Seconds }

@@ -13,40 +13,37 @@ extension Samples {
 
 /// Each column and key of `bench codecs` and `bench mailboxes` shows its own quantity.
 @Suite struct KnownBenchTests {
-    private func codec() throws -> CodecSweep.Outcome {
-        CodecSweep.Outcome(
+    private func codec() throws -> CodecRow {
+        let outcome = CodecSweep.Outcome(
             configuration: try CodecConfiguration(parsing: "sign"), name: "sign", isUnbiased: false, count: 10_000,
-            draws: 6,
+            workers: 1, draws: 6,
             speed: .init(
                 encode: Samples(known: 10), decode: Samples(known: 2.5), decodeAdd: Samples(known: 4),
                 copy: Samples(known: 1), copyPastCaches: Samples(known: 2), read: Samples(known: 0.5)),
             accuracy: .init(
                 encodedBytes: 2_500, squaredNorm: 200, squaredError: .init(70, standardError: 3),
                 squaredBias: .init(50, standardError: 9), bound: 180), wrong: 7)
+        return CodecRow(outcome: outcome, tensor: nil)
     }
 
     @Test func `the tables of codecs`() throws {
         let rows = [try codec()]
         expectLines(
-            TextTable(rows, CodecSweep.Outcome.outline(["sign"])).rendered(width: nil),
+            TextTable(rows, CodecRow.outline(["sign"])).rendered(width: nil),
             ["codec|ratio|encode|decode|error|bias", "sign|16.0|2.00|8.00|0.35|yes"])
         expectLines(
-            TextTable(rows, CodecSweep.Outcome.speed(["sign"])).rendered(width: nil),
+            TextTable(rows, CodecRow.speed(["sign"])).rendered(width: nil),
             [
                 "codec|size (B)|encoded (B)|ratio|encode (GB/s)|min (us)|p50|p99|decode (GB/s)|min (us)|p50|p99|"
                     + "add (GB/s)|memcpy|nt copy|read|break-even (GB/s)|#wrong",
                 "sign|40000|2500|16.00|2.00|10.00|20.00|90.00|8.00|2.500|5.000|22.50|5.00|20.0|10.0|40.0|1.50|7",
             ])
         expectLines(
-            TextTable(rows, CodecSweep.Outcome.errors).rendered(width: nil),
+            TextTable(rows, CodecRow.errors).rendered(width: nil),
             [
                 "codec|size (B)|draws|alpha|s.e.|bound|bias^2|s.e.|sigma'^2|declared",
                 "sign|40000|6|0.350|0.0150|0.900|0.250|0.0450|70.0|biased",
             ])
-        // Coding takes 25 us. At 1 Gbps, 2,500 bytes take 20 us and 40,000 bytes 320 us.
-        expectLines(
-            CodecSweep.Outcome.choice(rows),
-            ["1.00 Gbps: ec-sgd with sign (45 us); without a codec 320 us", "100 Gbps: no codec (3.20 us)"])
     }
 
     @Test func `the record of a codec`() throws {
@@ -66,9 +63,8 @@ extension Samples {
     }
 
     @Test func `the table and the record of a mailbox`() throws {
-        let row = MailboxRow(
-            mailbox: .roundTrip, bytes: 6_000, messages: 50, seconds: Samples(known: 5), wrong: 7,
-            copyBytesPerSecond: 13e9)
+        let round = MailboxRound(messages: 50, seconds: [5e-6, 10e-6, 45e-6], wrong: 7, copyBytesPerSecond: 13e9)
+        let row = MailboxRow(.roundTrip, bytes: 6_000, [round], isChecked: true)
         expectLines(
             TextTable([row], MailboxRow.fields([.roundTrip])).rendered(width: nil),
             [

@@ -1,4 +1,5 @@
 import Collectives
+import Messaging
 import Reporting
 import Testing
 
@@ -7,25 +8,33 @@ import Testing
 
 /// Each column and key of `bench collectives` shows its own quantity, and disturbed times get a warning.
 @Suite struct KnownCollectivesTests {
-    private func row(_ seconds: Samples = Samples(known: 10), predicted: Double? = 16e-6) -> CollectiveRow {
-        CollectiveRow(
-            algorithm: .allReduce(.ring), workers: 4, bytes: 40_960, iterations: 3, seconds: seconds,
-            lateSeconds: [3e-6, 1e-6, 6e-6], wrong: 7, copyBytesPerSecond: 13e9, predictedSeconds: predicted)
+    private func row(_ microseconds: [Double] = [10, 20, 90]) -> CollectiveRow {
+        let sweep = CollectiveSweep(
+            collective: .allReduce(.ring), workers: 4, clock: .native, computeSeconds: 0, straggler: .none,
+            sizes: [40_960], warmups: 0, keptEvents: 0)
+        let round = CollectiveRound(
+            seconds: microseconds.map { $0 * 1e-6 }, rankSeconds: [21e-6, 33e-6, 11e-6, 22e-6],
+            lateSeconds: [3e-6, 1e-6, 6e-6], copySeconds: 40_960 / 13e9, check: CollectiveCheck(wrong: 7),
+            compressionRatio: nil)
+        return CollectiveRow([round], of: sweep, bytes: 40_960, predictedSeconds: 16e-6)
     }
 
     @Test func `the tables`() {
         func details(isModel: Bool) -> String {
-            TextTable([row()], CollectiveRow.details([.allReduce(.ring)], isModel: isModel)).rendered(width: nil)
+            TextTable([row()], CollectiveRow.details([.allReduce(.ring)], isModel: isModel, namesWorkers: false))
+                .rendered(width: nil)
         }
         let head = "algorithm|size (B)|count|mean (us)|algbw (GB/s)|busbw (GB/s)|#wrong|min|p50|p99|"
         let line = "ring-allreduce|40960|10240|40.00|2.05|3.07|7|10.00|20.00|90.00|"
-        expectLines(details(isModel: false), [head + "memcpy (GB/s)", line + "13.0"])
+        let (more, tail) = ("|p99.9|max|fastest|rank|slowest|rank", "|90.00|90.00|11.00|2|33.00|1")
+        expectLines(details(isModel: false), [head + "memcpy (GB/s)" + more, line + "13.0" + tail])
         expectLines(
-            details(isModel: true), [head + "predicted (us)|p50/predicted|late (us)", line + "16.00|1.2500|3.000"])
+            details(isModel: true),
+            [head + "predicted (us)|p50/predicted|late (us)" + more, line + "16.00|1.2500|3.000" + tail])
         expectLines(
-            CollectiveRow.outline([row(), row(Samples(known: 40))]),
+            CollectiveOutline([[row(), row([40, 80, 360])]]).text,
             [
-                "size|time|algbw (GB/s)|busbw (GB/s)|predicted", "40.0 KiB|20 us|2.05|3.07|16 us",
+                "size|time|algbw (GB/s)|busbw (GB/s)|predicted|p99.9|max", "40.0 KiB|20 us|2.05|3.07|16 us|90 us|90 us",
                 "average bus bandwidth: 1.92 GB/s",
             ])
     }
@@ -37,12 +46,13 @@ import Testing
                 "workers": 4, "bytes": 40_960, "count": 10_240, "iterations": 3, "seconds.p50Seconds": 20e-6,
                 "algorithmBytesPerSecond": 2.048e9, "busBytesPerSecond": 3.072e9, "wrong": 7,
                 "copyBytesPerSecond": 13e9, "predictedSeconds": 16e-6, "p50OverPredicted": 1.25,
-                "lateP50Seconds": 3e-6, "lateMaximumSeconds": 6e-6,
+                "lateP50Seconds": 3e-6, "lateMaximumSeconds": 6e-6, "fastestRank": 2, "fastestRankSeconds": 11e-6,
+                "slowestRank": 1, "slowestRankSeconds": 33e-6,
             ])
     }
 
     @Test func `a mean of more than 1.5 medians is a busy machine, unless times are meant to vary`() {
-        let rows = [row(Samples([2, 2, 5.1])), row(Samples([2, 2, 4.9])), row(Samples([2, 2, 2]))]
+        let rows = [row([2, 2, 5.1]), row([2, 2, 4.9]), row([2, 2, 2])]
         #expect(CollectiveRow.warnings(rows, isSteady: true).hasPrefix("the machine is busy: in 1 of 3 rows"))
         #expect(CollectiveRow.warnings(rows, isSteady: false) == "21 elements of the results are wrong\n")
     }
