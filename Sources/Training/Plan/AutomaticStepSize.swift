@@ -2,6 +2,7 @@
 
 public import Measurement
 internal import Platform
+internal import SwitchModel
 
 /// An algorithm that gives the step size `auto` a meaning of its own.
 protocol AutomaticStepChooser {
