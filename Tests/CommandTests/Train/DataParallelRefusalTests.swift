@@ -56,7 +56,9 @@ struct DataParallelRefusalTests {
         ("--algorithm minibatch-sgd --collective direct", ["--collective", "minibatch-sgd"]),
         (
             "\(gradient) --codec sign",
-            ["--codec cannot be combined with --algorithm gradient-aggregation; it is for model-aggregation, csgd"]
+            [
+                "--codec cannot be combined with --algorithm gradient-aggregation; it is for model-aggregation, signed-momentum, csgd"
+            ]
         ),
         ("\(gradient) --collective direct --clock virtual", ["direct, which sends no messages"]),
         ("\(gradient) --latency 1e-3", ["--latency", "needs --clock virtual or --clock wall"]),
