@@ -79,8 +79,7 @@ extension ProblemSurvey {
             throw refusal(
                 "momentum, weight decay, clipping or warm-up", "plain SGD steps, which the theorems assume")
         }
-        if theorem == .stochasticGradient, algorithm.facts.options.contains(.codec), let codec = options.exchange.codec
-        {
+        if !theorem.usesCodec, algorithm.facts.canUse(.codec), let codec = options.exchange.codec {
             throw refusal("\(algorithm) with the codec \(codec)", "csgd or ec-sgd, whose theorems include a codec")
         }
         // Algorithms without the option --clock have their model in shared memory and use no network.

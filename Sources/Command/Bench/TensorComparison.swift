@@ -40,7 +40,7 @@ struct TensorComparison {
         let placement = try output.placement(workers: plan.workers)
         if !skipped.isEmpty {
             output.note(
-                "skipped \(Quantity.plural(skipped.count, "tensor")) without floats of 16, 32 or 64 bits: "
+                "skipped \(Quantity.plural(skipped.count, "tensor")) without any float of 16, 32 or 64 bits: "
                     + skipped.abridged)
         }
         let byCodec = try measure(on: WorkerTeam(placement: placement))
@@ -113,7 +113,7 @@ extension TensorFile {
             let found = rest.map { "\($0.name) (\($0.count == 0 ? "empty" : "\($0.type)"))" } + others
             throw InputError(
                 at: name, found: found.isEmpty ? "no tensors" : "only " + found.abridged,
-                expected: "a tensor of float16, bfloat16, float32 or float64")
+                expected: "a tensor of float16, bfloat16, float32 or float64 that is not empty")
         }
         return (floats, rest.map(\.name) + others)
     }

@@ -22,7 +22,7 @@ struct RankReport {
         self.traffic = traffic
         coding = worker.coded.map(CodingTotals.init)
         seconds = activity.seconds
-        model = hasModel && !worker.isServer ? worker.x.elements : []
+        model = hasModel && !worker.isServer ? worker.pauses.model.elements : []
         computeSeconds = isLast ? worker.minibatches.seconds : []
         events = isLast ? activity.events : []
     }

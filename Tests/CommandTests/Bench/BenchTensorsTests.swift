@@ -59,7 +59,7 @@ struct BenchTensorsTests {
     @Test func `each tensor has a row, and the totals weigh them by size and norm`() throws {
         let (results, outcome) = try bench("--input model.safetensors --codec top-k:k=1;low-rank --details")
         #expect(results.skipped == ["steps", "empty"])
-        #expect(outcome.errors == "note: skipped 2 tensors without floats of 16, 32 or 64 bits: steps, empty\n")
+        #expect(outcome.errors == "note: skipped 2 tensors without any float of 16, 32 or 64 bits: steps, empty\n")
         let rows = results.rows.filter { $0.codec == "top-k:k=1" }
         #expect(rows.map(\.tensor) == ["layer.weight", "layer.bias"] && rows.map(\.type) == ["BF16", "F64"])
         #expect(rows.map(\.shape) == [[8, 4], [2]] && rows.map(\.wrong) == [0, 0])

@@ -85,6 +85,18 @@ import Testing
         #expect(large > 0 && small < large / 20)
     }
 
+    @Test(arguments: ["local-sgd:period=100", "local-sgd:period=adaptive,first=100"])
+    func `with a rule, no step is evaluated before the rule has seen it`(name: String) throws {
+        let gradients = try RowGradients(5)
+        var own = gradients.start
+        for _ in 0..<6 { own = sum(own, -Self.gamma, gradients(own)) }
+        let (result, _) = try run(name, workers: 5, steps: 6) {
+            ($0.exchange.aggregate, $0.evaluationsPerEpoch) = (.median, 1)
+        }
+        expect([result.parameters], [(0..<4).map { j in own.map { $0[j] }.sorted()[2] }], "median at the end")
+        #expect(result.record.points.count == 7 && Set(result.record.points.dropLast().map(\.loss)).count == 1)
+    }
+
     @Test func `only a biased codec gets error feedback, and never on whole models`() throws {
         func hasFeedback(_ name: String, _ text: String) throws -> Bool? {
             let codec = try codec(text)

@@ -8,6 +8,9 @@ protocol ModelAverage {
     /// Call this with the model from which all workers start a round.
     func beginRound(at x: Vector)
 
+    /// A step after which the workers average even if their round is not complete; nil if there is none.
+    func closingStep(of worker: RankWorker) -> UInt64?
+
     /// Replaces x by the mean of the workers' models. `step` is the last one of the round.
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
 }
@@ -16,7 +19,9 @@ extension Reducer {
     func makeModelAverage(for worker: RankWorker) throws(InputError) -> any ModelAverage {
         let mean = try makeReduction(for: worker)
         if isExact { return MeanOfModels(mean: mean) }
-        return MeanOfChanges(mean: mean, share: share, start: try worker.makeVector())
+        let start = try worker.makeVector()
+        worker.pauses.model = start
+        return MeanOfChanges(mean: mean, share: share, start: start)
     }
 }
 
@@ -24,6 +29,7 @@ private struct MeanOfModels: ModelAverage {
     let mean: any Reduction
 
     func beginRound(at x: Vector) {}
+    func closingStep(of worker: RankWorker) -> UInt64? { nil }
 
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         worker.weighModel()
@@ -32,12 +38,19 @@ private struct MeanOfModels: ModelAverage {
 }
 
 /// Combines what has changed since the round began. The error of a codec then shrinks with the steps.
+///
+/// The run evaluates the model at which the round began, and ends with an average. The mean of the workers' current
+/// models would contain steps that no codec has compressed and no rule has checked.
 private struct MeanOfChanges: ModelAverage {
     let mean: any Reduction
     let share: Float
     let start: Vector
 
     func beginRound(at x: Vector) { start.copy(from: x) }
+
+    func closingStep(of worker: RankWorker) -> UInt64? {
+        worker.schedule.end(ofSegment: worker.schedule.segmentCount - 1) - 1
+    }
 
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         worker.x.add(-1, times: start)

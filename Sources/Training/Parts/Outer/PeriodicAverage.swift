@@ -7,7 +7,7 @@ public import Platform
 /// x_n = x_n - gamma g_n(x_n) on worker n. After every H-th step, each x_n becomes (1/N) sum_n x_n, by any reducer.
 /// If the workers have different numbers of rows, the mean is weighted by them.
 ///
-/// The run evaluates and keeps the mean of the workers' current models, also between two averages. The theory is about
+/// With a plain sum, the run evaluates and keeps the mean of the workers' current models, also between two averages. The theory is about
 /// this mean. It contains every step of every worker, even if the run ends between two averages, and evaluating it
 /// sends no messages. The alternatives are worse: the model of a single worker follows this worker's rows and jumps at
 /// every average, and the latest average can be H - 1 steps old.
@@ -49,6 +49,7 @@ public struct PeriodicAverage: Sendable {
         _ worker: RankWorker, _ mean: any ModelAverage, over communicator: Communicator,
         changing change: (_ gamma: Float) -> Void = { _ in }
     ) throws {
+        let last = mean.closingStep(of: worker)
         mean.beginRound(at: worker.x)
         while let step = try worker.nextStep() {
             let alone = step.t % UInt64(period)
@@ -57,7 +58,7 @@ public struct PeriodicAverage: Sendable {
                 worker.descend(step.size)
                 worker.recordStaleness(UInt64(worker.workers - 1) * alone)
             }
-            guard alone == UInt64(period - 1) else { continue }
+            guard alone == UInt64(period - 1) || step.t == last else { continue }
             try mean.average(worker, step, over: communicator)
             change(step.size)
             mean.beginRound(at: worker.x)

@@ -33,6 +33,7 @@ final class RankRunner: Runner {
         start = try plan.run.startParameters()
         let workers = group.local.workers
         for worker in workers { worker.x.begin(at: start) }
+        for worker in workers where worker.pauses.model !== worker.x { worker.pauses.model.begin(at: start) }
         home.fill(with: start)
         // Each model depends on all others, including those of other processes.
         try plan.startSpread?.scatter(

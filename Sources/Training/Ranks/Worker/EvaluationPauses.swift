@@ -22,7 +22,8 @@ final class EvaluationPauses: @unchecked Sendable {
 
     private let rank: Int
     private let isServer: Bool
-    private let x: Vector
+    /// The model of this worker that is evaluated: x, unless its algorithm sets another vector before the run.
+    var model: Vector
     private var segment = 0
     /// The first step after the current segment.
     private(set) var next: UInt64 = 0
@@ -36,7 +37,7 @@ final class EvaluationPauses: @unchecked Sendable {
     init(rank: Int, isServer: Bool, x: Vector) {
         self.rank = rank
         self.isServer = isServer
-        self.x = x
+        model = x
     }
 
     func begin(_ schedule: RankSchedule) { next = schedule.end(ofSegment: 0) }
@@ -67,7 +68,7 @@ final class EvaluationPauses: @unchecked Sendable {
             if isServer { return false }
             if schedule.arrivals(atEndOf: segment) == schedule.workers { return true }
             // This worker continues. The evaluation needs x as it is now: after the same step as the models of the others.
-            (models[segment], absences[segment]) = (x.elements, absence)
+            (models[segment], absences[segment]) = (model.elements, absence)
             return false
         // The first worker to arrive has made the last update before the evaluation. The others find that the
         // evaluation has taken place.
@@ -76,7 +77,7 @@ final class EvaluationPauses: @unchecked Sendable {
     }
 
     /// Returns this worker's x at the end of `segment`: the saved copy or, if this worker was the last to arrive, x as it is.
-    func takeModel(atEndOf segment: Int) -> [Float] { models.removeValue(forKey: segment) ?? x.elements }
+    func takeModel(atEndOf segment: Int) -> [Float] { models.removeValue(forKey: segment) ?? model.elements }
 
     /// Returns the absence that belongs to the model at the end of `segment`. If that is nil, returns the latest one.
     func takeAbsence(atEndOf segment: Int?) -> Absence {

@@ -91,6 +91,7 @@ public struct LocalSGD: StatefulAlgorithm {
         guard isAdaptive || federation != nil else { return try average.run(worker, state.mean, over: communicator) }
         if isAdaptive { state.anchor.copy(from: worker.x) }
         state.mean.beginRound(at: worker.x)
+        let last = state.mean.closingStep(of: worker)
         var (round, alone): (UInt64, Int) = (0, 0)
         var sample = federation?.sample(round: 0)
         var stopped: [Int] = []
@@ -106,7 +107,7 @@ public struct LocalSGD: StatefulAlgorithm {
             }
             state.period.note(step: step.size)
             alone += 1
-            guard alone == state.period.steps else { continue }
+            guard alone == state.period.steps || step.t == last else { continue }
             if let federation, let sample {
                 try federation.average(worker, of: sample, step: step.t, over: communicator)
                 stopped = federation.stoppedWorkers(for: worker, step: step.t)
