@@ -99,8 +99,11 @@ internal import Platform
     }
 
     /// The largest value with the same 11 leading bits as `tau`. 11 bits give three decimal digits.
-    private static func lastAlike(_ tau: UInt64) -> UInt64 {
-        tau | ((1 << UInt64(max(0, UInt64.bitWidth - tau.leadingZeroBitCount - 11))) - 1)
+    static func lastAlike(_ tau: UInt64) -> UInt64 { tau | (valuesAlike(tau) - 1) }
+
+    /// The number of values that a histogram does not distinguish from `tau`, including itself.
+    static func valuesAlike(_ tau: UInt64) -> UInt64 {
+        1 << UInt64(max(0, UInt64.bitWidth - tau.leadingZeroBitCount - 11))
     }
 
     /// Adds the contents of another recorder.

@@ -142,9 +142,13 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// the distributions are estimates for all updates.
     public var every: Int
     /// What the distributions below and `delayedBy` count.
-    public var counts = Counted.staleness
+    public var counts = Counted.staleness {
+        didSet { if counts != .staleness { fit = nil } }
+    }
     /// The distribution over all workers.
     public var all: Distribution
+    /// The law that was fitted to `all`; nil if tau was not measured.
+    public var fit: Fit?
     /// The mean split by cause; nil if the causes were not told apart.
     public var parts: StalenessParts?
     /// For a run whose updates were all stamped: what the `sampled` method would have reported. It is only computed on
@@ -210,13 +214,14 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         all = Distribution(merged)
         perWorker = recorders.enumerated().map { rank, recorder in Distribution(recorder, rank: rank) }
         if merged.count > 0 { concurrencyMean = Double(merged.sum) / Double(merged.count) + 1 }
+        if all.count > 0, method == .exact || method == .sampled { fit = DelayFitter(all, every: every).fit }
         if !readSpans.isEmpty { readSpan = Distribution(StalenessRecorder(all: readSpans)) }
     }
 
     /// The keys of `all` are on the same level as the others. The format of the run record requires this.
     private enum CodingKeys: String, CodingKey {
         case method, every, perWorker, readSpan, delayedBy, shareReadToWrite, shareTogether, clock
-        case lostUpdateRate, lostUpdateSamples, measurementCost
+        case lostUpdateRate, lostUpdateSamples, measurementCost, fit
         case delayedByCount, perServer, reads, tornReads, concurrencyMean, concurrencyMax, meanSecondsUnderWay, overTime
         case lockWaits, perNeighbour, parts, counts, waitingForLock, perCache, perNode, takesTurns, whileAllWork
     }
@@ -227,6 +232,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         every = try container.decode(Int.self, forKey: .every)
         counts = try container.decodeIfPresent(Counted.self, forKey: .counts) ?? .staleness
         all = try Distribution(from: decoder)
+        fit = try container.decodeIfPresent(Fit.self, forKey: .fit)
         perWorker = try container.decode([Distribution].self, forKey: .perWorker)
         readSpan = try container.decodeIfPresent(Distribution.self, forKey: .readSpan)
         delayedBy = try container.decodeIfPresent([[UInt64]].self, forKey: .delayedBy)
@@ -260,6 +266,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         try container.encode(method, forKey: .method)
         try container.encode(every, forKey: .every)
         try container.encode(counts, forKey: .counts)
+        try container.encodeIfPresent(fit, forKey: .fit)
         try container.encode(perWorker, forKey: .perWorker)
         try container.encodeIfPresent(readSpan, forKey: .readSpan)
         try container.encodeIfPresent(delayedBy, forKey: .delayedBy)

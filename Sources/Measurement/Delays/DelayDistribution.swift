@@ -1,0 +1,86 @@
+// Defines the probability distributions that are fitted to measured delays. Any thread may use these plain values.
+
+internal import Glibc
+
+/// A constant, geometric, Poisson or negative binomial distribution of tau, as `delayed-sgd:law=` takes it.
+package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
+    enum Family: String, Sendable {
+        case constant, geometric, poisson
+        case negativeBinomial = "negative-binomial"
+    }
+
+    /// The largest delay that any law may have.
+    package static let longest = 1_000_000
+    /// The shapes of a negative binomial distribution. Its variance is mean + mean^2 / shape.
+    package static let shapes = 0.001...1_000_000.0
+    /// The probability below which a delay in the upper tail counts as impossible.
+    private static let negligible = 1e-16
+
+    let family: Family
+    /// The numbers in the law's text: TAU, RATIO, MEAN, or MEAN and SHAPE.
+    let parameters: [Double]
+
+    /// Nil if a parameter is out of range, or if delays above `longest` are possible.
+    init?(_ family: Family, _ parameters: [Double]) {
+        guard parameters.count == (family == .negativeBinomial ? 2 : 1),
+            (0...Double(Self.longest)).contains(parameters[0])
+        else { return nil }
+        (self.family, self.parameters) = (family, parameters)
+        let isValid =
+            switch family {
+            case .constant: parameters[0] == parameters[0].rounded()
+            case .geometric: parameters[0] <= 0.9999
+            case .poisson: true
+            case .negativeBinomial: Self.shapes.contains(parameters[1])
+            }
+        guard isValid, family == .constant || probability(of: Self.longest) < Self.negligible else { return nil }
+    }
+
+    /// Reads `constant:TAU`, `geometric:RATIO`, `poisson:MEAN` or `negative-binomial:MEAN:SHAPE`; nil for other texts.
+    package init?(parsing law: String) {
+        let words = law.split(separator: ":", omittingEmptySubsequences: false)
+        let numbers = words.dropFirst().compactMap { Double($0) }
+        guard let family = Family(rawValue: String(words[0])), numbers.count == words.count - 1 else { return nil }
+        self.init(family, numbers)
+    }
+
+    /// The text that `init(parsing:)` reads.
+    package var description: String {
+        ([family.rawValue] + parameters.map { $0 == $0.rounded() ? "\(Int($0))" : "\($0)" }).joined(separator: ":")
+    }
+
+    package var mean: Double { family == .geometric ? parameters[0] / (1 - parameters[0]) : parameters[0] }
+
+    /// The largest delay whose probability is not negligible.
+    package var largest: Int {
+        // Probabilities fall from the mean on.
+        var (possible, impossible) = (Int(mean), Self.longest)
+        while impossible - possible > 1 {
+            let middle = (possible + impossible) / 2
+            if probability(of: middle) < Self.negligible { impossible = middle } else { possible = middle }
+        }
+        return possible
+    }
+
+    /// P(tau).
+    package func probability(of tau: Int) -> Double {
+        let (k, first) = (Double(tau), parameters[0])
+        if tau < 0 { return 0 }
+        if first == 0 { return tau == 0 ? 1 : 0 }
+        switch family {
+        case .constant: return k == first ? 1 : 0
+        case .geometric: return (1 - first) * pow(first, k)
+        case .poisson: return exp(k * log(first) - first - Self.logGamma(k + 1))
+        case .negativeBinomial:
+            let shape = parameters[1]
+            let ways = Self.logGamma(k + shape) - Self.logGamma(shape) - Self.logGamma(k + 1)
+            return exp(ways - shape * log1p(first / shape) + k * (log(first) - log(first + shape)))
+        }
+    }
+
+    /// `lgamma` writes a global variable, so threads cannot share it.
+    private static func logGamma(_ x: Double) -> Double {
+        var sign: Int32 = 0
+        return unsafe lgamma_r(x, &sign)
+    }
+}

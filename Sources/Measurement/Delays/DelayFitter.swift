@@ -1,0 +1,143 @@
+// Fits a law to a histogram of tau. Any thread may use it.
+
+internal import Glibc
+
+extension StalenessSummary {
+    /// The law that describes a distribution of tau.
+    @_documentation(visibility: internal)
+    public struct Fit: Codable, Sendable, Equatable {
+        /// The law as `delayed-sgd:law=` takes it, such as `poisson:7.02`; nil if none fits.
+        public var law: String?
+        /// The total variation distance between the histogram and the law, from 0 to 1. If none fits, it is the
+        /// distance of the best law that was tried.
+        public var distance: Double
+
+        public init(law: String?, distance: Double) {
+            self.law = law
+            self.distance = distance
+        }
+
+        /// Writes null if no law fits.
+        public func encode(to encoder: any Encoder) throws {
+            var container = encoder.container(keyedBy: CodingKeys.self)
+            try container.encode(law, forKey: .law)
+            try container.encode(distance, forKey: .distance)
+        }
+    }
+}
+
+/// Chooses the simplest law that is as close to a histogram as sampling noise can tell.
+struct DelayFitter {
+    private typealias Family = DelayDistribution.Family
+    private typealias Candidate = (law: DelayDistribution?, distance: Double)
+
+    /// A bar of the histogram: the share of the updates that had one of `width` values around `middle`.
+    private struct Cell {
+        let middle: Int
+        let width: Int
+        let share: Double
+    }
+
+    /// A law fits if its distance exceeds the distance that sampling alone causes by less than this.
+    private static let tolerance = 0.1
+
+    private let cells: [Cell]
+    private let mode: Double
+    /// The number of updates that were observed.
+    private let samples: Double
+    /// The sampling noise of a difference between two distances. One update changes each by at most 1 / `samples`.
+    private var margin: Double { 1 / samples.squareRoot() }
+
+    /// `distribution` must not be empty. It was estimated from one update in `every`.
+    init(_ distribution: StalenessSummary.Distribution, every: Int) {
+        let count = Double(distribution.count)
+        cells = distribution.histogram.map { pair in
+            let last = StalenessRecorder.lastAlike(pair[0])
+            let width = Int(StalenessRecorder.valuesAlike(last))
+            return Cell(middle: Int(last) - width / 2, width: width, share: Double(pair[1]) / count)
+        }
+        mode = Double(distribution.histogram.max { $0[1] < $1[1] }?[0] ?? 0)
+        samples = max(1, count / Double(max(1, every)))
+    }
+
+    var fit: StalenessSummary.Fit {
+        var best: Candidate = (DelayDistribution(.constant, [mode]), 1)
+        if best.law != nil { best.distance = 1 - (cells.map(\.share).max() ?? 0) }
+        for families in [[Family.geometric, .poisson], [.negativeBinomial]] where best.distance > margin {
+            best = preferring(best, to: closest(families.map(estimate)))
+        }
+        // Rounding must not let a distance of exactly `tolerance` pass.
+        let fits = best.distance + 1e-9 < Self.tolerance + (best.law?.family == .constant ? 0 : samplingDistance)
+        return StalenessSummary.Fit(law: fits ? best.law?.description : nil, distance: best.distance)
+    }
+
+    /// The expected distance between a histogram of `samples` updates and the distribution that they come from.
+    private var samplingDistance: Double {
+        cells.reduce(0) { $0 + min($1.share, ($1.share * (1 - $1.share) / (2 * .pi * samples)).squareRoot()) }
+    }
+
+    private func preferring(_ simple: Candidate, to other: Candidate) -> Candidate {
+        other.distance < simple.distance - margin ? other : simple
+    }
+
+    private func closest(_ candidates: [Candidate]) -> Candidate {
+        candidates.min { $0.distance < $1.distance } ?? (nil, 1)
+    }
+
+    /// The law of a family with the histogram's mean and variance, unless another one is clearly closer.
+    ///
+    /// Moments are the more precise estimate if the law is true. But a few interrupted updates can dominate them.
+    private func estimate(_ family: Family) -> Candidate {
+        let starts = [1, 0.999, 0.99, 0.9].map(moments)
+        let candidates = starts.map { candidate(family, $0) }
+        guard candidates[0].distance > margin,
+            let start = starts.indices.min(by: { candidates[$0].distance < candidates[$1].distance })
+        else { return candidates[0] }
+        return preferring(candidates[0], to: search(family, from: starts[start]))
+    }
+
+    /// The mean and the negative binomial shape of the lowest `share` of the delays.
+    private func moments(ofLowest share: Double) -> SIMD2<Double> {
+        var (left, sum, squares) = (share, 0.0, 0.0)
+        for cell in cells where left > 0 {
+            let (weight, tau) = (min(left, cell.share) / share, Double(cell.middle))
+            (left, sum, squares) = (left - cell.share, sum + weight * tau, squares + weight * tau * tau)
+        }
+        let excess = squares - sum * sum - sum
+        let shapes = DelayDistribution.shapes
+        let shape = excess > 0 ? sum * sum / excess : shapes.upperBound
+        return SIMD2(sum, min(max(shape, shapes.lowerBound), shapes.upperBound))
+    }
+
+    /// Minimises the distance by a compass search: multiplies and divides mean and shape by ever smaller factors.
+    private func search(_ family: Family, from start: SIMD2<Double>) -> Candidate {
+        var (point, best, factor) = (start, candidate(family, start), 1.5)
+        for _ in 0..<60 where factor > 1.001 {
+            let moves = [SIMD2(factor, 1), SIMD2(1 / factor, 1), SIMD2(1, factor), SIMD2(1, 1 / factor)]
+            let before = best.distance
+            for move in moves.prefix(family == .negativeBinomial ? 4 : 2) {
+                let next = candidate(family, point * move)
+                if next.distance < best.distance { (point, best) = (point * move, next) }
+            }
+            if best.distance > before - margin / 100 { factor = factor.squareRoot() }
+        }
+        return best
+    }
+
+    /// The law with a mean and a shape, rounded as it is printed, and its distance.
+    private func candidate(_ family: Family, _ point: SIMD2<Double>) -> Candidate {
+        func rounded(_ value: Double, scale: Double) -> Double {
+            let unit = pow(10, min(12, max(0, 3 - floor(log10(scale)))))
+            return (value * unit).rounded() / unit
+        }
+        let ratio = point.x / (1 + point.x)
+        var parameters = [
+            family == .geometric ? rounded(ratio, scale: min(ratio, 1 - ratio)) : rounded(point.x, scale: point.x)
+        ]
+        if family == .negativeBinomial { parameters.append(rounded(point.y, scale: point.y)) }
+        guard let law = DelayDistribution(family, parameters) else { return (nil, 1) }
+        // Half the sum of |share - P| over all values equals 1 minus the overlap, which empty cells add nothing to.
+        let overlap = cells.reduce(0) { $0 + min($1.share, Double($1.width) * law.probability(of: $1.middle)) }
+        return (law, max(0, 1 - overlap))
+    }
+}

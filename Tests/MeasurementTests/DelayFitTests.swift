@@ -1,0 +1,73 @@
+import Measurement
+import Testing
+
+/// The distributions of tau, and the choice between them.
+@Suite struct DelayFitTests {
+    private func summary(_ counts: [Int: Int], method: StalenessSummary.Method = .exact, every: Int = 1)
+        -> StalenessSummary
+    {
+        let recorder = StalenessRecorder()
+        for (tau, count) in counts { recorder.record(UInt64(tau), count: UInt64(count)) }
+        return StalenessSummary(method: method, every: every, recorders: [recorder])
+    }
+
+    /// The expected counts of `updates` updates.
+    private func counts(_ text: String, updates: Double) throws -> [Int: Int] {
+        let law = try #require(DelayDistribution(parsing: text))
+        return Dictionary(
+            uniqueKeysWithValues: (0...law.largest).map { ($0, Int((updates * law.probability(of: $0)).rounded())) })
+    }
+
+    @Test(arguments: [
+        ("constant:3", 1.0, 3.0), ("geometric:0.5", 0.0625, 1.0), ("poisson:2", 0.180_447_044_315_483_6, 2.0),
+        ("negative-binomial:4:2", 0.131_687_242_798_353_9, 4.0), ("poisson:0", 0.0, 0.0),
+    ]) func `probabilities follow the formulas and add up to 1`(text: String, ofThree: Double, mean: Double) throws {
+        let law = try #require(DelayDistribution(parsing: text))
+        #expect(abs(law.probability(of: 3) - ofThree) < 1e-14 && law.mean == mean && "\(law)" == text)
+        #expect(abs((-1...law.largest).reduce(0) { $0 + law.probability(of: $1) } - 1) < 1e-12)
+    }
+
+    @Test(arguments: [
+        "", ":", "poisson", "poisson:", "poisson:-1", "poisson:nan", "poisson:1:2", "poisson:999999", "constant:1.5",
+        "geometric:1", "negative-binomial:4", "negative-binomial:4:0", "negative-binomial:4:inf",
+        "negative-binomial:10000:0.01", "uniform:1-2",
+    ]) func `other texts are no distribution`(text: String) { #expect(DelayDistribution(parsing: text) == nil) }
+
+    @Test(arguments: ["constant:0", "constant:5001", "geometric:0.75", "poisson:7", "negative-binomial:12:3"])
+    func `a law is recovered from its own histogram`(text: String) throws {
+        let fit = try #require(try summary(counts(text, updates: 1e9)).fit)
+        #expect(fit.law == text && fit.distance < 1e-6)
+    }
+
+    @Test func `bars of several large values are compared with the probability of all of them`() throws {
+        let fit = try #require(try summary(counts("poisson:5000", updates: 1e7)).fit)
+        #expect(fit.law?.hasPrefix("poisson:") == true && fit.distance < 0.01)
+    }
+
+    @Test func `a second parameter needs more evidence than sampling noise`() throws {
+        let counts = try counts("negative-binomial:8:100", updates: 1e6)
+        #expect(summary(counts).fit?.law?.hasPrefix("negative-binomial:8:") == true)
+        #expect(summary(counts, method: .sampled, every: 2_000).fit?.law == "poisson:8")
+    }
+
+    @Test func `a few interrupted updates do not move the law`() throws {
+        let staleness = try summary(counts("poisson:6", updates: 99_000).merging([40_000: 1_000]) { $1 })
+        let law = try #require(staleness.fit?.law.flatMap(DelayDistribution.init(parsing:)))
+        #expect(staleness.all.mean > 400 && "\(law)".hasPrefix("poisson:") && abs(law.mean - 6) < 0.05)
+        #expect(abs(try #require(staleness.fit).distance - 0.01) < 1e-3)
+    }
+
+    @Test(arguments: [(2, 60, 0.5), (0, 1_000, 0.5), (5, 50, 0.2), (3, 1 << 50, 0.3)], [20, 100_000])
+    func `no law fits two distant spikes`(spikes: (low: Int, high: Int, share: Double), updates: Int) throws {
+        let high = Int(spikes.share * Double(updates))
+        let fit = try #require(summary([spikes.low: updates - high, spikes.high: high]).fit)
+        #expect(fit.law == nil && abs(fit.distance - spikes.share) < 0.01)
+    }
+
+    @Test func `only a measured tau has a fit`() {
+        var merged = summary([3: 10])
+        #expect(merged.fit == StalenessSummary.Fit(law: "constant:3", distance: 0))
+        merged.counts = .mergeDelay
+        #expect(merged.fit == nil && summary([:]).fit == nil && summary([0: 5], method: .serial).fit == nil)
+    }
+}
