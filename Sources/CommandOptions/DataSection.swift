@@ -12,7 +12,7 @@ public final class DataSection: OptionSection {
     public let test = file(
         .test, "Test rows, for measuring loss and accuracy.", tested, OptionTraits(refusals: untested))
 
-    public let log = file(.log, "Read another program's log of updates; train nothing.", [.staleness])
+    public let log = file(.log, "Read another program's updates or delays; train nothing.", [.staleness])
 
     public let label = text(
         .label, "where",

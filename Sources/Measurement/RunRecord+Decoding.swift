@@ -33,6 +33,7 @@ extension RunRecord {
         workerLosses = try object.optional("workerLosses")
         partition = try object.optional("partition")
         theory = try object.optional("theory")
+        speedUp = try object.optional("speedUp")
         figures = try object.remainingFigures()
     }
 }

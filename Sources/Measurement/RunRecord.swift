@@ -378,6 +378,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public var partition: Partition?
     /// Nil unless a theorem gave the step size.
     public var theory: Theory?
+    /// Nil unless `relaxed staleness` also ran one worker.
+    public var speedUp: SpeedUp?
     public var figures = AlgorithmFigures()
     /// The algorithm's figures in all objects of the record.
     public var allFigures: [AlgorithmFigure] {

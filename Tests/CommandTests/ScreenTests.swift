@@ -14,10 +14,10 @@ import Testing
             40
         ),
         ("train data --algorithm ec-sgd --codec sign --workers 4 --batch-size 4 --clock virtual --compute 1ms", 40),
-        ("staleness data --workers 1,2,4,8 --epochs 2", 24),
+        ("staleness data --workers 1,2,4,8 --epochs 2", 31),
         (
             "staleness data --workers 1-4 --seeds 2 --clock virtual --compute 1ms --algorithm asgd,gradient-aggregation",
-            24
+            31
         ),
         ("theory data --compute 1ms", 40), ("topology", 40), ("topology ring --workers 300", 40),
         ("topology one-peer-exponential --workers 16", 40), ("topology ring", 40),

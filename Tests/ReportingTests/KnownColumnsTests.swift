@@ -120,6 +120,7 @@ import Testing
         let expected = [
             "mean tau 4.62 ± 0.37: 3.41 ± 0.12 from concurrency, 1.21 ± 0.35 from interruption (19 updates)",
             "of the mean tau, 2.15 ± 0.24 arose while workers waited for the lock",
+            "fitted law: poisson:3.25 (mean 3.25, total variation distance 0.064)",
             "staleness|updates|mean|p50|p90|p99|max", "worker 0|600|3.300|2|7|18|44", "worker 1|400|6.600|4|9|23|55",
             "server 5|990|5.100|6|11|25|47", "all workers|1,000|4.620|3|8|21|55", "read span|70|1.700|1|5|12|17",
             "about one update in 61 was timed, and the others were counted (clock: counter)",
@@ -141,6 +142,11 @@ import Testing
         // The matrices cover half of the updates: 300 of worker 0, and 200 of worker 1.
         let matrix = TerminalMatrix([[30, 960], [1_300, 20]], updates: [300, 200]).rendered()
         #expect(TrainingTables.staleness(of: try knownRun()).ranges(of: matrix).count == 2)
+    }
+
+    @Test func `the details say if no law fits`() throws {
+        let text = TrainingTables.staleness(of: try knownRun { $0.staleness.fit?.law = nil })
+        #expect(text.contains("fitted law: none fits (total variation distance 0.064 for the best)"))
     }
 
     @Test func `the merge delay of replicas`() throws {

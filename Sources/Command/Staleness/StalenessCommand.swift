@@ -83,6 +83,7 @@ struct StalenessCommand: VerbCommand {
             }
         }
 
+        records = StalenessSpeedUps(records).runs
         // In the files, runs are sorted by the number of workers.
         let sorted = records.indices.sorted { (records[$0].settings.workers, $0) < (records[$1].settings.workers, $1) }
             .map { records[$0] }
@@ -107,7 +108,7 @@ struct StalenessCommand: VerbCommand {
         }
         let output = try OutputPlan(given, inputs: [log])
         var notes: [String] = []
-        let staleness = try StalenessSummary(readingLog: log, notes: &notes)
+        let staleness = try StalenessSummary(readingDelays: log, notes: &notes)
         output.note(notes)
         let record = RunRecord(log: log, staleness)
         if output.showsTables {
@@ -192,6 +193,7 @@ private final class StalenessDisplay {
     func end(_ records: [RunRecord]) {
         guard let running, let first = records.first else { return }
         if isDetailed { running.show("\n" + ComparisonTable(.shared, first: first).rendered(records)) }
+        running.show(StalenessSpeedUps(records).table)
         running.show(TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }).wrapped())
         running.show((StalenessRemarks.text(on: records) + StalenessRemarks.stepSizes(of: records)).wrapped())
         var curves: [(name: String, values: [Int: Double])] = []
@@ -207,7 +209,8 @@ private final class StalenessDisplay {
         }
         var drawing = TerminalPlot(curves)
         drawing.marked = Set(records.filter(\.workersTookTurns).map(\.settings.workers))
-        let plot = drawing.rendered("mean tau")
+        // The tables of 256 cores leave less room on the screen.
+        let plot = drawing.rendered("mean tau", height: workers.count > 8 ? 4 : 6)
         if !plot.isEmpty { running.show("\n" + plot) }
         if !isDetailed {
             running.show(

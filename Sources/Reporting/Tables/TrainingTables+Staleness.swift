@@ -23,7 +23,8 @@ extension TrainingTables {
             }
         }
         let lines = [
-            causes(staleness), waitingForLock(staleness), String(percentiles(of: staleness).dropLast()),
+            causes(staleness), waitingForLock(staleness), staleness.fit.map(text),
+            String(percentiles(of: staleness).dropLast()),
             staleness.perWorker.count > 16 ? "(the first 16 workers; the JSON record has all)" : nil,
             (staleness.method == .sampled
                 ? "about one update in \(staleness.every) was timed, and the others were counted"
@@ -69,6 +70,15 @@ extension TrainingTables {
         return "mean tau \(parts.total.text): \(parts.concurrency.text) from concurrency, "
             + "\(parts.interruption.text) from interruption"
             + (parts.interruptedUpdates > 0 ? " (\(Quantity.grouped(parts.interruptedUpdates)) updates)" : "")
+    }
+
+    /// A law's mean can be far below the mean tau, because the distance gives little weight to rare large delays.
+    private static func text(_ fit: StalenessSummary.Fit) -> String {
+        let distance = "total variation distance \(Quantity.fixed(fit.distance, decimals: 3))"
+        guard let law = fit.law.flatMap(DelayDistribution.init(parsing:)) else {
+            return "fitted law: none fits (\(distance) for the best)"
+        }
+        return "fitted law: \(law) (mean \(Quantity.plain(law.mean, digits: 4)), \(distance))"
     }
 
     private static func waitingForLock(_ staleness: StalenessSummary) -> String? {

@@ -122,19 +122,40 @@ import Testing
     }
 
     @Test func `delays depend on the seed and have the mean of their law`() throws {
-        for (text, mean, deviation) in [("uniform:3-11", 7.0, 2.582), ("geometric:0.9", 9.0, 9.487)] {
+        for (text, mean, deviation) in [
+            ("uniform:3-11", 7.0, 2.582), ("geometric:0.9", 9.0, 9.487), ("poisson:6.25", 6.25, 2.5),
+            ("negative-binomial:12:6", 12, 6),
+        ] {
             let law = try DelayLaw(parsing: text, at: "here")
             let draws = (0..<4_000).map { law.delay(UInt64($0), seed: 5) }
             let found = Double(draws.reduce(0, +)) / 4_000
-            #expect(abs(found - mean) < 4 * deviation / 4_000.squareRoot())
+            #expect(abs(found - mean) < 4 * deviation / 4_000.squareRoot() && abs(law.mean - mean) < 1e-9)
             #expect(draws.max()! <= law.largest && draws == (0..<4_000).map { law.delay(UInt64($0), seed: 5) })
             #expect(draws != (0..<4_000).map { law.delay(UInt64($0), seed: 6) })
         }
         let cyclic = try DelayLaw(parsing: "cyclic:3", at: "here")
         #expect((0..<7).map { cyclic.delay($0, seed: 1) } == [0, 1, 2, 0, 1, 2, 0])
         for text in ["4\n0\n17\n\n", "tau\r\n4.0\r\n\r\n0.0\r\n17.0\r\n", "4;\n0;\n;\n17;\n"] {
-            #expect(try DelayLaw.delays(TextLines(text, name: "f")) == [4, 0, 17])
+            #expect(try DelayTrace.delays(TextLines(text, name: "f")) == [4, 0, 17])
         }
+    }
+
+    @Test(arguments: ["constant:9", "geometric:0.8", "poisson:7", "negative-binomial:12:3"])
+    func `the fit recovers the law of a run`(text: String) throws {
+        let record = try run(TargetProblem(rows: 60, width: 1), law: text) {
+            $0.epochs = 300
+            $0.stepSize = StepSize(1e-3)
+        }.record
+        let fit = try #require(record.staleness.fit)
+        let (found, given) = (try #require(fit.law).split(separator: ":"), text.split(separator: ":"))
+        #expect(found[0] == given[0] && fit.distance < 0.04)
+        for (a, b) in zip(found, given).dropFirst() { #expect(abs(Double(a)! / Double(b)! - 1) < 0.06, "\(fit)") }
+    }
+
+    @Test func `a table gives each delay its share of the draws`() {
+        let table = DelayTable(taus: [2, 5, 90], weights: [1, 0, 3])
+        #expect([0, 0.249, 0.25, 0.999].map(table.quantile) == [2, 2, 90, 90])
+        #expect(table.mean == 68 && table.largest == 90)
     }
 
     @Test func `staleness that is not recorded is not reported as 0`() throws {
@@ -155,7 +176,8 @@ import Testing
     @Test(arguments: [
         "", "constant", "constant:-1", "constant:1.5", "constant:1000001", "uniform:3", "uniform:5-4", "uniform:-1-4",
         "geometric:1", "geometric:-0.1", "geometric:0.99999999", "cyclic:0", "cyclic", "contsant:3",
-        "trace:/no/such/file", "8",
+        "trace:/no/such/file", "8", "poisson", "poisson:-1", "poisson:999999", "negative-binomial:8",
+        "negative-binomial:8:0",
     ])
     func `invalid delay laws are refused`(text: String) throws {
         let error = #expect(throws: InputError.self) { try DelayLaw(parsing: text, at: "--algorithm") }
@@ -166,7 +188,7 @@ import Testing
 
     @Test func `invalid delays in a trace are refused with their line number`() throws {
         for (text, place) in [("1\n2\nx", "f:3"), ("1\n1.5\n2", "f:2"), ("-1", "f:1"), ("1000001", "f:1"), ("", "f")] {
-            let error = #expect(throws: InputError.self) { try DelayLaw.delays(TextLines(text, name: "f")) }
+            let error = #expect(throws: InputError.self) { try DelayTrace.delays(TextLines(text, name: "f")) }
             #expect(error?.place == place)
         }
     }

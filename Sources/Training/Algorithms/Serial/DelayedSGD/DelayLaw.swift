@@ -2,6 +2,7 @@
 
 internal import Glibc
 internal import Kernels
+internal import Measurement
 internal import Platform
 
 /// The delay tau_t of every step t, given by a text such as `constant:8`.
@@ -12,21 +13,25 @@ struct DelayLaw: Sendable {
         case geometric(Double)
         case cyclic(Int)
         case trace([Int])
+        case table(DelayTable)
     }
 
-    /// The texts that `init(parsing:at:)` accepts.
-    static let forms = "constant:TAU, uniform:LEAST-MOST, geometric:RATIO, cyclic:PERIOD or trace:FILE"
+    /// The texts that `init(parsing:run:at:)` accepts.
+    static let forms =
+        "constant:TAU, uniform:LEAST-MOST, geometric:RATIO, poisson:MEAN, negative-binomial:MEAN:SHAPE, "
+        + "cyclic:PERIOD or trace:FILE"
     /// The largest delay that any law may have.
-    static let longest = 1_000_000
+    static let longest = DelayDistribution.longest
 
     private let kind: Kind
 
     /// Reads one of `forms`.
     ///
     /// `uniform` draws whole numbers from a range, `geometric` has P(tau) = (1 - ratio) ratio^tau, and `cyclic` repeats
-    /// 0, 1, ... PERIOD - 1. `trace` is a file with one whole number in each line, which starts again at its end.
+    /// 0, 1, ... PERIOD - 1. `trace` is a file for `DelayTrace`: a sequence starts again at its end, and delays are drawn from
+    /// a histogram. `run` chooses one of the runs in that file.
     /// Throws if a delay could be larger than a million.
-    init(parsing text: String, at place: String) throws(InputError) {
+    init(parsing text: String, run: Int? = nil, at place: String) throws(InputError) {
         let words = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
         let value = words.count > 1 ? words[1] : ""
         func refusal(_ expected: String) -> InputError {
@@ -35,6 +40,7 @@ struct DelayLaw: Sendable {
         func delay(_ text: some StringProtocol) -> Int? {
             Int(text).flatMap { (0...Self.longest).contains($0) ? $0 : nil }
         }
+        if let run, words[0] != "trace" { throw refusal("trace:FILE, because run=\(run) chooses a run in a file") }
         switch words[0] {
         case "constant":
             guard let tau = delay(value) else { throw refusal("constant:TAU with TAU from 0 to \(Self.longest)") }
@@ -56,28 +62,26 @@ struct DelayLaw: Sendable {
                 throw refusal("cyclic:PERIOD with PERIOD from 1 to \(Self.longest)")
             }
             kind = .cyclic(period)
+        case "poisson", "negative-binomial":
+            guard let law = DelayDistribution(parsing: text) else {
+                let shapes = DelayDistribution.shapes
+                let form =
+                    words[0] == "poisson"
+                    ? "poisson:MEAN with MEAN from 0"
+                    : "negative-binomial:MEAN:SHAPE with MEAN from 0, SHAPE from \(shapes.lowerBound) to \(Int(shapes.upperBound))"
+                throw refusal("\(form), and no chance of a delay of \(Self.longest)")
+            }
+            kind = .table(DelayTable(law))
         case "trace":
-            let lines = try TextLines(reading: value, expected: "a file of delays, a whole number in each line")
-            kind = .trace(try Self.delays(lines))
+            switch try DelayTrace(reading: value, run: run) {
+            case .sequence(let delays): kind = .trace(delays)
+            case .histogram(let taus, let counts): kind = .table(DelayTable(taus: taus, weights: counts))
+            }
         default:
-            let nearest = ["constant", "uniform", "geometric", "cyclic", "trace"].nearest(to: words[0])
+            let names = ["constant", "uniform", "geometric", "poisson", "negative-binomial", "cyclic", "trace"]
+            let nearest = names.nearest(to: words[0])
             throw refusal("law to be \(Self.forms)" + (nearest.map { "; did you mean \($0)?" } ?? ""))
         }
-    }
-
-    /// Reads one delay from each line.
-    static func delays(_ text: TextLines) throws(InputError) -> [Int] {
-        var delays: [Int] = []
-        for row in text.rows {
-            guard row.fields.count == 1, let tau = Int(whole: row.fields[0]), (0...longest).contains(tau) else {
-                throw InputError(
-                    at: text.place(row.line), found: TextLines.shown(text.lines[row.line]),
-                    expected: "a whole number from 0 to \(longest)")
-            }
-            delays.append(tau)
-        }
-        if delays.isEmpty { throw InputError(at: text.name, found: "no delays", expected: "one in each line") }
-        return delays
     }
 
     /// The largest delay that can be drawn: draws have 53 bits.
@@ -93,6 +97,7 @@ struct DelayLaw: Sendable {
         case .geometric(let ratio): Self.longestGeometric(ratio)
         case .cyclic(let period): period - 1
         case .trace(let delays): delays.max() ?? 0
+        case .table(let table): table.largest
         }
     }
 
@@ -104,6 +109,7 @@ struct DelayLaw: Sendable {
         case .geometric(let ratio): ratio / (1 - ratio)
         case .cyclic(let period): Double(period - 1) / 2
         case .trace(let delays): Double(delays.reduce(0, +)) / Double(delays.count)
+        case .table(let table): table.mean
         }
     }
 
@@ -119,6 +125,9 @@ struct DelayLaw: Sendable {
             return ratio == 0 ? 0 : min(largest, Int(log(1 - stream.nextUnitDouble()) / log(ratio)))
         case .cyclic(let period): return Int(t % UInt64(period))
         case .trace(let delays): return delays[Int(t % UInt64(delays.count))]
+        case .table(let table):
+            var stream = RandomStream(seed: seed, for: .delay, step: t)
+            return table.quantile(stream.nextUnitDouble())
         }
     }
 }

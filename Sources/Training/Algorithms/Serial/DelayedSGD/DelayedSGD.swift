@@ -17,7 +17,9 @@ public struct DelayedSGD: StatefulAlgorithm, StaleAlgorithm {
         settings: [
             SettingFacts(
                 "law", default: "constant:8",
-                "delay tau_t: `constant:TAU`, `uniform:LEAST-MOST`, `geometric:RATIO`, `cyclic:PERIOD` or `trace:FILE`"),
+                "delay tau_t: `constant:TAU`, `uniform:LEAST-MOST`, `geometric:RATIO`, `poisson:MEAN`, "
+                    + "`negative-binomial:MEAN:SHAPE`, `cyclic:PERIOD` or `trace:FILE`"),
+            SettingFacts("run", default: "all", "which run of the record in `trace:FILE` to take, counted from 1"),
             SettingFacts(
                 "probes", default: "0",
                 "steps at which to check Lemma 4.2.1; each takes tau + 2 passes over the rows after the run"),
@@ -32,7 +34,9 @@ public struct DelayedSGD: StatefulAlgorithm, StaleAlgorithm {
     private let plan: RunPlan
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        law = try DelayLaw(parsing: settings.take("law") ?? "constant:8", at: settings.place)
+        let chosen = try settings.integer("run", default: 0, in: 1...Int(Int32.max), orWord: "all", meaning: 0)
+        law = try DelayLaw(
+            parsing: settings.take("law") ?? "constant:8", run: chosen > 0 ? chosen : nil, at: settings.place)
         probes = try settings.integer("probes", default: 0, in: 0...10_000)
         if probes > 0 && !run.problem.hasHessian {
             throw InputError(

@@ -1,8 +1,11 @@
+// Summarises the logs and the plain files of delays that other programs write. Any thread may use it.
+
 public import Platform
 
 extension StalenessSummary {
     /// The format of a line.
-    private static let form = UpdateLogReader.columns.joined(separator: ",")
+    static let form = UpdateLogReader.columns.joined(separator: ",")
+    static let expectedDelays = "a line \(form) for each update, or columns of delays"
     private static let mostWorkers = 1 << 16
     private static let mostBytes = 1 << 32
     /// The maximum number of periods in `overTime`.
@@ -36,16 +39,70 @@ extension StalenessSummary {
         try self.init(log: Array(text.utf8)[...], name: name, notes: &notes)
     }
 
+    /// Reads a log as `init(readingLog:notes:)` does, or a plain file of delays: one column, or one for each worker.
+    package init(readingDelays path: String, notes: inout [String]) throws(InputError) {
+        let (name, all) = try TextLines.contents(of: path, expected: Self.expectedDelays, atMost: Self.mostBytes)
+        let bytes = all[try ByteOrderMark.length(in: all, name: name)...]
+        switch DelayFile(bytes) {
+        case .json, .histograms:
+            throw InputError(at: name, found: "a summary of staleness", expected: Self.expectedDelays)
+        case .log: try self.init(log: bytes, name: name, notes: &notes)
+        case .columns: try self.init(DelayColumns(bytes, name: name), name: name, notes: &notes)
+        case .threeColumns: self = try Self.threeColumns(bytes, name: name, notes: &notes)
+        }
+    }
+
+    /// Three columns without a header are a log, unless many lines would write before they read.
+    private static func threeColumns(_ bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError)
+        -> StalenessSummary
+    {
+        let updates: [LoggedUpdate]
+        do {
+            updates = try UpdateLogReader.updates(in: bytes, name: name)
+        } catch {
+            guard let columns = try? DelayColumns(bytes, name: name) else { throw error }
+            let pairs = Array(zip(columns.byWorker[1] ?? [], columns.byWorker[2] ?? []))
+            guard 20 * pairs.count(where: { $1 < $0 }) > max(20, pairs.count) else { throw error }
+            return try StalenessSummary(columns, name: name, notes: &notes)
+        }
+        if UpdateLogReader.repeatsVersions(updates) {
+            notes.append(
+                "\(name.printable): read as \(form). If the columns are the delays of three workers, add a header "
+                    + "such as w0,w1,w2")
+        }
+        return try StalenessSummary(updates, name: name, notes: &notes)
+    }
+
+    private init(_ columns: DelayColumns, name: String, notes: inout [String]) throws(InputError) {
+        let workers = columns.byWorker.count
+        try Self.check(workers: workers, name: name)
+        let recorders = columns.byWorker.sorted { $0.key < $1.key }.map { _, delays in
+            let recorder = StalenessRecorder()
+            for tau in delays { recorder.record(tau) }
+            return recorder
+        }
+        self.init(method: .exact, every: 1, recorders: recorders)
+        if columns.hasColumnForEachWorker {
+            notes.append("\(name.printable): each column was read as the delays of one worker")
+        }
+    }
+
+    private static func check(workers: Int, name: String) throws(InputError) {
+        if workers == 0 { throw InputError(at: name, found: "no update", expected: "a line \(form) for each update") }
+        if workers > mostWorkers {
+            throw InputError(at: name, found: "\(workers) workers", expected: "at most \(mostWorkers)")
+        }
+    }
+
     init(log bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError) {
-        var updates = try UpdateLogReader.updates(in: bytes, name: name)
+        try self.init(UpdateLogReader.updates(in: bytes, name: name), name: name, notes: &notes)
+    }
+
+    private init(_ logged: consuming [LoggedUpdate], name: String, notes: inout [String]) throws(InputError) {
+        var updates = logged
         let ids = Set(updates.lazy.map(\.worker)).sorted()
         let workers = ids.count
-        if workers == 0 {
-            throw InputError(at: name, found: "no update", expected: "a line \(Self.form) for each update")
-        }
-        guard workers <= Self.mostWorkers else {
-            throw InputError(at: name, found: "\(workers) workers", expected: "at most \(Self.mostWorkers)")
-        }
+        try Self.check(workers: workers, name: name)
         let ranks = Dictionary(uniqueKeysWithValues: zip(ids, 0...))
         for i in updates.indices { updates[i].worker = ranks[updates[i].worker]! }
         let recorders = (0..<workers).map { _ in StalenessRecorder() }

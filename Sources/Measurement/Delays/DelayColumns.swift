@@ -1,0 +1,93 @@
+// Parses plain files of delays that other programs write. Any thread may use it.
+
+internal import Platform
+
+/// The delays in a table: one column, one column for each worker, or the columns `worker` and `tau`.
+struct DelayColumns {
+    private static let delayNames: Set = ["tau", "delay", "staleness"]
+    private static let workerNames: Set = ["worker", "rank", "thread"]
+    private static let indexNames: Set = ["", "index", "t", "step", "update", "iteration"]
+
+    /// The delays of each worker, in the order of the file.
+    private(set) var byWorker: [Int: [UInt64]] = [:]
+
+    private let name: String
+    private var header: [LogLine.Field] = []
+    /// The number of fields in a line, and their separator; nil until the first line with fields has been read.
+    private var form: (count: Int, separator: UInt8)?
+    /// The columns with delays, and the column with the worker, if there is one.
+    private var places: [Int] = []
+    private var workerPlace: Int?
+
+    /// Skips empty lines, comments after `#`, and fields that are empty, `nan` or `NA`: columns may differ in length.
+    init(_ bytes: ArraySlice<UInt8>, name: String) throws(InputError) {
+        self.name = name
+        for line in LogLine.all(in: bytes) where !line.isComment { try read(line) }
+        if byWorker.isEmpty {
+            throw InputError(at: name, found: "no update", expected: StalenessSummary.expectedDelays)
+        }
+        guard places.count > 1 else { return }
+        for place in places where Self.countsUp(byWorker[place] ?? []) {
+            throw InputError(
+                at: name, found: "column \(place + 1) counts up like a step or a version",
+                expected: "the delays of a worker in each column, or a header that names one column tau")
+        }
+    }
+
+    /// Whether each of several columns was read as a worker.
+    var hasColumnForEachWorker: Bool { places.count > 1 }
+
+    private mutating func read(_ line: LogLine) throws(InputError) {
+        func refusal(_ found: String, _ expected: String) -> InputError {
+            InputError(at: "\(name):\(line.number)", found: found, expected: expected)
+        }
+        let fields = line.fields(separator: form?.separator ?? line.separator)
+        if fields.allSatisfy(\.isEmpty) || fields == header { return }
+        if form == nil {
+            form = (fields.count, line.separator)
+            places = Array(fields.indices)
+            if takeHeader(fields) {
+                if places.isEmpty { throw refusal(LogLine.shown(line.bytes), "a header that names one column tau") }
+                return
+            }
+        }
+        guard fields.count == form?.count else {
+            throw refusal(LogLine.shown(line.bytes), "as many fields as in the first line")
+        }
+        func number(_ place: Int) throws(InputError) -> Int {
+            if let number = LogLine.number(fields[place]) { return number }
+            throw refusal(LogLine.shown(fields[place]), "a whole number from 0")
+        }
+        for place in places where !Self.isMissing(fields[place]) {
+            let (worker, tau) = (try workerPlace.map(number) ?? place, try number(place))
+            byWorker[worker, default: []].append(UInt64(tau))
+        }
+    }
+
+    /// Chooses the columns by their names. Returns false if `fields` are not names.
+    private mutating func takeHeader(_ fields: [LogLine.Field]) -> Bool {
+        let names = fields.map { LogLine.text($0).lowercased() }
+        // pandas writes the names `,0,1,2` by default.
+        let isNumbered = names.count > 1 && names == [""] + (0..<names.count - 1).map { "\($0)" }
+        let areWords = fields.allSatisfy { $0.isEmpty || !Self.isMissing($0) } && names.allSatisfy { Double($0) == nil }
+        guard isNumbered || areWords else { return false }
+        header = fields
+        let named = names.indices.filter { Self.delayNames.contains(names[$0]) }
+        workerPlace = names.firstIndex(where: Self.workerNames.contains)
+        places = places.filter { $0 != workerPlace && !Self.indexNames.contains(names[$0]) }
+        if named.count == 1 { places = named }
+        // Next to a column of workers, only one column can hold their delays.
+        if workerPlace != nil && places.count > 1 { places = [] }
+        return true
+    }
+
+    private static func isMissing(_ field: LogLine.Field) -> Bool {
+        field.isEmpty || ["nan", "NaN", "NA"].contains { field.elementsEqual($0.utf8) }
+    }
+
+    /// Whether the values are too orderly to be delays: nearly all of them exceed the one eight lines above.
+    private static func countsUp(_ values: [UInt64]) -> Bool {
+        let rises = zip(values, values.dropFirst(8)).count { $0 < $1 }
+        return values.count >= 16 && 100 * rises >= 99 * (values.count - 8)
+    }
+}

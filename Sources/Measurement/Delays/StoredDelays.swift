@@ -1,0 +1,75 @@
+// Reads the histograms of tau from records and from files of `--staleness-out`. Any thread may use it.
+
+internal import FoundationEssentials
+internal import Platform
+
+/// The histogram of tau of one run in a file.
+struct StoredDelays {
+    /// The first columns of the CSV of `--staleness-out`.
+    static let columns = "table,index,value,count"
+
+    /// The algorithm and the number of workers, and the seed. Both are empty if the file does not name them.
+    var label = ""
+    var seed = ""
+    /// Pairs of tau and its count. Empty if the run did not measure tau.
+    var histogram: [[UInt64]] = []
+
+    /// The runs of a record, or of the JSON of `--staleness-out`.
+    static func all(json bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [StoredDelays] {
+        let (decoder, data) = (JSONDecoder(), Data(bytes))
+        let top = try? decoder.decode(Stored.self, from: data)
+        let runs = top.map { $0.runs ?? [$0] } ?? (try? decoder.decode([Stored].self, from: data)) ?? []
+        let all = runs.compactMap(\.delays)
+        guard !all.isEmpty, all.count == runs.count else {
+            throw InputError(
+                at: name, found: "JSON without a histogram of tau",
+                expected: "a file that \(Setting.json) or \(Setting.stalenessOut) wrote for a training run")
+        }
+        return all
+    }
+
+    /// The runs in the CSV of `--staleness-out`. The lines of the table `all` come first in each run.
+    static func all(csv bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [StoredDelays] {
+        var (runs, isInRun) = ([StoredDelays](), false)
+        for line in LogLine.all(in: bytes) {
+            let fields = line.fields(separator: UInt8(ascii: ","))
+            let isAll = fields[0].elementsEqual("all".utf8)
+            defer { isInRun = isAll }
+            guard isAll else { continue }
+            guard fields.count >= 4, let tau = LogLine.number(fields[2]), let count = LogLine.number(fields[3]) else {
+                throw InputError(
+                    at: "\(name):\(line.number)", found: LogLine.shown(line.bytes), expected: "all,,TAU,COUNT")
+            }
+            if !isInRun {
+                let keys = fields.dropFirst(4).map(LogLine.text)
+                let label = keys.count < 3 ? "" : label(keys.dropLast(2).joined(separator: ","), keys[keys.count - 2])
+                runs.append(StoredDelays(label: label, seed: keys.last ?? ""))
+            }
+            runs[runs.count - 1].histogram.append([UInt64(tau), UInt64(count)])
+        }
+        return runs
+    }
+
+    fileprivate static func label(_ algorithm: String, _ workers: String) -> String { "\(algorithm) N = \(workers)" }
+}
+
+/// The keys that matter of a list of runs, of a run, and of its settings and its staleness.
+private final class Stored: Decodable {
+    let runs: [Stored]?
+    let settings, staleness, layout: Stored?
+    let algorithm: String?
+    let workers, replicas: Int?
+    let seed: UInt64?
+    let counts: StalenessSummary.Counted?
+    let histogram: [[UInt64]]?
+
+    var delays: StoredDelays? {
+        let (run, summary) = (settings ?? self, staleness ?? self)
+        guard let histogram = summary.histogram, histogram.allSatisfy({ $0.count == 2 }) else { return nil }
+        // Older records show only by their replicas that they hold a merge delay.
+        let isTau = summary.counts != .mergeDelay && layout?.replicas ?? 1 == 1
+        return StoredDelays(
+            label: run.algorithm.map { StoredDelays.label($0, "\(run.workers ?? 1)") } ?? "",
+            seed: run.seed.map { "\($0)" } ?? "", histogram: isTau ? histogram : [])
+    }
+}

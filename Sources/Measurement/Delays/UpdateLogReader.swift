@@ -1,0 +1,82 @@
+// Parses the logs of updates that other programs write. Any thread may use it.
+
+internal import Platform
+
+/// One line of a log.
+struct LoggedUpdate {
+    var worker: Int
+    let read: UInt64
+    let write: UInt64
+
+    var tau: UInt64 { write - read }
+}
+
+/// Reads a log line by line.
+struct UpdateLogReader {
+    static let columns = ["worker", "readVersion", "writeVersion"]
+
+    private let name: String
+    private var lineNumber = 0
+    /// Nil until the first line with fields has been read.
+    private var separator: UInt8?
+    /// The position of each of `columns`, and the names of all columns.
+    private var places = [0, 1, 2]
+    private var header = columns
+
+    private init(name: String) { self.name = name }
+
+    /// Returns the updates in the order of the file. Skips empty lines and comments after `#`.
+    static func updates(in bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [LoggedUpdate] {
+        var reader = UpdateLogReader(name: name)
+        var updates: [LoggedUpdate] = []
+        for line in LogLine.all(in: bytes) {
+            if let update = try reader.read(line) { updates.append(update) }
+        }
+        return updates
+    }
+
+    /// Whether most updates share their `writeVersion` with another one, as three columns of delays would.
+    static func repeatsVersions(_ updates: [LoggedUpdate]) -> Bool {
+        2 * Set(updates.lazy.map(\.write)).count < updates.count
+    }
+
+    /// The position of each of `columns` if `fields` name all three, in any spelling such as `read_version`.
+    static func places(in fields: [LogLine.Field]) -> [Int]? {
+        let words = fields.map(LogLine.word)
+        let found = columns.compactMap { words.firstIndex(of: $0.lowercased()) }
+        return found.count == 3 ? found : nil
+    }
+
+    private mutating func read(_ line: LogLine) throws(InputError) -> LoggedUpdate? {
+        lineNumber = line.number
+        let (isComment, mark) = (line.isComment, separator ?? line.separator)
+        let fields = line.fields(separator: mark)
+        if fields.allSatisfy(\.isEmpty) { return nil }
+        let numbers = !isComment && fields.count == header.count ? places.map { LogLine.number(fields[$0]) } : []
+        guard numbers.count == 3, let worker = numbers[0], let read = numbers[1], let write = numbers[2] else {
+            // A header can come again if logs were joined with `cat`.
+            if takeHeader(fields) || isComment { return nil }
+            guard let bad = numbers.firstIndex(of: nil), numbers.contains(where: { $0 != nil }) else {
+                throw refusal(LogLine.shown(line.bytes), header.joined(separator: ","))
+            }
+            throw refusal("\(Self.columns[bad]) \(LogLine.shown(fields[places[bad]]))", "a whole number from 0")
+        }
+        guard write >= read else {
+            throw refusal(
+                "readVersion \(read) and writeVersion \(write)", "a writeVersion that is not below readVersion")
+        }
+        separator = mark
+        return LoggedUpdate(worker: worker, read: UInt64(read), write: UInt64(write))
+    }
+
+    /// Takes the order of the columns from `fields` if they name all three.
+    private mutating func takeHeader(_ fields: [LogLine.Field]) -> Bool {
+        guard let found = Self.places(in: fields) else { return false }
+        (places, header) = (found, fields.map(LogLine.text))
+        return true
+    }
+
+    private func refusal(_ found: String, _ expected: String) -> InputError {
+        InputError(at: "\(name):\(lineNumber)", found: found, expected: expected)
+    }
+}

@@ -1,0 +1,121 @@
+// Compares runs with the run of one worker, to show what staleness costs. Any thread may use it.
+
+package import Measurement
+import Platform
+
+/// The speed-up of each run over the run of one worker that has the same seed and the same other settings.
+package struct StalenessSpeedUps {
+    /// The runs in the given order, each with its `speedUp`.
+    package private(set) var runs: [RunRecord]
+    /// For each run, the index of the run that it is compared with.
+    private let baselines: [Int?]
+
+    /// A run has reached one worker's final loss when it has made all but this share of that worker's progress. Runs
+    /// that are equally good end slightly above or below each other, and half of them would never reach the exact loss.
+    private static let slack = 0.01
+    /// Options that say which runs there are and where they go, not how one of them trains.
+    private static let ignored: Set<Setting> = [
+        .algorithm, .workers, .seed, .seeds, .json, .csv, .quiet, .details, .stalenessOut, "sweep", "resume", "jobs",
+    ]
+
+    package init(_ records: [RunRecord]) {
+        func given(_ run: RunRecord) -> [[String: String]] {
+            [[run.settings.algorithm: "\(run.settings.seed)"], Self.options(of: run)]
+        }
+        let singles = Dictionary(grouping: records.indices.filter { records[$0].settings.workers == 1 }) {
+            given(records[$0])
+        }
+        baselines = records.map { run in
+            // Defaults such as the step size depend on N, so the values in use only decide between several candidates.
+            let candidates = singles[given(run)] ?? []
+            if candidates.count == 1 { return candidates[0] }
+            return candidates.first { Self.values(of: records[$0]) == Self.values(of: run) }
+        }
+        runs = records
+        for (index, baseline) in baselines.enumerated() {
+            runs[index].speedUp = baseline.flatMap { Self.speedUp(of: records[index], over: records[$0]) }
+        }
+    }
+
+    private static func options(of run: RunRecord) -> [String: String] {
+        (run.settings.options ?? [:]).filter { !ignored.contains(Setting($0.key)) }
+    }
+
+    /// The settings that a run used, by name.
+    private static func values(of run: RunRecord) -> [String: String] {
+        let settings = run.settings
+        let used = [Setting.batchSize.name: "\(settings.batchSize)", Setting.stepSize.name: settings.stepSize]
+        return options(of: run).merging(settings.algorithmSettings ?? [:]) { $1 }.merging(used) { $1 }
+    }
+
+    private static func speedUp(of run: RunRecord, over single: RunRecord) -> RunRecord.SpeedUp? {
+        guard single.updatesPerSecond > 0, run.updatesPerSecond > 0 else { return nil }
+        var speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: run.updatesPerSecond / single.updatesPerSecond)
+        let (first, last) = (single.points[0].loss, single.points[single.keptPoint].loss)
+        guard last < first, single.status != .diverged, run.status != .interrupted else { return speedUp }
+        let loss = last + slack * (first - last)
+        func seconds(_ run: RunRecord) -> Double? { run.points.first { $0.loss <= loss && $0.seconds > 0 }?.seconds }
+        speedUp.loss = loss
+        if run.status != .diverged, let own = seconds(run), let alone = seconds(single) {
+            (speedUp.secondsToLoss, speedUp.inTimeToLoss) = (own, alone / own)
+        }
+        return speedUp
+    }
+
+    /// A table with a column for each N above 1, and the means over the seeds. It begins with an empty line. Empty if no
+    /// run can be compared.
+    package var table: String {
+        let compared = runs.indices.filter { runs[$0].settings.workers > 1 && runs[$0].speedUp != nil }
+        let counts = Set(compared.map { runs[$0].settings.workers }).sorted()
+        if counts.isEmpty { return "" }
+        let marked = Set(runs.filter(\.workersTookTurns).map(\.settings.workers))
+        var table = TextTable(
+            [.text("speed-up over N = 1 at N")]
+                + counts.map { .number("\($0)" + (marked.contains($0) ? StalenessRemarks.turnsMark : "")) })
+        for (name, own) in series(compared) {
+            let columns = counts.map { count in own.filter { $0.settings.workers == count }.compactMap(\.speedUp) }
+            table.append(["\(name) updates/s"] + columns.map { Self.text(ofMean: $0.map(\.inUpdatesPerSecond)) })
+            let losses = own.compactMap { $0.speedUp?.loss }
+            if losses.isEmpty { continue }
+            let loss = QualityFields.lossText(own[0].points[0])(Double.mean(of: losses))
+            table.append(["  time to loss \(loss)"] + columns.map { Self.timeText($0.filter { $0.loss != nil }) })
+        }
+        return "\n" + table.rendered(width: Terminal.shortWidth)
+    }
+
+    /// Groups runs that differ only in N and the seed. A name has the settings that differ within its algorithm.
+    private func series(_ indices: [Int]) -> [(name: String, runs: [RunRecord])] {
+        let singles = indices.map { runs[baselines[$0] ?? $0] }
+        let differing = Dictionary(grouping: singles, by: \.settings.algorithm).mapValues { singles in
+            // A default, such as the step size, can depend on the seed.
+            let bySeed = Dictionary(grouping: singles, by: \.settings.seed).values.map { $0.map(Self.values) }
+            return Set(
+                bySeed.flatMap { all in all.flatMap(\.keys).filter { key in all.contains { $0[key] != all[0][key] } } })
+        }
+        var series: [(name: String, runs: [RunRecord])] = []
+        for (index, single) in zip(indices, singles) {
+            let (algorithm, values) = (single.settings.algorithm, Self.values(of: single))
+            let shown = (differing[algorithm] ?? []).sorted().compactMap { key in values[key].map { "\(key) \($0)" } }
+            let name = ([algorithm] + shown).joined(separator: ", ") + ":"
+            if let place = series.lastIndex(where: { $0.name == name }) {
+                series[place].runs.append(runs[index])
+            } else {
+                series.append((name, [runs[index]]))
+            }
+        }
+        return series
+    }
+
+    private static func text(ofMean ratios: [Double]) -> String {
+        if ratios.isEmpty { return "-" }
+        let mean = Double.mean(of: ratios)
+        return Quantity.number(mean, digits: mean < 1 ? 2 : 3)
+    }
+
+    /// Says how many seeds reached the loss, unless all did.
+    private static func timeText(_ seeds: [RunRecord.SpeedUp]) -> String {
+        let ratios = seeds.compactMap(\.inTimeToLoss)
+        if ratios.count == seeds.count { return text(ofMean: ratios) }
+        return ratios.isEmpty ? "never" : "\(text(ofMean: ratios)) (\(ratios.count) of \(seeds.count))"
+    }
+}

@@ -1,0 +1,100 @@
+import Measurement
+import Platform
+import TestSupport
+import Testing
+
+/// Plain files of delays for `staleness --log`, and the files of `law=trace:FILE`.
+@Suite struct DelayFileTests {
+    private let scratch = try! Scratch()
+
+    private func summary(_ text: String) throws -> (taus: [[UInt64]], notes: [String]) {
+        var notes: [String] = []
+        let staleness = try StalenessSummary(readingDelays: scratch.file("f", text), notes: &notes)
+        return (staleness.perWorker.map { $0.histogram.flatMap { repeatElement($0[0], count: Int($0[1])) } }, notes)
+    }
+
+    private func trace(_ text: String, run: Int? = nil) throws -> DelayTrace {
+        try DelayTrace(reading: scratch.file("f", text), run: run)
+    }
+
+    @Test(arguments: ["4\n0\n7", "tau\r\n4.0\r\n\r\n0.0\r\n7.0\r\n", "# delays\n4e0\n0\n7", ",0\n0,4\n1,0\n2,7"])
+    func `one column is one worker`(text: String) throws {
+        let found = try summary(text)
+        #expect(found.taus == [[0, 4, 7]] && found.notes.isEmpty)
+    }
+
+    @Test(arguments: [
+        "1,5\n,6\n2,7", "a;b\n1;5\n2;6\n;7", "1 5\n2 6\nnan 7", ",0,1\n0,1.0,5\n1,2.0,6\n2,,7",
+        "step\ttau0\ttau1\n0\t1\t5\n1\t2\t6\n2\tNA\t7", "loss,tau,rank\n.5,5,9\n.4,1,3\n.3,6,9\n.2,2,3\n.1,7,9",
+    ]) func `columns of different lengths stay with their workers`(text: String) throws {
+        #expect(try summary(text).taus == [[1, 2], [5, 6, 7]])
+    }
+
+    @Test func `three columns are a log unless a header or their values say otherwise`() throws {
+        #expect(try summary("0,0,0\n1,0,1\n0,1,2") == ([[0, 1], [1]], []))
+        #expect(try summary("w0,w1,w2\n0,0,0\n1,0,1").taus == [[0, 1], [0, 0], [0, 1]])
+        let delays = try summary("1,4,2\n3,5,0")
+        #expect(delays.taus == [[1, 3], [4, 5], [0, 2]] && delays.notes[0].contains("delays of one worker"))
+        #expect(try summary("2,2,2\n2,2,2\n2,2,2").notes[0].contains("add a header"))
+    }
+
+    @Test(arguments: [
+        ("1\n-2", "\"-2\""), ("1.5\n2", "\"1.5\""), ("1,2\n3", "\"3\""), ("tau", "no update"), ("{}", "a summary"),
+        ("rank,read,write\n0,0,0", "\"rank,read,write\""), ("0,0,0\n1,5,4", "readVersion 5"),
+        ("worker,a,b\n0,1,2", "\"worker,a,b\""),
+        ((0..<20).map { "\($0),3\n" }.joined(), "column 1 counts up"),
+        ((0..<20).map { "0,\($0 + 1),\($0)\n" }.joined(), "readVersion 1"),
+    ]) func `other tables are not read as delays`(text: String, found: String) {
+        #expect(#expect(throws: InputError.self) { try summary(text) }?.found.hasPrefix(found) == true)
+    }
+
+    @Test(arguments: [
+        "0\n1\n2", "\u{FEFF}tau\n0\n1\n2", "1,0,2\n0,0,0\n1,0,1",
+        "worker,readVersion,writeVersion,chunk\n0,0,0,0\n1,0,1,0\n2,0,2,0",
+    ]) func `a column and a log are traces in their order`(text: String) throws {
+        #expect(try trace(text) == .sequence([0, 1, 2]))
+    }
+
+    private static let runs = [
+        #"{"runs": [{"settings": {"algorithm": "a", "workers": 2, "seed": 1}, "staleness": {"histogram": [[1, 5]]}},"#
+            + #"{"settings": {"algorithm": "a", "workers": N, "seed": 2}, "staleness": {"histogram": [[1, 2], [9, 3]]}}]}"#,
+        #"[{"algorithm": "a", "workers": 2, "seed": 1, "staleness": {"histogram": [[1, 5]]}},"#
+            + #"{"algorithm": "a", "workers": N, "seed": 2, "staleness": {"histogram": [[1, 2], [9, 3]]}}]"#,
+        "table,index,value,count,algorithm,workers,seed\nall,,1,5,\"a\",2,1\nworker,0,1,5,\"a\",2,1\n"
+            + "all,,1,2,\"a\",N,2\nall,,9,3,\"a\",N,2\nworker,0,9,3,\"a\",N,2\n",
+    ]
+
+    @Test(arguments: runs) func `seeds are pooled, and other runs must be chosen`(text: String) throws {
+        #expect(try trace(text.replacing("N", with: "2")) == .histogram(taus: [1, 9], counts: [7, 3]))
+        let sweep = text.replacing("N", with: "4")
+        #expect(try trace(sweep, run: 2) == .histogram(taus: [1, 9], counts: [2, 3]))
+        for run in [nil, 3] {
+            let error = #expect(throws: InputError.self) { try trace(sweep, run: run) }
+            #expect(error?.expected == "one of the settings run=1 (a N = 2), run=2 (a N = 4)")
+        }
+    }
+
+    @Test(arguments: [
+        (#"{"counts": "merge-delay", "histogram": [[1, 5]]}"#, "no values of tau"),
+        (#"{"histogram": [[1000001, 5]]}"#, "tau 1000001"), (#"{"histogram": [[1]]}"#, "JSON without"),
+        ("2,2,2\n2,2,2\n2,2,2", "three columns"), ("1,2\n3,4", "\"1,2\""),
+        ("table,index,value,count\nall,,x,1", "\"all,,x,1\""),
+    ]) func `a file without usable delays is no trace`(text: String, found: String) {
+        #expect(#expect(throws: InputError.self) { try trace(text) }?.found.hasPrefix(found) == true)
+    }
+
+    @Test func `damaged files are read or refused`() throws {
+        var random = SplitMix(seed: 1)
+        let texts = Self.runs.map { $0.replacing("N", with: "2") } + ["1,4,2\n3,5,0\n", "rank,tau\n0,1\n", ",0\n0,4\n"]
+        for round in 0..<300 {
+            var text = Array(texts[round % texts.count])
+            for _ in 0..<2 {
+                let place = text.indices.randomElement(using: &random)!
+                text[place] = "019,;\t \"#.e-\n\r\0é[{".randomElement(using: &random)!
+            }
+            do { _ = try round % 12 < 6 ? "\(trace(String(text)))" : "\(summary(String(text)))" } catch {
+                #expect((error as? InputError)?.place.contains("/f") == true)
+            }
+        }
+    }
+}

@@ -1,0 +1,59 @@
+import Measurement
+import Reporting
+import Testing
+
+/// The speed-up over one worker.
+@Suite struct StalenessSpeedUpsTests {
+    /// A run whose loss falls from 2 through `losses`, with an evaluation every `seconds`.
+    private func run(
+        _ workers: Int, rate: Double, seconds: Double, _ losses: [Double],
+        _ change: (inout RunRecord) -> Void = { _ in }
+    ) throws -> RunRecord {
+        try knownRun { run in
+            (run.settings.workers, run.updatesPerSecond, run.keptPoint) = (workers, rate, 3)
+            for (k, loss) in ([2] + losses).enumerated() {
+                (run.points[k].loss, run.points[k].seconds) = (loss, Double(k) * seconds)
+            }
+            change(&run)
+        }
+    }
+
+    @Test func `both speed-ups are in the records and in the table`() throws {
+        let speedUps = try StalenessSpeedUps([
+            run(4, rate: 350, seconds: 2, [1.5, 1.2, 1.009]), run(1, rate: 100, seconds: 7.5, [1.4, 1.005, 1]),
+            run(8, rate: 40, seconds: 1, [1.5, 1.2, 1.011]) { $0.staleness.takesTurns = true },
+            run(16, rate: 900, seconds: 1, [1, 5, .nan]) { $0.status = .diverged },
+        ])
+        let four = try #require(speedUps.runs[0].speedUp)
+        #expect(four.inUpdatesPerSecond == 3.5 && four.inTimeToLoss == 2.5 && four.secondsToLoss == 6)
+        #expect(four.loss == 1.01 && speedUps.runs[1].speedUp?.inTimeToLoss == 1)
+        #expect(
+            cells(speedUps.table) == [
+                "speed-up over N = 1 at N|4|8*|16", "asgd: updates/s|3.50|0.40|9.00",
+                "time to loss 1.01000|2.50|never|never",
+            ])
+    }
+
+    @Test func `a run is compared only with one worker of the same seed and settings`() throws {
+        func run(_ workers: Int, rate: Double, batch: Int, seed: UInt64, last: Double = 1) throws -> RunRecord {
+            try self.run(workers, rate: rate, seconds: 100 / rate, [1.5, 1.4, last]) {
+                ($0.settings.batchSize, $0.settings.seed) = (batch, seed)
+            }
+        }
+        var other = try run(2, rate: 5, batch: 1, seed: 1)
+        other.settings.options?["latency"] = "1ms"
+        let speedUps = try StalenessSpeedUps([
+            run(1, rate: 100, batch: 1, seed: 1), run(1, rate: 10, batch: 8, seed: 1),
+            run(1, rate: 50, batch: 1, seed: 2), run(2, rate: 200, batch: 1, seed: 1),
+            run(2, rate: 15, batch: 8, seed: 1), run(2, rate: 200, batch: 1, seed: 2, last: 1.3),
+            run(2, rate: 5, batch: 1, seed: 3), other,
+        ])
+        #expect(speedUps.runs.map(\.speedUp?.inUpdatesPerSecond) == [1, 1, 1, 2, 1.5, 4, nil, nil])
+        #expect(
+            cells(speedUps.table).dropFirst() == [
+                "asgd, batch-size 1: updates/s|3.00", "time to loss 1.01000|2.00 (1 of 2)",
+                "asgd, batch-size 8: updates/s|1.50", "time to loss 1.01000|1.50",
+            ])
+        #expect(StalenessSpeedUps([other]).table.isEmpty)
+    }
+}
