@@ -43,7 +43,7 @@ public final class ExchangeSection: OptionSection {
     public let aggregate = text(
         .aggregate, "rule",
         """
-        How a server combines the workers' gradients: mean, median, trimmed-mean[:F], krum[:F], geometric-median or \
+        How a server combines the workers' vectors, such as median, trimmed-mean[:F], krum[:F], geometric-median or \
         centred-clipping[:RADIUS]. Default: mean.
         """, .training, OptionTraits(rare: true, soughtAs: ["robust", "aggregator"]), example: "median")
 

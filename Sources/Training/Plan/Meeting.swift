@@ -13,7 +13,7 @@ enum Meeting {
 }
 
 extension RunPlan {
-    /// Some algorithms can either share memory or exchange messages. They exchange messages on dense rows, under
+    /// Some algorithms can either share memory or exchange messages. Unless their `sharesMemory` decides, they exchange messages on dense rows, under
     /// modelled clocks, and if steps need vectors of their own, as with momentum. They also do so with several workers
     /// or with `--partition`.
     func meeting(of algorithm: any TrainingAlgorithm) -> Meeting {

@@ -10,6 +10,7 @@ import Testing
         try workspace.write("data", sampleRows(64))
         for (words, fragments) in [
             ("--batch-size 1000000", ["--batch-size", "1 to 64"]), ("--accuracy 1e-300", ["--accuracy", "1e-30"]),
+            ("--workers 2 --algorithm local-sgd --codec top-k", ["local-sgd with the codec top-k"]),
             ("--l2 -1", ["--l2: found \"-1\""]),
             ("--bandwidth 0.001bps", ["--bandwidth: found \"0.001bps\"", "at least"]),
         ] {
