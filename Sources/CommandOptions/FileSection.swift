@@ -48,7 +48,10 @@ public final class FileSection: OptionSection {
 
     public let svg = file(
         .svg,
-        "Draw the timeline as SVG; for topology, the graph. train and bench collectives draw the first 300 events.",
+        """
+        Draw the timeline as SVG, or as PDF or PNG if the name ends so; for topology, the graph. train and bench \
+        collectives draw the first 300 events.
+        """,
         [.train, .simulate, .topology, .benchCollectives], OptionTraits(rare: true, soughtAs: ["plot", "draw"]))
 
     public let axisEnd = time(

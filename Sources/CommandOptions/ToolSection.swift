@@ -92,7 +92,11 @@ public final class ToolSection: OptionSection {
 
     // For `relaxed report`.
     public let figure = text(
-        "figure", "name", "Draw a single figure instead of the page, such as staleness or loss-seconds.",
+        "figure", "name",
+        """
+        Draw a single figure instead of the page, such as accuracy-epochs, loss-by-step-size, staleness-histogram or \
+        timeline. An unknown name lists all.
+        """,
         [.report, .theory, .simulate],
         OptionTraits(
             rareVerbs: [.theory, .simulate],
@@ -104,6 +108,8 @@ public final class ToolSection: OptionSection {
     public let theme = choice(
         "theme", "theme", ["light", "dark"],
         "Colours: light or dark. Default: the page follows the reader's system; a figure is light.", [.report])
+    public let pageTitle = text(
+        "title", "text", "The title of the page, or a line above a single figure.", [.report], example: "Study")
 
     // For `relaxed machine`.
     public let machineRoot = file(

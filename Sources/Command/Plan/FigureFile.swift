@@ -3,12 +3,14 @@
 import CommandOptions
 import Platform
 import Reporting
+import SwitchModel
 
 /// The file of a figure. The ending of its name selects the format, and standard output gets SVG.
 struct FigureFile {
     private let path: String
     /// Nil for CSV.
-    private let format: Gnuplot.Format?
+    let format: Gnuplot.Format?
+    private var option = "\(Options.output.out)"
 
     /// Nil if the name has no known ending.
     init?(named path: String) {
@@ -28,9 +30,29 @@ struct FigureFile {
         self = file
     }
 
+    /// The file of --svg if its name asks for PDF or PNG; nil for all other names, which get SVG.
+    init?(converting path: String) {
+        guard let file = FigureFile(named: path), file.format == .pdf || file.format == .png else { return nil }
+        self = file
+        option = "\(Options.files.svg)"
+    }
+
     func write(_ figure: Figure, theme: FigureTheme = .light) throws {
-        let bytes = try format.map { try Gnuplot.draw(figure, as: $0, theme: theme) } ?? Array(figure.csv.utf8)
-        var file = try AtomicFile(replacing: console.file(path), option: "\(Options.output.out)")
+        try write(format.map { try Gnuplot.draw(figure, as: $0, theme: theme) } ?? Array(figure.csv.utf8))
+    }
+
+    func write(_ timeline: Timeline, title: String, axisEnd: Double = 0, rank name: (Int) -> String) throws {
+        let place = "\(option) \(path)"
+        guard let format else {
+            throw InputError(at: place, found: "CSV for a timeline", expected: "a name that ends in .svg, .pdf or .png")
+        }
+        try write(timeline.drawing(as: format, title: title, axisEnd: axisEnd, at: place, rank: name))
+    }
+
+    func write(svg: String) throws { try write(SVGConverter.convert(svg, to: format ?? .svg)) }
+
+    private func write(_ bytes: [UInt8]) throws {
+        var file = try AtomicFile(replacing: console.file(path), option: option)
         try unsafe file.write(bytes.span.bytes)
         try file.commit()
     }

@@ -35,6 +35,7 @@ struct OutputPlan {
             if option == Options.files.stalenessOut.description { try StalenessFile.check(path) }
             try AtomicFile.check(path, option: option)
         }
+        if let format = given.svg.flatMap(FigureFile.init(converting:))?.format { try SVGConverter.check(format) }
         let labels = DenseReader.labelFiles(named: [given.label, given.testLabel], images: inputs)
         try OutputTargets.requireDistinct(named, from: inputs + labels + [given.replay, given.network])
         let others = named.filter { $0.option != Options.files.modelOut.description }
@@ -112,6 +113,9 @@ struct OutputPlan {
         // Sums of times have rounding errors.
         if let axisEnd = given.axisEnd, end > axisEnd * (1 + 1e-9) {
             note("the timeline ends after \(Options.files.axisEnd), so its axis ends at \(Quantity.seconds(end))")
+        }
+        if let file = FigureFile(converting: path) {
+            return try file.write(timeline, title: title, axisEnd: given.axisEnd ?? end, rank: name)
         }
         try timeline.writeSVG(title: title, to: console.file(path), axisEnd: given.axisEnd ?? end, rank: name)
     }

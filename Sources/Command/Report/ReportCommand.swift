@@ -4,6 +4,7 @@ import ArgumentParser
 import CommandOptions
 import Platform
 import Reporting
+import SwitchModel
 
 struct ReportCommand: VerbCommand {
     static let verb = Verb.report
@@ -11,7 +12,11 @@ struct ReportCommand: VerbCommand {
         "Draw records as one HTML page, or a single figure as a file.", usage: "RECORD... [OPTIONS]",
         more: """
             The page opens without a network connection. The name of the --out file selects the format of a single \
-            figure: .svg, .pdf, .png or .csv. Drawing needs gnuplot.
+            figure: .svg, .pdf, .png or .csv. Drawing needs gnuplot, and a timeline as PDF or PNG needs rsvg-convert.
+
+            Names of figures: MEASURE-AXIS, with loss, accuracy or gradient-norm, and epochs, iterations, seconds, \
+            virtual-seconds or bytes. If runs differ in a setting: loss-by-NAME, and the heat map \
+            loss-by-NAME-and-NAME; also with accuracy, staleness or updates-per-second.
             """)
 
     @Argument(
@@ -33,16 +38,25 @@ struct ReportCommand: VerbCommand {
                 at: place, found: "the file name of a figure, but the page is HTML",
                 expected: "a name such as report.html, or \(Options.tools.figure) to draw a single figure")
         }
+        if given.pageTitle != nil, let file, file.format == nil {
+            throw InputError(at: "\(Options.tools.pageTitle)", "cannot be combined with a CSV file")
+        }
         if let same = records.first(where: { $0 != "-" && $0 == out }) {
             throw InputError(at: place, found: "the record \(same)", expected: "another file")
         }
         let figures = try ReportFigures(
             try records.map { path throws(InputError) in try StoredRecord(readingFrom: path) })
-        if let figure, let file {
-            try file.write(figures.figure(named: figure, at: "\(Options.tools.figure)"), theme: theme ?? .light)
+        if let file, let (path, timeline) = figure.flatMap(figures.timeline(named:)) {
+            if theme == .dark { throw InputError(at: "\(Options.tools.theme)", "cannot be dark for a timeline") }
+            try file.write(timeline, title: given.pageTitle ?? path) { "\($0)" }
+        } else if let figure, let file {
+            var drawn = try figures.figure(named: figure, at: "\(Options.tools.figure)")
+            let headings = [given.pageTitle, drawn.heading].compactMap(\.self)
+            drawn.heading = headings.isEmpty ? nil : headings.joined(separator: ": ")
+            try file.write(drawn, theme: theme ?? .light)
         } else {
             try AtomicFile.write(
-                figures.page(theme: theme, targetLoss: given.targetLoss), to: console.file(out),
+                figures.page(theme: theme, targetLoss: given.targetLoss, title: given.pageTitle), to: console.file(out),
                 option: "\(Options.output.out)")
         }
     }

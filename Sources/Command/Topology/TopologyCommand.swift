@@ -59,7 +59,9 @@ struct TopologyCommand: VerbCommand {
             }
             if let svg = given.svg {
                 let title = "\(name), \(made.workers) workers"
-                try AtomicFile.write(drawing.svg(title: title), to: console.file(svg), option: "\(Options.files.svg)")
+                let text = drawing.svg(title: title)
+                try FigureFile(converting: svg)?.write(svg: text)
+                    ?? AtomicFile.write(text, to: console.file(svg), option: "\(Options.files.svg)")
             }
             return try output.writeJSON(figures, environment)
         }

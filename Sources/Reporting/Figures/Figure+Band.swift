@@ -33,7 +33,7 @@ extension Figure.Axis {
     }
 
     /// The inverse of `share`.
-    fileprivate func value(at share: Double, from start: Double, to end: Double) -> Double {
+    func value(at share: Double, from start: Double, to end: Double) -> Double {
         let place = position(start) + share * (position(end) - position(start))
         return scale == .linear ? place : scale == .logarithmic ? exp(place) : expm1(place)
     }

@@ -11,6 +11,12 @@ public struct Figure: Sendable {
             case linear, logarithmic
             /// log(1 + x), which can show 0.
             case logarithmicFromZero
+
+            /// Logarithmic if the values are positive and span two decades, otherwise linear.
+            static func fitting(_ values: [Double]) -> Scale {
+                guard let least = values.min(), let most = values.max() else { return .linear }
+                return least > 0 && most >= 100 * least ? .logarithmic : .linear
+            }
         }
 
         public let label: String
@@ -21,11 +27,19 @@ public struct Figure: Sendable {
         var most: Double?
         /// The values that have labels; if empty, gnuplot chooses.
         var tics: [Double] = []
+        /// The label of each of `tics`; if empty, the labels are the numbers.
+        var ticNames: [String] = []
 
         public init(_ label: String, _ scale: Scale = .linear, least: Double? = nil) {
             self.label = label
             self.scale = scale
             self.least = least
+        }
+
+        /// An axis of a heat map, with the name of each row or column.
+        init(_ label: String, cells: [String]) {
+            self.init(label)
+            (tics, ticNames) = (cells.indices.map(Double.init), cells)
         }
     }
 
@@ -67,6 +81,10 @@ public struct Figure: Sendable {
         var hasMarkers = false
         /// The title of the panel that the curve belongs to; nil if the figure is not divided into panels.
         var panel: String?
+        /// If not empty, the curve is a histogram, and these are the widths of the bars at its points.
+        var barWidths: [Double] = []
+        /// The values of x at which a run diverged. They have a cross at the top of the figure instead of a point.
+        var divergedAt: [Double] = []
 
         public init(_ label: String, _ points: [Point], style: Style = .line, color: Int, isDashed: Bool = false) {
             self.label = label
@@ -107,6 +125,14 @@ public struct Figure: Sendable {
     public let content: Content
     /// The figure's numbers as CSV; nil for the standard columns of `csv`.
     var table: String?
+    /// The line above a drawing in a file; nil for none.
+    package var heading: String?
+    /// The colour scale of a matrix of results; nil for a matrix of workers or CPUs.
+    var heatMap: HeatMap?
+    /// Whether each panel has its own ranges and key.
+    var hasSeparatePanels = false
+    /// The number of panels in a row of a file; nil to choose it by their number.
+    var panelColumns: Int?
 
     public init(_ name: String, title: String, caption: String, x: Axis, y: Axis, _ content: Content) {
         self.name = name
@@ -126,8 +152,16 @@ public struct Figure: Sendable {
     }
 
     /// The titles of the panels in order; empty if the figure is not divided into panels.
-    var panels: [String] {
-        curves.compactMap(\.panel).reduce(into: []) { if !$0.contains($1) { $0.append($1) } }
+    var panels: [String] { curves.compactMap(\.panel).distinct }
+
+    /// Whether no panel has two different points, apart from reference curves and fitted laws.
+    var isSinglePoint: Bool {
+        if case .matrix = content { return false }
+        let measured = curves.filter { !$0.isDashed && (!hasSeparatePanels || !$0.barWidths.isEmpty) }
+        return Dictionary(grouping: measured, by: \.panel).values.allSatisfy { curves in
+            let points = curves.flatMap(\.points).filter(isDrawn)
+            return points.allSatisfy { ($0.x, $0.y) == (points[0].x, points[0].y) }
+        }
     }
 
     /// Empty for a matrix.

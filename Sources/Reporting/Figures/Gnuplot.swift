@@ -1,7 +1,7 @@
 // Draws figures with gnuplot. Any thread may use it.
 
+import Glibc
 import Platform
-internal import SwitchModel
 
 /// Draws figures with the program gnuplot.
 @_documentation(visibility: internal)
@@ -32,9 +32,9 @@ public enum Gnuplot {
             case .pdf:
                 "pdfcairo size \(width / 96.0),\(height / 96.0) font 'sans-serif,10' background '\(palette.paper)'"
             case .png:
-                "pngcairo size \(2 * width),\(2 * height) font 'sans-serif,20' linewidth 2 background '\(palette.paper)'"
+                "pngcairo size \(2 * width),\(2 * height) font 'sans-serif,20' linewidth 2 pointscale 2 background '\(palette.paper)'"
             }
-        let drawing = try run("set terminal \(terminal)\n" + figure.script(palette), as: format)
+        let drawing = try run("set terminal \(terminal)\n" + figure.script(palette, width: width), as: format)
         if format != .svg { return drawing }
         let title = "<title>\(HTML.escaped(figure.title))</title>"
         return Array(
@@ -44,27 +44,39 @@ public enum Gnuplot {
             .utf8)
     }
 
-    /// Draws a figure for an HTML page, in the page's colours: one drawing, or one for each panel, and the key below.
+    /// Draws a figure for an HTML page, in the page's colours, with the key below.
+    ///
+    /// The page does not scale drawings, so that all have one size of type. A figure has a drawing for each panel, or
+    /// one for wide screens and one for narrow screens.
     static func element(_ figure: Figure) throws -> String {
-        func drawing(_ panel: String?) throws -> String {
-            let (width, height) = panel == nil ? (680, 400) : (400, 320)
+        func drawing(_ panel: String?, width: Int, height: Int, screens: String) throws -> String {
             let drawn = try run(
-                "set terminal svg size \(width),\(height) dynamic font 'inherit,13'\n"
-                    + figure.script(.placeholder, hasKey: false, only: panel), as: .svg)
+                "set terminal svg size \(width),\(height) font 'inherit,12'\n"
+                    + figure.script(.placeholder, width: Double(width), isOnPage: true, only: panel), as: .svg)
             return PageDrawing.element(
                 String(decoding: drawn, as: UTF8.self), title: panel.map { "\(figure.title), \($0)" } ?? figure.title,
-                plots: figure.keyPlaces(in: panel))
+                screens: screens, plots: figure.keyPlaces(in: panel))
         }
-        if figure.panels.isEmpty { return try drawing(nil) + figure.key }
-        return "<div class=\"panels\">" + (try figure.panels.map(drawing).joined()) + "</div>" + figure.key
+        let key = figure.hasSeparatePanels ? "" : figure.key
+        if figure.panels.count < 2 {
+            return try drawing(figure.panels.first, width: 592, height: 380, screens: "large")
+                + drawing(figure.panels.first, width: 384, height: 320, screens: "small") + key
+        }
+        let panels = try figure.panels.map { try drawing($0, width: 384, height: figure.panelHeight, screens: "all") }
+        return "<div class=\"panels\">" + panels.joined() + "</div>" + key
     }
+
+    /// The text as a gnuplot string in single quotes. The only special characters in such a string are single quotes,
+    /// which are doubled.
+    static func text(_ text: String) -> String { "'" + text.printable.replacing(scalar: "'", with: "''") + "'" }
 }
 
 extension Figure {
     /// The size in pixels. An inch has 96 pixels.
     fileprivate var size: (width: Double, height: Double) {
         let (rows, columns) = panelLayout
-        if rows > 0 { return (max(680, 340 * Double(columns)), 60 + 280 * Double(rows)) }
+        if panels.count > 1 { return (max(680, 360 * Double(columns)), Double(40 + panelHeight * rows)) }
+        if heatMap != nil { return (680, 440) }
         guard hasLongKey else { return (680, 400) }
         let longest = curves.reduce(0) { max($0, $1.label.count) }
         return (640 + 7 * Double(longest), max(400, 60 + 18 * Double(curves.count)))
@@ -72,18 +84,38 @@ extension Figure {
 
     /// The number of rows and columns of panels; 0 if the figure is not divided into panels.
     private var panelLayout: (rows: Int, columns: Int) {
-        let columns = panels.count == 4 ? 2 : min(3, panels.count)
+        let columns = min(panelColumns ?? (panels.count == 4 ? 2 : 3), panels.count)
         return columns == 0 ? (0, 0) : ((panels.count + columns - 1) / columns, columns)
     }
+
+    /// The share of the plot's height that a line of crosses takes.
+    private static let crossHeight = 0.04
+
+    /// The end of a vertical axis that has room for the crosses of diverged runs above the values from `low` to `high`.
+    static func top(of y: Axis, from low: Double, to high: Double, curves: [Curve]) -> Double {
+        let lines = min(8, curves.count { !$0.divergedAt.isEmpty })
+        return y.value(at: 1.1 / (1 - crossHeight * Double(lines)), from: low, to: high)
+    }
+
+    /// The most lines in the key above a panel.
+    private var panelKeyLines: Int {
+        hasSeparatePanels ? Dictionary(grouping: curves, by: \.panel).values.map(\.count).max() ?? 0 : 0
+    }
+
+    fileprivate var panelHeight: Int { hasSeparatePanels ? 250 + 18 * panelKeyLines : 280 }
 
     /// Whether the key is next to the curves instead of below them, because there are many.
     private var hasLongKey: Bool { panels.isEmpty && curves.count > 8 }
 
     /// The gnuplot commands that draw the figure, or only `panel`. Before them, the caller adds the command that sets
-    /// the terminal.
-    fileprivate func script(_ colors: FigurePalette, hasKey: Bool = true, only panel: String? = nil) -> String {
+    /// the terminal, which is `width` pixels wide. A page has the heading and the key outside the drawing.
+    fileprivate func script(
+        _ colors: FigurePalette, width: Double, isOnPage: Bool = false, only panel: String? = nil
+    ) -> String {
+        let diverged = curves.filter { !$0.divergedAt.isEmpty }
         let points = curves.flatMap(\.points)
-        let units = (x: x.unit(for: points.map(\.x)), y: y.unit(for: points.map(\.y)))
+        let heights = points.map { min(max($0.y, y.least ?? -.infinity), y.most ?? .infinity) }
+        let units = (x: x.unit(for: points.map(\.x)), y: y.unit(for: heights))
         let ink = "textcolor rgb '\(colors.ink)'"
         // With the default `pointintervalbox`, white discs hide short error bars. Below 0.01 the SVG is invalid.
         var script = """
@@ -91,9 +123,9 @@ extension Figure {
             set border 3 linecolor rgb '\(colors.ink)'
             set grid linecolor rgb '\(colors.grid)' linetype 1 linewidth 0.5
             set tics nomirror \(ink)
-            set key outside \(hasLongKey ? "right vertical" : "above horizontal") noenhanced \(ink) samplen 2.5
-            set xlabel \(Self.text(units.x.label)) noenhanced \(ink)
-            set ylabel \(Self.text(units.y.label)) noenhanced \(ink)
+            set key outside \(hasLongKey ? "right vertical" : "above horizontal") Left reverse noenhanced \(ink) samplen 2.5
+            set xlabel \(Gnuplot.text(units.x.label + (diverged.isEmpty ? "" : " (×: diverged)"))) noenhanced \(ink)
+            set ylabel \(Gnuplot.text(units.y.label)) noenhanced \(ink)
             set datafile separator ' '
             set pointintervalbox 0.01
 
@@ -107,24 +139,53 @@ extension Figure {
                 script += "set nonlinear \(letter) via log10(1 + \(letter)) inverse 10**\(letter) - 1\n"
                 script += "set format \(letter) '%.0s%c'\nset \(letter)tics (0, \(tics))\n"
             }
-            if let least = axis.least { script += "set \(letter)range [\(least):]\n" }
-            let tics = axis.tics.map { Quantity.plain($0) }.joined(separator: ", ")
-            if !tics.isEmpty { script += "set \(letter)tics (\(tics))\n" }
+            if let least = axis.least {
+                script += "set \(letter)range [\(least / (letter == "x" ? units.x : units.y).size):]\n"
+            }
+            let tics = axis.ticList
+            if !tics.isEmpty { script += "set \(letter)tics noenhanced (\(tics))\n" }
             // Gnuplot would extend the axis to the next power of ten.
-            if !tics.isEmpty && axis.scale == .logarithmic { script += "set autoscale \(letter)fix\n" }
+            let isWide = letter == "x" && Axis.Scale.fitting(points.filter(isDrawn).map(\.x)) == .logarithmic
+            if axis.scale == .logarithmic, isWide || !tics.isEmpty { script += "set autoscale \(letter)fix\n" }
         }
         if let most = y.most { script += "set yrange [:\(most / units.y.size)]\n" }
-        if !hasKey { script += "unset key\n" }
+        if isOnPage { script += "unset key\n" }
+        if x.tics.isEmpty, panels.isEmpty {
+            script += x.shortTics(for: points.filter(isDrawn).map { $0.x / units.x.size }, isNarrow: width < 500)
+        }
+        let longest = Double(x.ticNames.map(\.count).max() ?? 0)
+        if Double(min(x.ticNames.count, Axis.mostTics)) * 7.5 * (longest + 1) > width - (heatMap == nil ? 110 : 170) {
+            script += "set xtics rotate by 45 right\n"
+        }
+        let title = heading.flatMap { isOnPage ? nil : "title \(Gnuplot.text($0)) noenhanced \(ink)" }
+        if let title, panels.isEmpty { script += "set \(title)\n" }
+        if case .matrix(let rows) = content {
+            return script + (heatMap?.script(of: rows, colors, width: width) ?? Self.script(of: rows, colors))
+        }
         // Leaves room at both ends for the caps of error bars.
         if curves.contains(where: \.hasErrorBars) { script += "set offsets graph 0.01, graph 0.02, graph 0.03, 0\n" }
-        if case .matrix(let rows) = content { return script + Self.script(of: rows, colors) }
-        if !panels.isEmpty { return script + panelScript(colors, only: panel) }
+        if !panels.isEmpty { return script + panelScript(colors, title: title ?? "", only: panel) }
+        // The range includes values at which all runs diverged.
+        if !x.ticNames.isEmpty, let first = x.tics.first, let last = x.tics.last, first < last {
+            script += "set offsets 0, 0, 0, 0\n"
+            script +=
+                "set xrange [\(x.value(at: -0.04, from: first, to: last)):\(x.value(at: 1.04, from: first, to: last))]\n"
+        }
+        // The crosses of each curve have a line of their own.
+        for (index, curve) in diverged.enumerated() {
+            for place in curve.divergedAt {
+                script +=
+                    "set label at first \(place / units.x.size), graph \(0.98 - Self.crossHeight * Double(index % 8)) front "
+                script +=
+                    "point pointtype 2 linewidth 2 linecolor rgb '\(colors.curves[curve.color % colors.curves.count])'\n"
+            }
+        }
         if case .curves(_, let marks) = content {
             for (index, mark) in marks.enumerated() {
                 let x = mark.x / units.x.size
                 script += """
                     set arrow from first \(x), graph 0 to first \(x), graph 1 nohead linecolor rgb '\(colors.ink)' dashtype 3
-                    set label \(Self.text(mark.label)) at first \(x), graph \(0.06 + 0.07 * Double(index % 4)) \
+                    set label \(Gnuplot.text(mark.label)) at first \(x), graph \(0.06 + 0.07 * Double(index % 4)) \
                     offset 0.6,0 noenhanced \(ink)
 
                     """
@@ -133,27 +194,51 @@ extension Figure {
         return script + self.script(of: curves, colors, units: (units.x.size, units.y.size))
     }
 
-    /// The commands that draw all panels, or only `single`. All panels have the same axes. If an earlier panel has
-    /// named a curve in its key, later panels do not name it again.
-    private func panelScript(_ colors: FigurePalette, only single: String?) -> String {
+    /// The commands that draw all panels under `title`, or only `single`.
+    ///
+    /// Unless the panels are separate, all have the same axes, and only the first panel with a curve names it.
+    private func panelScript(_ colors: FigurePalette, title: String, only single: String?) -> String {
         let (rows, columns) = panelLayout
-        let points = curves.flatMap(\.points).filter(isDrawn)
-        let (right, bottom) = (points.map(\.x).max() ?? 1, points.map(\.y).min() ?? 0.1)
-        var script = """
-            set xrange [0:\(max(1, right))]
-            set yrange [\(bottom / 1.5):\(max(1, points.map(\.y).max() ?? 1))]
-            set xtics (0, \((0...15).map { "1e\($0)" }.joined(separator: ", ")))
-
-            """
-        if single == nil { script += "set key inside top right vertical\nset multiplot layout \(rows),\(columns)\n" }
+        let ink = "noenhanced textcolor rgb '\(colors.ink)'"
+        var script = x.scale == .linear ? "" : "set xtics (0, \((0...15).map { "1e\($0)" }.joined(separator: ", ")))\n"
+        if hasSeparatePanels {
+            script += "set key at graph -0.2, graph 1.05 left bottom vertical Left reverse samplen 1.5 \(ink)\n"
+            script += "set tmargin \(Double(panelKeyLines) + 2.8)\nset lmargin 10\n"
+        } else {
+            let points = curves.flatMap(\.points).filter(isDrawn)
+            script += "set xrange [0:\(max(1, points.map(\.x).max() ?? 1))]\n"
+            script += "set yrange [\((points.map(\.y).min() ?? 0.1) / 1.5):\(max(1, points.map(\.y).max() ?? 1))]\n"
+            if single == nil { script += "set key inside top right vertical\n" }
+        }
+        if single == nil { script += "set multiplot layout \(rows),\(columns) \(title)\n" }
         var named: Set<String> = []
         for panel in panels where single == nil || panel == single {
             let own = curves.filter { $0.panel == panel }
-            script += "set title \(Self.text(panel)) noenhanced textcolor rgb '\(colors.ink)'\n"
+            if hasSeparatePanels {
+                script +=
+                    "set label 1 \(Gnuplot.text(panel)) at graph -0.2, graph 1.05 offset 1,\(Double(own.count) + 0.7) "
+                script += "\(ink)\n" + ranges(ofBars: own)
+            } else {
+                script += "set title \(Gnuplot.text(panel)) \(ink)\n"
+            }
             script += self.script(of: own, colors, withoutNames: named)
-            named.formUnion(own.map(\.label))
+            if !hasSeparatePanels { named.formUnion(own.map(\.label)) }
         }
         return script + (single == nil ? "unset multiplot\n" : "")
+    }
+
+    /// The commands that fit both axes to histograms of whole numbers, and to the lines between them.
+    private func ranges(ofBars curves: [Curve]) -> String {
+        let bars = curves.flatMap { zip($0.points, $0.barWidths) }
+        let right = max(2.5, bars.map { $0.x + $1 / 2 }.max() ?? 0)
+        let top = curves.flatMap(\.points).map(\.y).filter(\.isFinite).max() ?? 1
+        let script = "set xrange [-0.5:\(right)]\n"
+        if y.scale == .logarithmic {
+            let decade = log10(bars.map(\.0.y).min() ?? 1).rounded(.up) - 1
+            return script + "set yrange [1e\(Int(decade)):1]\nset ytics \(decade < -5 ? 100 : 10)\n"
+        }
+        return script
+            + "set yrange [0:\(1.05 * top)]\nset xtics \(max(1, Axis.step(to: right)))\nset ytics \(Axis.step(to: top))\n"
     }
 
     /// The commands that plot some curves. Their coordinates are divided by `units`.
@@ -164,10 +249,15 @@ extension Figure {
         var script = ""
         var plots: [String] = []
         for (index, curve) in curves.enumerated() {
-            let points = curve.points.filter(isDrawn)
+            // A logarithmic axis has no place for an error range that reaches 0.
+            let points = curve.points.filter(isDrawn).map { point in
+                guard y.scale == .logarithmic, let low = point.low, low <= 0 else { return point }
+                return Point(point.x, point.y, low: point.y / 10, high: point.high)
+            }
             if points.isEmpty { continue }
             script += "$d\(index) << EOD\n"
-            for point in points {
+            for (point, width) in zip(points, curve.barWidths) { script += "\(point.x) \(point.y) \(width)\n" }
+            for point in points where curve.barWidths.isEmpty {
                 let heights = [point.y, point.low ?? point.y, point.high ?? point.y].map { "\($0 / units.y)" }
                 script += "\(point.x / units.x) \(heights.joined(separator: " "))\n"
             }
@@ -185,18 +275,27 @@ extension Figure {
                 plots.append(
                     "$b\(index) using 1:2:3 with filledcurves fs transparent solid 0.2 noborder \(color) notitle")
             }
+            if !curve.barWidths.isEmpty {
+                script += "$o\(index) << EOD\n" + curve.outline.map { "\($0.x) \($0.y)\n" }.joined() + "EOD\n"
+                plots.append("$o\(index) with lines linewidth 0.8 \(color) notitle")
+            }
             let style =
                 switch curve.style {
+                case _ where !curve.barWidths.isEmpty: "boxes fs transparent solid 0.22 noborder"
                 case .line where curve.hasMarkers:
                     "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize 1"
+                case .line where curve.round > 0:
+                    "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize 0.8 pointnumber 6 \(dash)"
+                case .line where points.count < 40 && curve.hasErrorBars && !x.ticNames.isEmpty:
+                    "linespoints linewidth 1.8 pointtype 7 pointsize 0.6 \(dash)"
                 case .line where points.count < 40 && !curve.isDashed:
                     "linespoints linewidth 1.8 pointtype 7 pointsize \(points.count == 1 ? 0.7 : 0.35) \(dash)"
                 case .line: "lines linewidth 1.8 \(dash)"
                 case .steps: "steps linewidth 1.8 \(dash)"
-                case .points: "points pointtype 7 pointsize 0.7"
+                case .points: "points pointtype \(curve.marker.gnuplot) pointsize 0.8"
                 }
-            let name = named.contains(curve.label) ? "notitle" : "title \(Self.text(curve.label))"
-            plots.append("$d\(index) using 1:2 with \(style) \(color) \(name)")
+            let name = named.contains(curve.label) ? "notitle" : "title \(Gnuplot.text(curve.label))"
+            plots.append("$d\(index) using 1:2\(curve.barWidths.isEmpty ? "" : ":3") with \(style) \(color) \(name)")
         }
         return script + "plot " + (plots.isEmpty ? "NaN notitle" : plots.joined(separator: ", ")) + "\n"
     }
@@ -223,12 +322,10 @@ extension Figure {
         let dashes = ["", "5 3", "1.5 3", "6 3 1.5 3", "6 3 1.5 3 1.5 3"]
         let lines = keyCurves.enumerated().map { place, curve in
             let color = "var(--c\(3 + curve.color % FigurePalette.placeholder.curves.count))"
-            let sign =
-                curve.hasMarkers
-                ? "<path d=\"\(curve.marker.path)\" fill=\"\(color)\"/>"
-                : curve.style == .points
-                    ? "<circle cx=\"14\" cy=\"5\" r=\"3\" fill=\"\(color)\"/>"
-                    : "<path d=\"M0 5h28\" stroke=\"\(color)\" stroke-width=\"2\" stroke-dasharray=\"\(dashes[curve.dashes])\"/>"
+            let shape = "<path d=\"\(curve.marker.path)\" fill=\"\(color)\"/>"
+            let line =
+                "<path d=\"M0 5h28\" stroke=\"\(color)\" stroke-width=\"2\" stroke-dasharray=\"\(dashes[curve.dashes])\"/>"
+            let sign = curve.hasMarkers || curve.style == .points ? shape : curve.round > 0 ? line + shape : line
             // Settings of a codec have no spaces, so this allows line breaks after their commas.
             let label = HTML.escaped(curve.label).replacing(",", with: ",<wbr>")
             return """
@@ -261,23 +358,38 @@ extension Figure {
         for row in rows { script += row.map { "\($0)" }.joined(separator: " ") + "\n" }
         return script + "EOD\nplot $m matrix with image pixels\n"
     }
-
-    /// The text as a gnuplot string in single quotes. The only special characters in such a string are single quotes,
-    /// which are doubled.
-    private static func text(_ text: String) -> String { "'" + text.printable.replacing(scalar: "'", with: "''") + "'" }
 }
 
 extension Figure.Curve {
     /// The dash pattern, from 0 for solid to 4. It distinguishes curves with the same colour, such as the first and the ninth.
-    fileprivate var dashes: Int { isDashed ? 1 : (dash + 3 * (color / FigurePalette.placeholder.curves.count)) % 5 }
+    var dashes: Int { (dash + (isDashed ? 1 : 0) + 3 * (color / FigurePalette.placeholder.curves.count)) % 5 }
 
-    /// The shape of its points, as gnuplot's number and as a path of SVG: a disc, a triangle, a square or a diamond.
+    /// How often all pairs of a colour and a dash pattern were used before this curve. Later rounds have markers.
+    var round: Int { color / (5 * FigurePalette.placeholder.curves.count) }
+
+    /// The shape of its points, as gnuplot's number and as a path of SVG: a disc, a triangle, a square, a diamond or a
+    /// triangle that points down.
     fileprivate var marker: (gnuplot: Int, path: String) {
-        [
+        let shapes = [
             (7, "M10 5a4 4 0 1 0 8 0a4 4 0 1 0 -8 0"), (9, "M9 9h10l-5 -9z"), (5, "M10 1h8v8h-8z"),
-            (13, "M9 5l5 5l5 -5l-5 -5z"),
-        ][
-            color / FigurePalette.placeholder.curves.count % 4]
+            (13, "M9 5l5 5l5 -5l-5 -5z"), (11, "M9 1h10l-5 9z"),
+        ]
+        // A curve without a dash pattern has a shape in its place.
+        let isDashless = hasMarkers || style == .points
+        return shapes[(isDashless ? dash + color / FigurePalette.placeholder.curves.count : round) % shapes.count]
+    }
+
+    /// The corners of the line around the bars. It shows each histogram where two overlap.
+    fileprivate var outline: [(x: Double, y: Double)] {
+        // Below every axis, but allowed on a logarithmic one.
+        let ground = 1e-100
+        var corners: [(x: Double, y: Double)] = []
+        for (point, width) in zip(points, barWidths) {
+            let (left, right) = (point.x - width / 2, point.x + width / 2)
+            if corners.last?.x == left { corners.removeLast() } else { corners.append((left, ground)) }
+            corners += [(left, point.y), (right, point.y), (right, ground)]
+        }
+        return corners
     }
 
     /// Whether these points have errors to draw. They need a separate plot.
@@ -287,46 +399,35 @@ extension Figure.Curve {
 }
 
 extension Figure.Axis {
+    /// Of more named values, only some have labels.
+    fileprivate static let mostTics = 24
+
+    /// The command that keeps gnuplot's labels of a horizontal axis with these values apart; empty if they have room.
+    fileprivate func shortTics(for values: [Double], isNarrow: Bool) -> String {
+        guard let first = values.min(), let last = values.max(), (1e-12...1e18).contains(last) else { return "" }
+        if scale == .logarithmic, first >= 1, last >= 1e4 { return "set format x '%.0s%c'\n" }
+        return scale == .linear && least == 0 && isNarrow ? "set xtics \(Self.step(to: last))\n" : ""
+    }
+
+    /// A round distance between the labels of an axis from 0 to `end`, such that there are at most 7.
+    fileprivate static func step(to end: Double) -> Double {
+        TimelineAxis(from: 0, to: end, marks: 6).marks.dropFirst().first ?? end
+    }
+
+    /// `tics` as a list for gnuplot.
+    fileprivate var ticList: String {
+        if ticNames.isEmpty { return tics.map { Quantity.plain($0) }.joined(separator: ", ") }
+        // gnuplot takes the label for a format of printf.
+        return stride(from: 0, to: tics.count, by: (tics.count - 1) / Self.mostTics + 1)
+            .map { "\(Gnuplot.text(ticNames[$0].replacing(scalar: "%", with: "%%"))) \(tics[$0])" }.joined(
+                separator: ", ")
+    }
+
     /// A unit such as thousands that keeps the numbers on a linear axis short, and the axis label with that unit.
     fileprivate func unit(for values: [Double]) -> (size: Double, label: String) {
         let most = values.filter(\.isFinite).map(abs).max() ?? 0
         guard scale == .linear, tics.isEmpty, most >= 1e5 else { return (1, label) }
         let (size, name) = most >= 1e9 ? (1e9, "billions") : most >= 1e6 ? (1e6, "millions") : (1e3, "thousands")
         return (size, label.hasSuffix(")") ? label.dropLast() + ", \(name))" : "\(label) (\(name))")
-    }
-}
-
-/// Converts gnuplot's SVG files to elements of an HTML page.
-enum PageDrawing {
-    /// The shapes of points, to which all drawings of a page refer. A page contains them once.
-    static let shapes = """
-        <svg width="0" height="0" style="position:absolute" aria-hidden="true"><defs>\
-        <path id="gpPt0" stroke-width="0.2" stroke="currentColor" d="M-1,0 h2 M0,-1 v2"/>\
-        <circle id="gpPt6" r="1" fill="currentColor" stroke="none"/></defs></svg>
-        """
-
-    /// The `svg` element with the page's colours, without the definitions that `shapes` replaces.
-    ///
-    /// `plots` gives the legend entry of each plot. A plot with entry 3 gets the class `k3`, which the legend uses to
-    /// hide it.
-    static func element(_ drawing: String, title: String, plots: [Int] = []) -> String {
-        guard let start = drawing.firstRange(of: "<svg") else { return "" }
-        var text = String(drawing[start.lowerBound...])
-        for (opening, closing) in [("<title>", "</title>"), ("<desc>", "</desc>"), ("<defs>", "</defs>")] {
-            if let first = text.firstRange(of: opening), let last = text.firstRange(of: closing) {
-                text.removeSubrange(first.lowerBound..<last.upperBound)
-            }
-        }
-        text = text.replacing(
-            "<svg", with: "<svg role=\"img\" aria-label=\"\(HTML.escaped(title))\"", maxReplacements: 1)
-        var places = plots.makeIterator()
-        text = text.replacing(#/ id="gnuplot_plot_[^"]*"/#) { _ in places.next().map { " class=\"k\($0)\"" } ?? "" }
-        text = text.replacing(#/ id="gnuplot[^"]*"/#, with: "")
-        // Half of gnuplot's output is empty groups.
-        text = text.replacing(/<g [^>]*>\s*<\/g>\n?/, with: "")
-        text = text.replacing(/rgb\(\s*1,\s*3,\s*(\d+)\s*\)'/) {
-            "var(--heat)' fill-opacity='\(Timeline.hundredths(Double($0.1)! / 255))'"
-        }
-        return text.replacing(/rgb\(\s*1,\s*2,\s*(\d+)\s*\)/) { "var(--c\($0.1))" }
     }
 }

@@ -2,13 +2,14 @@
 
 internal import Measurement
 public import Platform
-internal import SwitchModel
+package import SwitchModel
 
 /// All figures of some records.
 @_documentation(visibility: internal)
 public struct ReportFigures: Sendable {
     let records: [StoredRecord]
     let groups: [RunGroup]
+    let swept: [SweptSetting]
     /// The timelines of `simulate` records.
     let timelines: [(title: String, timeline: Timeline)]
 
@@ -24,6 +25,7 @@ public struct ReportFigures: Sendable {
             }
         }
         groups = RunGroup.all(records)
+        swept = SweptSetting.all(in: groups)
         var timelines: [(String, Timeline)] = []
         for record in records {
             if let events = record.content.events { timelines.append((record.path, try record.timeline(of: events))) }
@@ -31,13 +33,19 @@ public struct ReportFigures: Sendable {
         self.timelines = timelines
     }
 
-    /// All figures that have something to draw, in the order of the page.
-    public var all: [Figure] { staleness + losses + training + ratios + benches + latencies }
+    /// All figures that have something to draw.
+    public var all: [Figure] {
+        staleness + ProgressMeasure.allCases.flatMap(progress) + sweeps + training + ratios + benches + latencies
+    }
 
-    /// Staleness against the number of workers, and its distribution. A page begins with them.
-    var staleness: [Figure] { [stalenessByWorkers, stalenessTail].filter { !$0.isEmpty } }
-    /// The loss against each axis for which at least one run has data.
-    var losses: [Figure] { ProgressAxis.allCases.map(loss).filter { !$0.isEmpty } }
+    /// Staleness against the number of workers, and its distribution.
+    var staleness: [Figure] { [stalenessByWorkers, stalenessHistogram, stalenessTail].filter { !$0.isEmpty } }
+
+    /// The measure against each axis for which at least one run has data.
+    func progress(of measure: ProgressMeasure) -> [Figure] {
+        ProgressAxis.allCases.map { figure(measure, against: $0) }.filter { !$0.isEmpty }
+    }
+
     var training: [Figure] {
         ([consensus, stalenessDistribution, mergeDelay, stalenessPerServer, stalenessOverTime] + delays + [predictions])
             .filter { !$0.isEmpty }
@@ -47,12 +55,21 @@ public struct ReportFigures: Sendable {
     public func figure(named name: String, at option: String) throws(InputError) -> Figure {
         let all = all
         if let found = all.first(where: { $0.name == name }) { return found }
-        guard !all.isEmpty else {
+        let transposed = results.lazy.flatMap { heatMaps(of: $0, isTransposed: true) }
+        if let found = transposed.first(where: { $0.name == name }) { return found }
+        guard !all.isEmpty || !timelines.isEmpty else {
             throw InputError(
                 at: option, found: "records without figures", expected: "records of relaxed train, staleness or bench")
         }
-        throw InputError(at: option, unknown: name, expected: all.map(\.name))
+        throw InputError(at: option, unknown: name, expected: all.map(\.name) + timelineNames)
     }
+
+    /// The timeline with this name, and the path of its record: `timeline`, then `timeline-2` and so on.
+    package func timeline(named name: String) -> (title: String, timeline: Timeline)? {
+        timelineNames.firstIndex(of: name).map { timelines[$0] }
+    }
+
+    var timelineNames: [String] { timelines.indices.map { $0 == 0 ? "timeline" : "timeline-\($0 + 1)" } }
 }
 
 extension RunRecord {

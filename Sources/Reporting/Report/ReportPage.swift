@@ -4,60 +4,69 @@ internal import Measurement
 internal import Platform
 
 extension ReportFigures {
-    /// The HTML page with all figures, a table of the runs, and the origin of the records.
+    /// The HTML page with the main figures, a table of the runs, and the origin of the records.
     ///
     /// If `theme` is nil, the page follows the light or dark setting of the reader's system. The table shows the time
     /// that each group of runs took to reach `targetLoss`. Default: the largest of the groups' mean final losses.
     ///
     /// Throws if gnuplot is not installed.
     public func page(theme: FigureTheme?, targetLoss: Double?) throws -> String {
-        let title = records.map(\.path).joined(separator: ", ")
+        try page(theme: theme, targetLoss: targetLoss, title: nil)
+    }
+
+    /// The page with `title` as its name. Default: the paths of the records.
+    package func page(theme: FigureTheme?, targetLoss: Double?, title: String?) throws -> String {
+        let more = records.count > 5 ? " and \(records.count - 5) more" : ""
+        let files = records.prefix(5).map(\.path).joined(separator: ", ") + more
         var page = """
             <!doctype html>
             <html lang="en"><head><meta charset="utf-8">
             <meta name="viewport" content="width=device-width, initial-scale=1">
-            <title>\(HTML.escaped("RelaxedSGD: " + title))</title>
+            <title>\(HTML.escaped(title ?? "RelaxedSGD: " + files))</title>
             <style>
             \(Self.style(theme))
             </style></head><body>
             \(PageDrawing.shapes)
-            <main><h1>RelaxedSGD</h1><p>\(HTML.escaped(title))</p>
+            <main><h1>\(HTML.escaped(title ?? "RelaxedSGD"))</h1><p>\(HTML.escaped(files))</p>
 
             """
-        for figure in staleness { page += try Self.section(figure) }
-        if !groups.isEmpty {
-            page += try lossCurves()
-            page += "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n"
-        }
-        for figure in training + ratios + benches + latencies { page += try Self.section(figure) }
+        let layout = PageLayout(self)
+        for figures in layout.answers { page += try Self.section(figures) }
+        if !groups.isEmpty { page += "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n" }
+        for figures in layout.details { page += try Self.section(figures) }
         for (title, timeline) in timelines {
             page += "<section><h2>\(HTML.escaped("Timeline: " + title))</h2><div class=\"wide timeline\">"
             page += timeline.svg(title: title) { "\($0)" } + "</div></section>\n"
+        }
+        let shown = Set((layout.answers + layout.details).joined().map(\.name))
+        let others = all.map(\.name).filter { !shown.contains($0) }
+        if !others.isEmpty {
+            page += "<section class=\"others\"><details><summary>More figures, for <code>relaxed report --figure</code>"
+            page += "</summary><p>\(HTML.escaped(others.joined(separator: ", ")))</p></details></section>\n"
         }
         return page + "<section><h2>Where the figures come from</h2>\n" + environments
             + "</section>\n</main></body></html>\n"
     }
 
-    private static func section(_ figure: Figure) throws -> String {
-        "<section><h2>\(HTML.escaped(figure.title))</h2>" + (try element(figure)) + "</section>\n"
-    }
-
     private static func element(_ figure: Figure) throws -> String {
-        "<figure id=\"\(HTML.escaped(figure.name))\">" + (try Gnuplot.element(figure))
-            + "<figcaption>\(HTML.escaped(figure.caption))</figcaption></figure>"
+        let name = HTML.escaped(figure.name)
+        return "<figure id=\"\(name)\">" + (try Gnuplot.element(figure))
+            + "<figcaption>\(HTML.escaped(figure.caption)) <code>\(name)</code></figcaption></figure>"
     }
 
-    /// The loss against each axis. Radio buttons select the figure that is shown, through CSS and without a script.
-    private func lossCurves() throws -> String {
-        let figures = losses
-        if figures.isEmpty { return "<section><h2>Loss</h2><p>No run has a finite loss.</p></section>\n" }
-        var text = "<section class=\"curves\"><h2>Loss</h2>\n"
+    /// One figure, or one measure against several axes. Radio buttons select the axis, through CSS and without a script.
+    private static func section(_ figures: [Figure]) throws -> String {
+        guard let first = figures.first else { return "" }
+        if figures.count == 1 {
+            return "<section><h2>\(HTML.escaped(first.title))</h2>" + (try element(first)) + "</section>\n"
+        }
+        var text = "<section class=\"curves\"><h2>\(HTML.escaped(first.y.label.asTitle))</h2>\n"
         for (index, figure) in figures.enumerated() {
-            text += "<label><input type=\"radio\" name=\"axis\" id=\"axis-\(index)\"\(index == 0 ? " checked" : "")>"
-            text += "\(HTML.escaped(figure.x.label))</label>\n"
+            text += "<label><input type=\"radio\" name=\"\(HTML.escaped(first.name))\" class=\"axis-\(index)\""
+            text += "\(index == 0 ? " checked" : "")>\(HTML.escaped(figure.x.label))</label>\n"
         }
         for (index, figure) in figures.enumerated() {
-            text += "<div class=\"curve-\(index)\">" + (try Self.element(figure)) + "</div>\n"
+            text += "<div class=\"curve-\(index)\">" + (try element(figure)) + "</div>\n"
         }
         return text + "</section>\n"
     }
@@ -120,19 +129,19 @@ extension ReportFigures {
         let hiddenCurves =
             (0..<64).map { "figure:has(input.k\($0):not(:checked)) g.k\($0)" }.joined(separator: ", ")
             + " { display: none }"
-        let switches = ProgressAxis.allCases.indices.map { ".curves:has(#axis-\($0):checked) > .curve-\($0)" }
+        let switches = ProgressAxis.allCases.indices.map { ".curves:has(.axis-\($0):checked) > .curve-\($0)" }
         return colors + """
 
             body { background: var(--c0); color: var(--c1); font: 15px/1.5 system-ui, sans-serif; margin: 0 }
-            main { max-width: 76rem; margin: auto; padding: 1rem; display: grid; gap: 1rem 2rem;
-              grid-template-columns: repeat(auto-fit, minmax(min(100%, 34rem), 1fr)) }
-            h1, main > p, section:has(table), section:has(.timeline), section:has(.panels) { grid-column: 1 / -1 }
-            .panels { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 20rem), 1fr)) }
-            h1 { margin: 0 } h2 { font-size: 1.05rem; margin: 0.5rem 0 }
+            main { max-width: 1216px; margin: auto; padding: 1rem 8px; display: grid; gap: 1rem 32px;
+              grid-template-columns: repeat(auto-fit, minmax(min(100%, 592px), 1fr)) }
+            h1, main > p, .others, section:has(table, .timeline, .panels) { grid-column: 1 / -1 }
+            .panels { display: flex; flex-wrap: wrap; gap: 0 32px }
+            h1 { margin: 0; overflow-wrap: anywhere } h2 { overflow-wrap: anywhere; font-size: 1.05rem; margin: 0.5rem 0 }
             main > p { margin: 0; overflow-wrap: anywhere }
-            section { min-width: 0 } figure { margin: 0 } figure svg[role] { width: 100%; height: auto }
-            figcaption, section p { font-size: 0.85rem; opacity: 0.8 }
-            .wide { overflow-x: auto } .timeline > svg { display: block; min-width: 56rem }
+            section { min-width: 0 } figure { margin: 0 } figure svg[role] { max-width: 100%; height: auto }
+            figcaption, section p { font-size: 0.85rem; opacity: 0.8 } figcaption code { display: inline-block }
+            .wide { overflow-x: auto } .timeline > svg { display: block; width: 1216px }
             .timeline rect:not([class]) { fill: none } .timeline text:not([fill]) { fill: var(--c1) }
             .timeline line { stroke: var(--c2) } .timeline rect[class] { stroke: var(--c0) }
             table { border-collapse: collapse; margin-bottom: 0.5rem; font-size: 0.85rem }
@@ -157,8 +166,9 @@ extension ReportFigures {
               td::before { content: attr(data-column); opacity: 0.7; text-align: left }
               td.none { display: none } td:first-child { font-weight: 600 } td:first-child::before { content: none } }
             .curves > div { display: none } \(switches.joined(separator: ", ")) { display: block }
-            .curves label { margin-right: 1rem; white-space: nowrap }
-            @media (max-width: 40rem) { figure > svg text { font-size: 16px } }
+            .curves > label { margin-right: 0.7rem; white-space: nowrap; font-size: 0.85rem }
+            svg.small { display: none }
+            @media (max-width: 623px) { svg.large { display: none } svg.small { display: inline } }
             """
     }
 }

@@ -1,10 +1,11 @@
 // Groups runs that differ only in their seeds, and averages their figures. Any thread may use it.
 
 import Measurement
+import Platform
 
 /// An x axis for figures of a run over time.
 enum ProgressAxis: String, CaseIterable {
-    case epochs, seconds
+    case epochs, iterations, seconds
     case virtualSeconds = "virtual-seconds"
     case bytes
 
@@ -12,15 +13,16 @@ enum ProgressAxis: String, CaseIterable {
     var names: (label: String, column: String) {
         switch self {
         case .epochs: ("epochs", "epochs")
+        case .iterations: ("iterations", "iterations")
         case .seconds: ("seconds of training", "time")
-        case .virtualSeconds: ("seconds on the modelled network", "modelled time")
+        case .virtualSeconds: ("modelled seconds", "modelled time")
         case .bytes: ("megabytes sent by all workers", "MB sent")
         }
     }
 
     /// A value for the page's table, with its unit if the header has none.
     func text(_ value: Double, digits: Int) -> String {
-        self == .epochs || self == .bytes ? Quantity.number(value, digits: digits) : Quantity.seconds(value)
+        self == .seconds || self == .virtualSeconds ? Quantity.seconds(value) : Quantity.number(value, digits: digits)
     }
 
     /// The position of an evaluation on the axis; nil if the run has no such figure.
@@ -28,6 +30,7 @@ enum ProgressAxis: String, CaseIterable {
         let isModelled = run.exchange.map { $0.clock != "native" && $0.clock != "mpi" } ?? false
         switch self {
         case .epochs: return point.epoch
+        case .iterations: return Double(point.updates)
         case .seconds: return isModelled ? nil : point.seconds
         case .virtualSeconds: return isModelled ? point.seconds : nil
         case .bytes:
@@ -45,9 +48,11 @@ struct RunGroup {
     /// between groups.
     let algorithm: String
     let workers: Int
-    /// Each algorithm has a colour, and each N a dash pattern.
-    private let color: Int
-    private let dash: Int
+    let name: SeriesName
+    /// The colour that all groups with this `algorithm` share.
+    private let seriesColor: Int
+    /// The colour and dash pattern of its own curves. No other group has both.
+    private var line = (color: 0, dash: 0)
     private(set) var runs: [RunRecord]
 
     var label: String { "\(algorithm), N = \(workers)" }
@@ -61,47 +66,49 @@ struct RunGroup {
         let files = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, name in
             record.runs.map { _ in name }
         }
-        let series = seriesNames(of: runs, records.flatMap(RunSettings.all))
+        var names = SeriesName.all(of: runs, records.flatMap(RunSettings.all))
+        let series = names.map { $0.text(without: [Setting.workers.name]) }
         let bySeed = Dictionary(grouping: runs.indices) {
             "\(series[$0]) \(runs[$0].settings.workers) \(runs[$0].settings.seed)"
         }
         let repeated = Set(bySeed.values.filter { Set($0.map { files[$0] }).count > 1 }.map { series[$0[0]] })
-        var (groups, names, counts) = ([RunGroup](), [String](), [Int]())
+        var groups: [RunGroup] = []
+        var (algorithms, counts, labels) = ([String: Int](), [Int: Int](), [String: Int]())
         for (number, run) in runs.enumerated() {
-            let algorithm = series[number] + (repeated.contains(series[number]) ? " (\(files[number]))" : "")
-            let workers = run.settings.workers
-            if let index = groups.firstIndex(where: { $0.algorithm == algorithm && $0.workers == workers }) {
-                groups[index].runs.append(run)
-                continue
+            if repeated.contains(series[number]) { names[number].file = files[number] }
+            let (algorithm, workers) = (names[number].text(without: [Setting.workers.name]), run.settings.workers)
+            let index = place(of: "\(algorithm) \(workers)", in: &labels)
+            if index == groups.count {
+                let color = Figure.Curve.color(ofSeries: place(of: algorithm, in: &algorithms))
+                groups.append(
+                    RunGroup(algorithm: algorithm, workers: workers, name: names[number], seriesColor: color))
+                _ = place(of: workers, in: &counts)
             }
-            let place = Self.place(of: algorithm, in: &names)
-            groups.append(
-                RunGroup(
-                    algorithm: algorithm, workers: workers, color: Figure.Curve.color(ofSeries: place),
-                    dash: Self.place(of: workers, in: &counts), runs: [run]))
+            groups[index].runs.append(run)
+        }
+        // There are 7 colours and 5 dash patterns. If they suffice, one shows the algorithm and the other N.
+        for (index, group) in groups.enumerated() {
+            let (series, count) = (algorithms[group.algorithm] ?? 0, counts[group.workers] ?? 0)
+            groups[index].line =
+                switch (algorithms.count, counts.count) {
+                case (2...7, ...5): (series, count)
+                case (...5, ...7): (count, series)
+                default: (Figure.Curve.color(ofSeries: index), 0)
+                }
         }
         return groups
     }
 
-    /// The name of each run's series: its algorithm, and the settings that differ between runs.
-    private static func seriesNames(of runs: [RunRecord], _ settings: [RunSettings]) -> [String] {
-        let exact = runs.map { $0.network { "\($0) s" } }
-        let rounded = runs.map { $0.network(Quantity.seconds) }
-        let networks = Set(rounded).count == Set(exact).count ? rounded : exact
-        let showsNetwork = Set(networks.compactMap(\.self)).count > 1
-        let peers = Dictionary(grouping: runs.indices) { "\(runs[$0].algorithmLabel) \(runs[$0].settings.workers)" }
-        let shown = RunSettings.distinguishing(settings, peers: Array(peers.values))
-        return runs.indices.map { index in
-            let network = showsNetwork ? networks[index].map { ", " + $0 } : nil
-            return runs[index].algorithmLabel + (network ?? "") + settings[index].text(of: shown)
-        }
+    private init(algorithm: String, workers: Int, name: SeriesName, seriesColor: Int) {
+        (self.algorithm, self.workers, self.name, self.seriesColor) = (algorithm, workers, name, seriesColor)
+        runs = []
     }
 
-    /// The index of `value` in `values`. A new value is appended.
-    private static func place<Value: Equatable>(of value: Value, in values: inout [Value]) -> Int {
-        if let place = values.firstIndex(of: value) { return place }
-        values.append(value)
-        return values.count - 1
+    /// The number of `value` in order of first appearance. A new value is added to `places`.
+    private static func place<Value: Hashable>(of value: Value, in places: inout [Value: Int]) -> Int {
+        let place = places[value] ?? places.count
+        places[value] = place
+        return place
     }
 
     /// The group with those of its runs that `isIncluded` accepts; nil if there are none.
@@ -111,11 +118,16 @@ struct RunGroup {
         return group.runs.isEmpty ? nil : group
     }
 
-    /// A curve in the colour of the algorithm, with the dash pattern of N. Default for `label`: the group's label.
+    /// A curve that differs from those of all other groups. Default for `label`: the group's label.
     func curve(_ points: [Figure.Point], style: Figure.Curve.Style = .line, label: String? = nil) -> Figure.Curve {
-        var curve = Figure.Curve(label ?? self.label, points, style: style, color: color)
-        curve.dash = dash
+        var curve = Figure.Curve(label ?? self.label, points, style: style, color: line.color)
+        curve.dash = line.dash
         return curve
+    }
+
+    /// A curve in the colour of the algorithm, for figures that show N on an axis or in panels.
+    func seriesCurve(_ points: [Figure.Point], style: Figure.Curve.Style = .line, label: String) -> Figure.Curve {
+        Figure.Curve(label, points, style: style, color: seriesColor)
     }
 
     /// The mean of `figure` over the runs. There is a point for each evaluation that all runs have. The error range is
@@ -156,18 +168,17 @@ struct RunGroup {
         }
     }
 
+    var divergedRuns: Int { runs.count { $0.status == .diverged } }
     var finalLoss: Estimate? { mean { $0.points[$0.keptPoint].loss } }
     /// The different ways in which the runs ended, separated by commas.
     var endings: String { Set(runs.map { TrainingTables.ending($0.status) }).sorted().joined(separator: ", ") }
 }
 
-extension RunRecord {
-    /// The algorithm with its settings, and the codec.
-    var algorithmLabel: String { settings.algorithm + (exchange?.codec.map { " " + $0 } ?? "") }
-
-    fileprivate func network(_ seconds: (Double) -> String) -> String? {
-        if let file = exchange?.networkFile { return file }
-        guard let latency = exchange?.latencySeconds, let transfer = exchange?.secondsPerMegabyte else { return nil }
-        return "\(seconds(latency)) + \(seconds(transfer))/MB"
+extension [RunGroup] {
+    /// The sets of groups that differ only in the settings `omitted`, in order of first appearance.
+    func series(without omitted: Set<String>) -> [(name: String, groups: [RunGroup])] {
+        let names = map { $0.name.text(without: omitted) }
+        let members = Dictionary(grouping: indices) { names[$0] }
+        return names.distinct.map { name in (name, members[name, default: []].map { self[$0] }) }
     }
 }

@@ -9,6 +9,20 @@ struct RunSettings {
     private(set) var values: [String: String]
     /// The options on the command line that can change results.
     private let given: [String: String]
+    /// The names of the algorithm's own settings.
+    private let algorithmSettings: Set<String>
+
+    /// A setting in the name of a series.
+    struct Part {
+        let name: String
+        /// Its value on the axis of a sweep.
+        let value: String
+        /// Such as `, step-size 0.1`; empty if the run does not have the setting.
+        let text: String
+    }
+
+    /// Settings whose defaults follow from other options.
+    private static let derived: Set<String> = [Setting.stepSize.name, Setting.epochs.name]
 
     /// Options that change no result, or whose effect another setting or the name of the series shows.
     private static let ignored: Set<Setting> = [
@@ -19,6 +33,7 @@ struct RunSettings {
 
     private init(_ run: RunRecord, in record: StoredRecord.Content) {
         given = (run.settings.options ?? [:]).filter { !Self.ignored.contains(Setting($0.key)) }
+        algorithmSettings = Set((run.settings.algorithmSettings ?? [:]).keys)
         values = given.merging(run.settings.algorithmSettings ?? [:]) { option, _ in option }
         note(run)
         if let exchange = run.exchange { note(exchange) }
@@ -51,16 +66,29 @@ struct RunSettings {
     /// The names of the settings that tell series apart, in alphabetical order. `peers` has the indices of runs with the
     /// same algorithm and N.
     ///
-    /// Defaults that differ only between algorithms or worker counts are left out.
+    /// Defaults that differ only between algorithms or worker counts are left out. So are default and tuned step sizes
+    /// and epochs that differ only with other options.
     static func distinguishing(_ all: [RunSettings], peers: [[Int]]) -> [String] {
-        let chosen = differing(all.map(\.given)).intersection(differing(all.map(\.values)))
-        return peers.reduce(chosen) { names, indices in names.union(differing(indices.map { all[$0].values })) }
-            .sorted()
+        var names = differing(all.map(\.given)).intersection(differing(all.map(\.values)))
+        for members in peers.map({ $0.map { all[$0] } }) {
+            names.formUnion(differing(members.map(\.values)).subtracting(derived))
+            for alike in Dictionary(grouping: members, by: \.given).values {
+                names.formUnion(differing(alike.map(\.values)))
+            }
+        }
+        return names.sorted()
     }
 
-    /// Those of the settings `names` that the run has, such as `, nesterov, step-size 0.1`.
-    func text(of names: [String]) -> String {
-        names.compactMap { name in values[name].map { ", \(name)" + ($0.isEmpty ? "" : " \($0)") } }.joined()
+    /// The settings `names`. An option with the name of a setting of the algorithm is called `option-NAME`.
+    func parts(_ names: [String]) -> [Part] {
+        names.map { name in
+            // The record has the time of --compute in seconds, whatever unit was typed.
+            let value = (name == Setting.compute.name ? nil : given[name]) ?? values[name] ?? "none"
+            return Part(
+                name: given[name] != nil && algorithmSettings.contains(name) ? "option-" + name : name,
+                value: value.isEmpty ? "yes" : value,
+                text: values[name].map { ", \(name)" + ($0.isEmpty ? "" : " \($0)") } ?? "")
+        }
     }
 
     private static func differing(_ all: [[String: String]]) -> Set<String> {

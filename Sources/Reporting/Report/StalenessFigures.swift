@@ -7,7 +7,7 @@ extension ReportFigures {
     /// The groups, reduced to the runs that recorded tau.
     private var tauGroups: [RunGroup] { groups.compactMap { $0.filter(\.staleness.countsTau) } }
 
-    private static var turnsLabel: String { ", more workers than cores" }
+    static var turnsLabel: String { ", more workers than cores" }
 
     /// Mean tau against N, with a curve for each algorithm. Empty if no run had more than one worker.
     var stalenessByWorkers: Figure {
@@ -27,7 +27,7 @@ extension ReportFigures {
                         return Figure.Point(Double(group.workers), mean.mean, error: error)
                     }
                 }
-                var curve = first.curve(points, label: first.algorithm + (tookTurns ? Self.turnsLabel : ""))
+                var curve = first.seriesCurve(points, label: first.algorithm + (tookTurns ? Self.turnsLabel : ""))
                 (curve.dash, curve.hasErrorBars) = (tookTurns ? 1 : 0, true)
                 if !points.isEmpty { curves.append(curve) }
             }
@@ -55,10 +55,8 @@ extension ReportFigures {
         let groups = tauGroups
         let algorithms = groups.map(\.algorithm)
         let curves = groups.map { group in
-            var curve = group.curve(Self.tail(group.runs), style: .steps, label: group.algorithm)
-            (curve.dash, curve.panel) = (
-                0, "N = \(group.workers)" + (group.runs[0].workersTookTurns ? Self.turnsLabel : "")
-            )
+            var curve = group.seriesCurve(Self.tail(group.runs), style: .steps, label: group.algorithm)
+            curve.panel = "N = \(group.workers)" + (group.runs[0].workersTookTurns ? Self.turnsLabel : "")
             return (group.workers, algorithms.firstIndex(of: group.algorithm) ?? 0, curve)
         }
         var figure = Figure(
@@ -75,7 +73,7 @@ extension ReportFigures {
     private func table(more: String = "", lines: (StalenessSummary) -> [String]) -> String {
         tauGroups.reduce(into: "algorithm,workers,seed,tau,count\(more)\n") { text, group in
             for run in group.runs {
-                let head = "\(group.algorithm.withoutFormula.quotedField),\(group.workers),\(run.settings.seed)"
+                let head = "\(group.algorithm.asField),\(group.workers),\(run.settings.seed)"
                 for line in lines(run.staleness) { text += "\(head),\(line)\n" }
             }
         }
@@ -87,11 +85,7 @@ extension ReportFigures {
         let stale = tauGroups.filter { $0.runs.contains { $0.staleness.all.max > 0 } }
         let groups = stale.isEmpty ? tauGroups : stale
         let workers = Set(groups.map(\.workers)).sorted()
-        let curves = groups.compactMap { group in
-            var curve = Self.distribution(of: group)
-            curve?.dash = workers.firstIndex(of: group.workers) ?? 0
-            return curve
-        }
+        let curves = groups.compactMap(Self.distribution)
         var marks = workers.count <= 4 ? workers.map { Figure.Mark(Double($0 - 1), "N - 1 = \($0 - 1)") } : []
         if curves.count == 1, let mean = groups[0].mean(\.staleness.all.mean)?.mean {
             marks.append(Figure.Mark(mean, "mean \(Quantity.number(mean))"))
@@ -125,11 +119,12 @@ extension ReportFigures {
 
     /// The distribution function of tau for each server, from the first run of each group that has several servers.
     var stalenessPerServer: Figure {
-        let curves = groups.flatMap { group in
-            (group.runs[0].staleness.perServer ?? []).enumerated().map { index, server in
-                Figure.Curve(
-                    "\(group.label), server \(index)", Self.distribution([server]), style: .steps, color: index)
-            }
+        let servers = groups.flatMap { group in
+            (group.runs[0].staleness.perServer ?? []).enumerated().map { ("\(group.label), server \($0)", $1) }
+        }
+        let curves = servers.enumerated().map { index, server in
+            Figure.Curve(
+                server.0, Self.distribution([server.1]), style: .steps, color: Figure.Curve.color(ofSeries: index))
         }
         return Figure(
             "staleness-per-server", title: "Staleness at each server",

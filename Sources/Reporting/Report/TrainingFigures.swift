@@ -4,30 +4,49 @@
 import Measurement
 
 extension ReportFigures {
-    func loss(against axis: ProgressAxis) -> Figure {
-        let hasTest = groups.first?.runs.first?.test != nil
-        let curves = groups.map { $0.curve($0.curvePoints(axis, \.loss)) }
-        var y = Figure.Axis(hasTest ? "test loss" : "loss")
-        y.most = Self.top(of: curves)
+    var hasTest: Bool { groups.first?.runs.first?.test != nil }
+
+    /// A measure against an axis, such as `accuracy-epochs`.
+    func figure(_ measure: ProgressMeasure, against axis: ProgressAxis) -> Figure {
+        let curves = groups.map { $0.curve($0.curvePoints(axis, measure.value)) }
+        let label = measure.label(hasTest: hasTest)
+        // The curves of runs that blew up would flatten all others.
+        let stable = zip(groups, curves).filter { !$0.0.runs.contains(where: \.blewUp) }.map(\.1)
+        let hasBlownUp = stable.count < curves.count && stable.contains { !$0.points.isEmpty }
+        let points = (hasBlownUp ? stable : curves).flatMap(\.points)
+        let scale = measure.falls ? Figure.Axis.Scale.fitting(points.map(\.y)) : .linear
+        var (y, note) = (Figure.Axis(label, scale), "")
+        if hasBlownUp, measure.falls, let top = points.map({ $0.high ?? $0.y }).max(), top > 0 {
+            (y.most, note) = ((scale == .linear ? 1.2 : 10) * top, " Curves that diverge leave the plot.")
+        } else if hasBlownUp, !measure.falls, let bottom = points.map({ $0.low ?? $0.y }).min() {
+            (y, note) = (Figure.Axis(label, least: bottom - 0.05), " Curves that diverge can leave the plot.")
+        } else if scale == .linear, let end = Self.end(of: curves, sign: measure.falls ? 1 : -1) {
+            if measure.falls { y.most = end } else { y = Figure.Axis(label, least: end) }
+            note = " The initial value is outside the plot."
+        }
+        // On a linear axis, the shortest curves would be squeezed against its left end.
+        let ends = (hasBlownUp ? stable : curves).compactMap(\.points.last?.x).filter { $0 > 0 }
+        let isWide = (ends.max() ?? 0) >= 30 * (ends.min() ?? 1) && curves.allSatisfy { $0.points.count != 2 }
         return Figure(
-            "loss-" + axis.rawValue, title: "Loss against " + axis.names.label,
-            caption: "The mean loss on the \(hasTest ? "test" : "training") rows" + seedsNote
-                + (y.most == nil ? "" : " The initial loss is above the plot."),
-            x: .init(axis.names.label, least: 0), y: y, .curves(curves))
+            "\(measure.rawValue)-\(axis.rawValue)", title: "\(label.asTitle) against \(axis.names.label)",
+            caption: "The \(label) at each evaluation" + seedsNote + note,
+            x: isWide ? .init(axis.names.label, .logarithmic) : .init(axis.names.label, least: 0), y: y, .curves(curves)
+        )
     }
 
-    /// The upper end of an axis that leaves out the initial loss; nil to show whole curves.
+    /// The end of a vertical axis that leaves out the initial value; nil to show whole curves. `sign` is 1 for the upper
+    /// end, and -1 for the lower end.
     ///
-    /// The initial loss can squeeze the differences between curves into a thin strip. It is left out only if that cuts
+    /// The initial value can squeeze the differences between curves into a thin strip. It is left out only if that cuts
     /// no more than the first tenth of any curve. All later points and their bands stay inside the frame.
-    private static func top(of curves: [Figure.Curve]) -> Double? {
+    private static func end(of curves: [Figure.Curve], sign: Double) -> Double? {
         let drawn = curves.map(\.points).filter { $0.count > 1 }
-        let trained = drawn.flatMap { $0.dropFirst() }
+        let trained = drawn.flatMap { $0.dropFirst() }.flatMap { [sign * ($0.low ?? $0.y), sign * ($0.high ?? $0.y)] }
         guard drawn.count > 1, drawn.allSatisfy({ 10 * $0[1].x <= $0[$0.count - 1].x }),
-            let low = trained.map({ $0.low ?? $0.y }).min(), let high = trained.map({ $0.high ?? $0.y }).max(),
-            high - low > 1e-4 * high, drawn.contains(where: { $0[0].y > 2 * high - low })
+            let low = trained.min(), let high = trained.max(), high - low > 1e-4 * abs(high),
+            drawn.contains(where: { sign * $0[0].y > 2 * high - low })
         else { return nil }
-        return high + 0.2 * (high - low)
+        return sign * (high + 0.2 * (high - low))
     }
 
     /// The distance between the workers' models.
@@ -63,4 +82,9 @@ extension ReportFigures {
             caption: "Time of an iteration: the switch model's prediction and the measurement. On the line both agree.",
             x: .init("predicted (s)", .logarithmic), y: .init("measured (s)", .logarithmic), .curves(curves))
     }
+}
+
+extension RunRecord {
+    /// Whether the run diverged, or ended with a hundred times its initial loss.
+    fileprivate var blewUp: Bool { status == .diverged || points.last?.loss ?? 0 > 100 * (points.first?.loss ?? 0) }
 }

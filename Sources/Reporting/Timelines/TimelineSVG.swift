@@ -32,7 +32,7 @@ extension Timeline {
     private static let stageStyles =
         ".fetch { fill: #8a6d3b } .compute { fill: #666 } .communicate { fill: #2b6cb0 } .update { fill: #2f855a }\n"
 
-    private func draw(into svg: inout GrowingText, title: String, until end: Double, rank name: (Int) -> String) {
+    func draw(into svg: inout GrowingText, title: String, until end: Double, rank name: (Int) -> String) {
         let lanes = TimelineLanes(of: self).lanes.filter { !$0.segments.isEmpty }
         let (left, right, top, height, drawing) = (120.0, 30.0, 70.0, 20.0, 1000.0)
         let bottom = top + Double(lanes.count) * height

@@ -3,8 +3,8 @@ import Testing
 
 /// The page of `relaxed report` as a browser shows it.
 @Suite struct BrowserTests {
-    private static let chromium = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"]
-        .first { FileManager.default.isExecutableFile(atPath: $0) }
+    private static let chromium = ["chromium", "chromium-browser", "chromium-headless-shell", "google-chrome"]
+        .map { "/usr/bin/" + $0 }.first { FileManager.default.isExecutableFile(atPath: $0) }
 
     /// This script is put at the end of the page. It records how wide each figure becomes for every choice of the
     /// switch, and what the page has requested.

@@ -33,7 +33,7 @@ import Testing
             "--algorithm gradient-aggregation,dsgd,asgd:servers=2 --workers 4 --clock virtual --compute 1ms --batch-size 4 --order shuffled"
         )
         try record("ring.json", "simulate --pattern ring-allreduce --workers 3 --megabytes 1")
-        try record("codecs.json", "bench codecs -b 64 -e 64 -n 1 --codec sign")
+        try record("codecs.json", "bench codecs -b 64 -e 64 -n 1 --codec sign --codec bf16")
         let names = try workspace.files().filter { $0.hasSuffix(".json") }
         let outcome = try workspace.run(Workspace.command, ["report"] + names, input: nil)
         #expect(outcome.code == 0, "\(outcome.errors)")
@@ -46,6 +46,56 @@ import Testing
         }
         #expect(page.contains("&lt;script&gt;alert(1)") && page.contains("Timeline: ring.json"))
         expectOffline(page)
+    }
+
+    @Test func `a title stays text on the page and in a figure`() throws {
+        try train("run.json", "--algorithm sgd")
+        let title = #"<script>x_1 & "a" 'b' `date` 5%s"#
+        for out in [["--out", "page.html"], ["--figure", "loss-epochs", "--out", "loss.svg"]] {
+            let outcome = try workspace.run(
+                Workspace.command, ["report", "run.json", "--title", title] + out, input: nil)
+            #expect(outcome.code == 0, "\(outcome.errors)")
+        }
+        let (page, drawing) = (try workspace.text("page.html"), try workspace.text("loss.svg"))
+        #expect(page.contains("<h1>&lt;script&gt;x_1 &amp; &quot;a&quot; 'b' `date` 5%s</h1>"))
+        #expect(drawing.contains(#"x_1 &amp; "a" 'b' `date` 5%s"#) && !drawing.contains("<script"))
+        expectOffline(page)
+        try expectRefusal("report run.json --title a --figure loss-epochs --out a.csv", in: workspace, ["--title"])
+    }
+
+    @Test func `the page of a sweep begins with its heat map, and has one size of type`() throws {
+        var names: [String] = []
+        for (delay, step) in [(1, "0.01"), (1, "1e30"), (8, "0.01"), (8, "1e30")] {
+            names.append("\(delay)-\(step).json")
+            _ = try workspace.relaxed(
+                "train data --objective squared --epochs 2 --algorithm delayed-sgd:law=constant:\(delay) "
+                    + "--step-size \(step) --json \(delay)-\(step).json")
+        }
+        let outcome = try workspace.run(Workspace.command, ["report"] + names, input: nil)
+        #expect(outcome.code == 0, "\(outcome.errors)")
+        let page = try workspace.text("report.html")
+        #expect(page.firstMatch(of: /<figure id="([^"]*)"/)?.1 == "loss-by-law-and-step-size")
+        #expect(!page.contains("illions)"), "a loss outside the plot must not choose the unit")
+        #expect(page.contains("(×: diverged)") && page.contains("href='#gpPt1'"))
+        #expect(Set(page.matches(of: /font-size="([^"]*)"/).map(\.1)) == ["12.00"])
+    }
+
+    @Test(.enabled(if: FileManager.default.isExecutableFile(atPath: "/usr/bin/rsvg-convert"), "no rsvg-convert"))
+    func `a timeline has the format of its name`() throws {
+        let simulate = "simulate --pattern ring-allreduce --workers 3 --megabytes 1"
+        try record("ring.json", simulate + " --svg direct.pdf")
+        for line in ["report ring.json --figure timeline --out ring.png", "topology ring --workers 3 --svg graph.png"] {
+            #expect(try workspace.relaxed(line).code == 0)
+        }
+        for (name, head) in [("direct.pdf", "%PDF"), ("ring.png", "\u{FFFD}PNG"), ("graph.png", "\u{FFFD}PNG")] {
+            #expect(try workspace.text(name).hasPrefix(head), "\(name)")
+        }
+        try expectRefusal("report ring.json --figure timeline --out a.csv", in: workspace, ["CSV for a timeline"])
+        try expectRefusal(
+            "simulate --pattern parameter-server --workers 300 --megabytes 1 --quiet --svg a.png", in: workspace,
+            ["--svg a.png", "256 ranks"])
+        let missing = try workspace.shell("PATH=/none && relaxed \(simulate) --svg b.pdf")
+        #expect(missing.code == 2 && missing.output.isEmpty && missing.errors.contains("librsvg2-bin"))
     }
 
     @Test func `twenty runs take less than 2 MB`() throws {

@@ -1,4 +1,4 @@
-// Runs gnuplot as a process. Any thread may use it.
+// Runs a program that draws, such as gnuplot. Any thread may use it.
 
 import FoundationEssentials
 import Glibc
@@ -13,10 +13,28 @@ extension Gnuplot {
     static func run(
         _ script: String, as format: Format, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> [UInt8] {
+        let program = DrawingProgram(
+            name: "gnuplot", arguments: ["-d"],
+            installation: "`apt install gnuplot-nox`, or without root `conda install gnuplot`")
+        return try program.run(script, as: format, environment: environment.filter { $0.key != "GNUTERM" })
+    }
+}
+
+/// A program that reads a text from standard input, and writes a drawing to standard output.
+struct DrawingProgram {
+    let name: String
+    let arguments: [String]
+    /// How to install it.
+    let installation: String
+
+    /// Throws `InputError` if the program is not installed, and `FileWriteError` if it fails.
+    func run(
+        _ input: String, as format: Gnuplot.Format, environment: [String: String] = ProcessInfo.processInfo.environment
+    ) throws -> [UInt8] {
         // Standard input, output and errors of the process.
         let files = unsafe (0..<3).compactMap { _ in unsafe tmpfile() }
         defer { for index in unsafe files.indices { unsafe fclose(files[index]) } }
-        guard unsafe files.count == 3, unsafe fputs(script, files[0]) >= 0, unsafe fflush(files[0]) == 0 else {
+        guard unsafe files.count == 3, unsafe fputs(input, files[0]) >= 0, unsafe fflush(files[0]) == 0 else {
             throw FileWriteError(path: "a temporary file", reason: unsafe String(cString: strerror(errno)))
         }
         unsafe rewind(files[0])
@@ -24,29 +42,28 @@ extension Gnuplot {
         unsafe posix_spawn_file_actions_init(&actions)
         defer { unsafe posix_spawn_file_actions_destroy(&actions) }
         for number in 0..<3 { unsafe posix_spawn_file_actions_adddup2(&actions, fileno(files[number]), Int32(number)) }
-        let variables = environment.filter { $0.key != "GNUTERM" }.map { "\($0.key)=\($0.value)" }
+        let variables = environment.map { "\($0.key)=\($0.value)" }
         var process = pid_t()
-        let refusal = unsafe withCStrings(["gnuplot", "-d"]) { arguments in
-            unsafe withCStrings(variables) { variables in
-                unsafe posix_spawnp(&process, "gnuplot", &actions, nil, arguments, variables)
+        let refusal = unsafe Self.withCStrings([name] + arguments) { arguments in
+            unsafe Self.withCStrings(variables) { variables in
+                unsafe posix_spawnp(&process, name, &actions, nil, arguments, variables)
             }
         }
         let isMissing = InputError(
-            at: "gnuplot", found: "no such program",
-            expected: "gnuplot on the PATH: `apt install gnuplot-nox`, or without root `conda install gnuplot`")
+            at: name, found: "no such program", expected: "\(name) on the PATH: \(installation)")
         guard refusal == 0 else { throw isMissing }
         var status: Int32 = 0
         while unsafe waitpid(process, &status, 0) < 0 && errno == EINTR {}
         guard status == 0 else {
             if status == 127 << 8 { throw isMissing }
-            let message = String(decoding: unsafe content(of: files[2]), as: UTF8.self)
-            throw FileWriteError(path: "gnuplot's drawing", reason: message.printable)
+            let message = String(decoding: unsafe Self.content(of: files[2]), as: UTF8.self)
+            throw FileWriteError(path: "\(name)'s drawing", reason: message.printable)
         }
-        let drawing = unsafe content(of: files[1])
+        let drawing = unsafe Self.content(of: files[1])
         // gnuplot does not notice when a full disk or a limit keeps it from writing.
         guard String(decoding: drawing.suffix(16), as: UTF8.self).contains(format.ending) else {
             throw FileWriteError(
-                path: "gnuplot's drawing", reason: "it ends after \(drawing.count) bytes; is /tmp full?")
+                path: "\(name)'s drawing", reason: "it ends after \(drawing.count) bytes; is /tmp full?")
         }
         return drawing
     }

@@ -10,7 +10,7 @@ import Testing
         let runs = [("a", 0.40), ("a", 0.44), ("b", 0.401), ("b", 0.441)].enumerated().map { seed, run in
             record(run.0, losses: [0.7] + Array(repeating: run.1, count: epochs), seed: UInt64(seed))
         }
-        return try figures(runs).loss(against: .epochs)
+        return try figures(runs).figure(.loss, against: .epochs)
     }
 
     @Test func `curves of few points are drawn whole`() throws {

@@ -1,0 +1,132 @@
+// Makes the figure of the histograms of tau and their fitted laws. Any thread may use it.
+
+import Measurement
+import Platform
+
+extension ReportFigures {
+    /// More panels would not fit into a PNG file, or onto a page of paper.
+    private static let mostPanels = 48
+
+    /// The histogram of tau and its fitted law for the first seed, with a panel for each point of a sweep.
+    var stalenessHistogram: Figure {
+        let groups = groups.compactMap { $0.filter { $0.staleness.countsTau && $0.staleness.all.max > 0 } }
+        // The first swept setting changes along a row of panels.
+        let settings = SweptSetting.all(in: groups)
+        let series = groups.series(without: Set(settings.map(\.name)))
+        var entries = series.enumerated().flatMap { number, own in
+            own.groups.map { group in
+                let place = settings.reversed().map { $0.index(of: group) ?? -1 }
+                let values = settings.compactMap { setting in
+                    group.name.values[setting.name].map { SeriesName.text(setting.name, $0) }
+                }
+                // More than two histograms in one panel would hide each other.
+                return (
+                    order: series.count > 2 ? [number] + place : place + [number], number: number, run: group.runs[0],
+                    panel: (series.count > 2 ? [own.name] + values : values).joined(separator: ", ")
+                )
+            }
+        }
+        entries.sort { $0.order.lexicographicallyPrecedes($1.order) }
+        let panels = entries.map(\.panel).distinct
+        let shown = panels.prefix(Self.mostPanels)
+        let hasLongTail = entries.contains { TauBins.hasLongTail($0.run.staleness.all) }
+        var curves: [Figure.Curve] = []
+        var table = "series,panel,seed,firstTau,lastTau,share,fittedShare,law\n"
+        for (panel, own) in panels.map({ panel in (panel, entries.filter { $0.panel == panel }) }) {
+            let tookTurns = own.contains { $0.run.workersTookTurns }
+            let heading = String((panel + (tookTurns ? Self.turnsLabel : "")).trimmingPrefix(", "))
+            let bins = TauBins(for: own.map(\.run.staleness.all), isGeometric: hasLongTail)
+            for (_, number, run, _) in own {
+                let (name, fit) = (series[number].name, run.staleness.fit)
+                let shares = bins.shares(of: run.staleness.all)
+                let fitted = fit?.law.flatMap { DelayDistribution(parsing: $0) }.map(bins.shares)
+                for (index, bin) in bins.ranges.enumerated() {
+                    table +=
+                        "\(name.asField),\(panel.asField),\(run.settings.seed),\(bin.lowerBound),\(bin.upperBound),"
+                    table += "\(JSONOutput.number(shares[index])),\(fitted.map { JSONOutput.number($0[index]) } ?? ""),"
+                    table += (fit?.law ?? "").asField + "\n"
+                }
+                guard shown.contains(panel) else { continue }
+                let color = Figure.Curve.color(ofSeries: number % 7)
+                let remark = fit != nil && fit?.law == nil ? " (no law fits)" : ""
+                var bars = Figure.Curve(name + remark, bins.points(shares).filter { $0.y > 0 }, color: color)
+                bars.barWidths = zip(bins.ranges, shares).filter { $1 > 0 }.map { range, _ in Double(range.count) }
+                bars.panel = heading
+                curves.append(bars)
+                guard let fitted, let law = fit?.law else { continue }
+                var line = Figure.Curve(law, bins.points(fitted), color: color)
+                line.panel = heading
+                curves.append(line)
+            }
+        }
+        var figure = Figure(
+            "staleness-histogram", title: "Distribution of tau",
+            caption: "Bars: the share of updates with each tau, for the first seed. Lines: the fitted laws."
+                + (hasLongTail ? "" : " Each panel shows at least 99.5 percent of the updates."),
+            x: .init("tau (updates)", hasLongTail ? .logarithmicFromZero : .linear),
+            y: .init("share of updates", hasLongTail ? .logarithmic : .linear), .curves(curves))
+        (figure.table, figure.hasSeparatePanels) = (table, true)
+        figure.panelColumns = settings.count > 1 && settings[0].values.count <= 5 ? settings[0].values.count : nil
+        if shown.count < panels.count { figure.heading = "The first \(shown.count) of \(panels.count) panels" }
+        return figure
+    }
+}
+
+/// The bins of the histograms in one panel. A bin's height is the mean share of its values, so wide bins are no higher.
+struct TauBins {
+    let ranges: [ClosedRange<Int>]
+
+    /// Bins that grow by a third each and cover all updates, or at most 50 equal bins that cover 99.5 percent.
+    init(for distributions: [StalenessSummary.Distribution], isGeometric: Bool) {
+        let last = distributions.map { Self.quantile(isGeometric ? 1 : 0.995, of: $0) }.max() ?? 0
+        var ranges: [ClosedRange<Int>] = []
+        var first = 0
+        while first <= last + 1 {
+            let width = isGeometric ? max(1, first / 3) : (last + 1) / 50 + 1
+            ranges.append(first...first + width - 1)
+            first += width
+        }
+        self.ranges = ranges
+    }
+
+    /// Whether equal bins would put most updates into the first one or two.
+    static func hasLongTail(_ distribution: StalenessSummary.Distribution) -> Bool {
+        quantile(0.995, of: distribution) > 25 * (quantile(0.5, of: distribution) + 1)
+    }
+
+    func shares(of distribution: StalenessSummary.Distribution) -> [Double] {
+        let counts = Self.counts(of: distribution)
+        let total = max(1, counts.reduce(0) { $0 + $1.count })
+        return ranges.map { range in
+            counts.reduce(0) { $0 + (range.contains($1.tau) ? $1.count : 0) } / total / Double(range.count)
+        }
+    }
+
+    func shares(of law: DelayDistribution) -> [Double] {
+        ranges.map { range in
+            // Very wide bins are sampled.
+            let values = stride(from: range.lowerBound, through: range.upperBound, by: range.count / 1024 + 1)
+            return Double.mean(of: values.map { law.probability(of: $0) })
+        }
+    }
+
+    /// A point in the middle of each bin.
+    func points(_ shares: [Double]) -> [Figure.Point] {
+        zip(ranges, shares).map { Figure.Point(Double($0.lowerBound + $0.upperBound) / 2, $1) }
+    }
+
+    /// The limit keeps sums of bounds from overflowing, whatever a file contains.
+    private static func counts(of distribution: StalenessSummary.Distribution) -> [(tau: Int, count: Double)] {
+        distribution.histogram.filter { $0.count == 2 }.map { (Int(min($0[0], 1 << 50)), Double($0[1])) }
+    }
+
+    private static func quantile(_ share: Double, of distribution: StalenessSummary.Distribution) -> Int {
+        let counts = counts(of: distribution)
+        var rest = share * counts.reduce(0) { $0 + $1.count }
+        for (tau, count) in counts {
+            rest -= count
+            if rest <= 0 { return tau }
+        }
+        return counts.last?.tau ?? 0
+    }
+}

@@ -1,0 +1,60 @@
+// Chooses the figures of the page, and their order. Any thread may use it.
+
+import Measurement
+import Platform
+
+/// The sections of a page. A section is one figure, or one measure against several axes.
+struct PageLayout {
+    /// The sections above the table of runs. They answer the question of the command that wrote the first record with
+    /// runs: staleness for `relaxed staleness`, otherwise the loss.
+    let answers: [[Figure]]
+    let details: [[Figure]]
+
+    /// The most matrices of one kind. A sweep can have hundreds.
+    private static let mostMatrices = 4
+
+    init(_ report: ReportFigures) {
+        /// The figures of a sweep's result, each in a section of its own.
+        func sweep(_ name: String, withMaps: Bool = false) -> [[Figure]] {
+            report.results.filter { $0.name == name }.flatMap { result in
+                (withMaps ? report.heatMaps(of: result).prefix(Self.mostMatrices) : []) + report.curves(of: result)
+            }.map { [$0] }
+        }
+        func progress(_ measure: ProgressMeasure) -> [Figure] {
+            let figures = report.progress(of: measure)
+            // Runs on a modelled clock are compared by their time.
+            let time = figures.filter { $0.name.hasSuffix(ProgressAxis.virtualSeconds.rawValue) && $0.hasAllCurves }
+            return time + figures.filter { $0.name != time.first?.name }
+        }
+        let isStale = report.groups.contains { $0.mean(\.staleness.all.mean)?.mean ?? 0 > 0 }
+        let hasWorkerCounts = report.swept.contains { $0.name == Setting.workers.name }
+        let byWorkers = hasWorkerCounts ? [[report.stalenessByWorkers]] : []
+        let byOthers = sweep("staleness").filter { $0[0].name != "staleness-by-\(Setting.workers.name)" }
+        let staleness = (isStale ? byWorkers + byOthers : []) + [[report.stalenessHistogram], [report.stalenessTail]]
+        let loss = sweep("loss", withMaps: true) + [ProgressMeasure.loss, .accuracy, .r2].map(progress)
+        let others = [progress(.gradientNorm)] + sweep("accuracy") + sweep("seconds-to-target")
+        let speed = sweep("updates-per-second")
+        let matrices = report.delays.dropFirst(Self.mostMatrices).map(\.name)
+        let training = report.training.filter { !matrices.contains($0.name) }.map { [$0] }
+
+        /// The curves of a large sweep cannot be read. Its heat maps and its table take their place.
+        func readable(_ sections: [[Figure]]) -> [[Figure]] {
+            sections.map { $0.filter { !$0.isSinglePoint && (report.swept.count < 2 || !$0.isCrowded) } }
+                .filter { !$0.isEmpty }
+        }
+        let verb = report.records.first { !$0.runs.isEmpty }?.content.commandLine?.dropFirst().first
+        answers = readable(verb == "staleness" ? staleness : loss)
+        details =
+            readable(verb == "staleness" ? speed + loss + others + training : others + speed + staleness + training)
+            + (report.ratios + report.benches + report.latencies).filter { !$0.isSinglePoint }.map { [$0] }
+    }
+}
+
+extension Figure {
+    fileprivate var hasAllCurves: Bool { curves.allSatisfy { !$0.points.isEmpty } }
+
+    /// Whether it has more curves than pairs of a colour and a dash pattern, or more than six rows of panels.
+    fileprivate var isCrowded: Bool {
+        panels.count > 18 || (!hasSeparatePanels && Set(curves.map(\.label)).count > 35)
+    }
+}

@@ -1,0 +1,85 @@
+// Names runs by the settings that tell them from the other runs of a report. Any thread may use it.
+
+import Measurement
+import Platform
+
+/// The name of a run's series, in parts. A figure leaves out the parts that its axes or panels show.
+struct SeriesName {
+    /// The values that a sweep can vary, by the names of their options or of the algorithm's settings.
+    private(set) var values: [String: String]
+    /// The record's file, if nothing else tells the run from another.
+    var file: String?
+    private let algorithm: String
+    private let codec: String?
+    /// Nil if all runs have one network.
+    private let network: String?
+    private let options: [RunSettings.Part]
+    /// The keys of `values` that differ between the runs of the report.
+    private var differing: Set<String> = []
+
+    private static let links = [Setting.latency.name, Setting.bandwidth.name]
+
+    private init(_ run: RunRecord, network: String?, options: [RunSettings.Part]) {
+        (algorithm, codec) = (run.settings.algorithm, run.exchange?.codec)
+        (self.network, self.options) = (network, options)
+        values = run.settings.algorithmSettings ?? [:]
+        for option in options { values[option.name] = option.value }
+        values[Setting.workers.name] = "\(run.settings.workers)"
+        values[Setting.codec.name] = codec ?? run.settings.options?[Setting.codec.name]
+        guard let exchange = run.exchange, exchange.networkFile == nil else { return }
+        values[Setting.latency.name] = exchange.latencySeconds.map { "\(Quantity.shortest($0)) s" }
+        values[Setting.bandwidth.name] = exchange.secondsPerMegabyte.map { "\(Quantity.shortest(8e-3 / $0)) Gbit/s" }
+    }
+
+    /// The name of each run: its algorithm, and the settings that differ between runs.
+    static func all(of runs: [RunRecord], _ settings: [RunSettings]) -> [SeriesName] {
+        let exact = runs.map { $0.network { "\($0) s" } }
+        let rounded = runs.map { $0.network(Quantity.seconds) }
+        let networks = Set(rounded).count == Set(exact).count ? rounded : exact
+        let showsNetwork = Set(networks.compactMap(\.self)).count > 1
+        let peers = Dictionary(grouping: runs.indices) { "\(runs[$0].algorithmLabel) \(runs[$0].settings.workers)" }
+        let shown = RunSettings.distinguishing(settings, peers: Array(peers.values))
+        var names = runs.indices.map {
+            SeriesName(runs[$0], network: showsNetwork ? networks[$0] : nil, options: settings[$0].parts(shown))
+        }
+        let keys = Set(names.flatMap(\.values.keys))
+        let differing = keys.filter { key in Set(names.compactMap { $0.values[key] }).count > 1 }
+        for index in names.indices { names[index].differing = differing }
+        return names
+    }
+
+    /// The keys of `values` in which runs differ.
+    var differingKeys: Set<String> { differing.intersection(values.keys) }
+
+    /// The name without the settings `omitted`, such as `dsgd, step-size 0.1, N = 4`.
+    func text(without omitted: Set<String>) -> String {
+        let pieces = algorithm.split(separator: ":", maxSplits: 1)
+        let own = pieces.dropFirst().flatMap { $0.split(separator: ",") }
+            .filter { !omitted.contains(String($0.prefix { $0 != "=" })) }
+        var text = String(pieces.first ?? "") + (own.isEmpty ? "" : ":" + own.joined(separator: ","))
+        if let codec, !omitted.contains(Setting.codec.name) { text += " " + codec }
+        func part(_ key: String) -> String {
+            differing.contains(key) && !omitted.contains(key) ? values[key].map { ", " + Self.text(key, $0) } ?? "" : ""
+        }
+        let hasLinkOnAxis = Self.links.contains { omitted.contains($0) && values[$0] != nil }
+        text += hasLinkOnAxis ? Self.links.map(part).joined() : network.map { ", " + $0 } ?? ""
+        text += options.filter { !omitted.contains($0.name) }.map(\.text).joined()
+        return text + (file.map { " (\($0))" } ?? "") + part(Setting.workers.name)
+    }
+
+    /// A setting with its value, such as `batch-size 8` or `N = 4`.
+    static func text(_ key: String, _ value: String) -> String {
+        (key == Setting.workers.name ? "N =" : key) + " " + value
+    }
+}
+
+extension RunRecord {
+    /// The algorithm with its settings, and the codec.
+    var algorithmLabel: String { settings.algorithm + (exchange?.codec.map { " " + $0 } ?? "") }
+
+    fileprivate func network(_ seconds: (Double) -> String) -> String? {
+        if let file = exchange?.networkFile { return file }
+        guard let latency = exchange?.latencySeconds, let transfer = exchange?.secondsPerMegabyte else { return nil }
+        return "\(seconds(latency)) + \(seconds(transfer))/MB"
+    }
+}

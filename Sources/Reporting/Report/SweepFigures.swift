@@ -1,0 +1,167 @@
+// Makes the figures of sweeps: a result against one swept setting, and heat maps for two. Any thread may use it.
+
+import Measurement
+import Platform
+
+/// One number for each run, such as the final loss.
+struct SweepResult {
+    /// The beginning of the names of its figures.
+    let name: String
+    let label: String
+    /// Whether it may have a logarithmic scale.
+    var canSpanDecades = true
+    /// The value before training, if a larger result means that training did harm.
+    var initial: (RunRecord) -> Double? = { _ in nil }
+    let value: (RunRecord) -> Double?
+
+    static func all(hasTest: Bool) -> [SweepResult] {
+        let measures = ProgressMeasure.allCases.map { measure in
+            SweepResult(
+                name: measure.rawValue, label: "final " + measure.label(hasTest: hasTest),
+                canSpanDecades: measure.falls,
+                initial: { measure.falls ? $0.points.first.flatMap(measure.value) : nil },
+                value: { measure.value($0.points[$0.keptPoint]) })
+        }
+        let costs = [ProgressAxis.seconds, .virtualSeconds, .bytes].map { axis in
+            SweepResult(
+                name: axis.rawValue, label: axis.names.label,
+                value: { run in run.points.last.flatMap { axis.value($0, of: run) } })
+        }
+        return measures + costs + [
+            SweepResult(
+                name: "staleness", label: "mean tau (updates)",
+                value: { $0.staleness.countsTau ? $0.staleness.all.mean : nil }),
+            SweepResult(name: "updates-per-second", label: "updates per second", value: { $0.updatesPerSecond }),
+            SweepResult(name: "seconds-to-target", label: "seconds to the target", value: { $0.secondsToTarget }),
+        ]
+    }
+
+    /// The mean over the seeds; nil if a run diverged or has no result. A mean of the others would look too good.
+    func estimate(of group: RunGroup) -> Estimate? {
+        group.divergedRuns == 0 && group.runs.allSatisfy { value($0)?.isFinite == true } ? group.mean(value) : nil
+    }
+
+    /// The largest value before training, where scales end; nil if the result has none.
+    func ceiling(for groups: [RunGroup]) -> Double? {
+        groups.flatMap(\.runs).compactMap(initial).filter(\.isFinite).max()
+    }
+
+    /// The fields `mean,standardError,runs,diverged` of a line of CSV.
+    func fields(of group: RunGroup) -> String {
+        let estimate = estimate(of: group)
+        let numbers = [estimate?.mean, estimate?.standardError].map { $0.map { JSONOutput.number($0) } ?? "" }
+        return numbers.joined(separator: ",") + ",\(group.runs.count),\(group.divergedRuns)"
+    }
+}
+
+extension ReportFigures {
+    /// Each result against each swept setting, such as `loss-by-step-size`, and then the heat maps.
+    var sweeps: [Figure] { results.flatMap { result in curves(of: result) + heatMaps(of: result) } }
+
+    var results: [SweepResult] { SweepResult.all(hasTest: hasTest) }
+
+    /// A result against each swept setting, with a curve for each combination of the other settings.
+    func curves(of result: SweepResult) -> [Figure] { swept.map { figure(result, by: $0) }.filter { !$0.isEmpty } }
+
+    /// The heat maps for each pair of swept settings, such as `loss-by-law-and-step-size`. The first name is the
+    /// horizontal axis. Each combination of the other settings has a map of its own.
+    func heatMaps(of result: SweepResult, isTransposed: Bool = false) -> [Figure] {
+        swept.indices.flatMap { first in
+            swept[(first + 1)...].flatMap { second in
+                isTransposed
+                    ? heatMaps(of: result, x: second, y: swept[first])
+                    : heatMaps(of: result, x: swept[first], y: second)
+            }
+        }
+    }
+
+    /// The groups by increasing swept values, without interrupted runs, whose results are not final.
+    private var finished: [RunGroup] {
+        groups.compactMap { $0.filter { $0.status != .interrupted } }.series(without: Set(swept.map(\.name)))
+            .flatMap { series in
+                series.groups.map { group in (place: swept.map { $0.index(of: group) ?? -1 }, group: group) }
+                    .sorted { $0.place.lexicographicallyPrecedes($1.place) }.map(\.group)
+            }
+    }
+
+    private func figure(_ result: SweepResult, by setting: SweptSetting) -> Figure {
+        let (x, positions) = setting.axis
+        var table = "series,\(setting.name.asField),mean,standardError,runs,diverged\n"
+        let series = finished.filter { setting.index(of: $0) != nil }.series(without: [setting.name])
+        let curves = series.enumerated().map { number, series in
+            let placed = series.groups.compactMap { group in setting.index(of: group).map { (index: $0, group: group) }
+            }
+            .sorted { $0.index < $1.index }
+            for (index, group) in placed {
+                table += "\(series.name.asField),\(setting.values[index].asField),\(result.fields(of: group))\n"
+            }
+            let points = placed.compactMap { index, group in
+                result.estimate(of: group).map { Figure.Point(positions[index], $0.mean, error: $0.standardError) }
+            }
+            var curve = Figure.Curve(series.name, points, color: Figure.Curve.color(ofSeries: number))
+            curve.hasErrorBars = true
+            curve.divergedAt = placed.filter { $0.group.divergedRuns > 0 }.map { positions[$0.index] }
+            return curve
+        }
+        let heights = curves.flatMap(\.points).flatMap { [$0.y, $0.high ?? $0.y] }
+        // A run that nearly diverged would flatten all other curves.
+        let ceiling = result.ceiling(for: series.flatMap(\.groups)).flatMap { $0 > heights.min() ?? 0 ? $0 : nil }
+        let shown = heights.map { min($0, ceiling ?? .infinity) }
+        var y = Figure.Axis(result.label, result.canSpanDecades ? .fitting(shown) : .linear)
+        let hasDiverged = curves.contains { !$0.divergedAt.isEmpty }
+        if hasDiverged || shown != heights, let low = shown.min(), let high = shown.max(), low < high {
+            y.most = Figure.top(of: y, from: low, to: high, curves: curves)
+        }
+        var figure = Figure(
+            "\(result.name)-by-\(setting.name)",
+            title: "\(result.label.asTitle) against \(setting.label)".replacing(" (updates)", with: ""),
+            caption: "Means over seeds; error bars are ± one standard error."
+                + (hasDiverged ? " A cross at the top marks a value at which a run diverged." : ""),
+            x: x, y: y, .curves(curves))
+        figure.table = table
+        return figure
+    }
+
+    private func heatMaps(of result: SweepResult, x: SweptSetting, y: SweptSetting) -> [Figure] {
+        typealias Cell = (column: Int, row: Int, group: RunGroup)
+        let maps = finished.series(without: [x.name, y.name]).compactMap { name, groups -> (String, [Cell])? in
+            let cells = groups.compactMap { group -> Cell? in
+                guard let column = x.index(of: group), let row = y.index(of: group) else { return nil }
+                return (column, row, group)
+            }
+            let (columns, rows) = (Set(cells.map(\.column)).count, Set(cells.map(\.row)).count)
+            // Settings that always change together fill only a line of the map.
+            let isArea = min(columns, rows) > 1 && cells.count > max(columns, rows)
+            let hasResult = cells.contains { $0.group.runs.contains { result.value($0) != nil } }
+            return isArea && hasResult ? (name, cells.sorted { ($0.row, $0.column) < ($1.row, $1.column) }) : nil
+        }
+        return maps.enumerated().map { number, map in
+            let (series, cells) = map
+            var rows = y.values.map { _ in x.values.map { _ in Double.nan } }
+            var colors = HeatMap(label: result.label, canSpanDecades: result.canSpanDecades)
+            colors.ceiling = result.ceiling(for: cells.map(\.group))
+            var table = "series,\(x.name.asField),\(y.name.asField),mean,standardError,runs,diverged\n"
+            for (column, row, group) in cells {
+                rows[row][column] = result.estimate(of: group)?.mean ?? .nan
+                if group.divergedRuns > 0 { colors.diverged.append((column, row)) }
+                table += [series, x.values[column], y.values[row]].map { $0.asField + "," }.joined()
+                table += result.fields(of: group) + "\n"
+            }
+            var figure = Figure(
+                "\(result.name)-by-\(x.name)-and-\(y.name)" + (number > 0 ? "-\(number + 1)" : ""),
+                title: "\(result.label.asTitle) of \(series)",
+                caption: "Means over seeds. A cross marks a cell in which a run diverged."
+                    + (colors.ceiling == nil
+                        ? "" : " Values above the initial one share the last colour."),
+                x: .init(x.label, cells: x.ticNames), y: .init(y.label, cells: y.ticNames), .matrix(rows))
+            (figure.heatMap, figure.table) = (colors, table)
+            if maps.count > 1 { figure.heading = series }
+            return figure
+        }
+    }
+}
+
+extension String {
+    /// The text as a field of CSV that no spreadsheet takes for a formula.
+    var asField: String { withoutFormula.quotedField }
+}

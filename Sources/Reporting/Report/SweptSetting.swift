@@ -1,0 +1,103 @@
+// Finds the settings that a sweep varied, and puts their values on an axis. Any thread may use it.
+
+import Platform
+
+/// An option or a setting of an algorithm that has several values in runs that are otherwise alike.
+struct SweptSetting {
+    /// The key in `SeriesName.values`.
+    let name: String
+    /// The values by increasing number, or in order of appearance if they are not numbers.
+    let values: [String]
+    /// The label of its axis, with the unit.
+    let label: String
+    /// The number in each value; nil if the values differ in more than one number.
+    private let numbers: [Double]?
+    private let indices: [String: Int]
+
+    /// Labels for common settings. Each key is a name and the text before the number.
+    private static let labels = [
+        Setting.workers.name: "workers N", Setting.stepSize.name: "step size", Setting.batchSize.name: "batch size B",
+        "law constant:": "delay tau (updates)",
+    ]
+
+    /// `values` must be distinct, and there must be at least two.
+    init(_ name: String, values: [String]) {
+        self.name = name
+        let (before, after) = Self.frame(of: values)
+        let found = values.compactMap { Double($0.dropFirst(before.count).dropLast(after.count)) }.filter(\.isFinite)
+        if found.count == values.count {
+            let sorted = zip(found, values).sorted { $0 < $1 }
+            (numbers, self.values) = (sorted.map(\.0), sorted.map(\.1))
+            let isUnit = before.isEmpty && after.hasPrefix(" ")
+            let detail = isUnit ? " (\(after.dropFirst()))" : (before + after).isEmpty ? "" : " \(before)x\(after)"
+            label = Self.labels[name + (before + after == "" ? "" : " " + before + after)] ?? name + detail
+        } else {
+            (numbers, self.values, label) = (nil, values, name)
+        }
+        indices = Dictionary(uniqueKeysWithValues: zip(self.values, self.values.indices))
+    }
+
+    /// The swept settings of these groups: N first, then the others by name.
+    static func all(in groups: [RunGroup]) -> [SweptSetting] {
+        let keys = groups.reduce(into: Set<String>()) { $0.formUnion($1.name.differingKeys) }
+        return keys.sorted { ($0 == Setting.workers.name ? "" : $0) < ($1 == Setting.workers.name ? "" : $1) }
+            .compactMap { key in
+                // A value that differs only between algorithms is not swept.
+                let isSwept = groups.series(without: [key]).contains {
+                    $0.groups.count { $0.name.values[key] != nil } > 1
+                }
+                let values = groups.compactMap { $0.name.values[key] }.distinct
+                return isSwept && values.count > 1 ? SweptSetting(key, values: values) : nil
+            }
+    }
+
+    /// The index in `values` of the group's value; nil if the group does not have this setting.
+    func index(of group: RunGroup) -> Int? { group.name.values[name].flatMap { indices[$0] } }
+
+    /// The labels of the values on an axis.
+    var ticNames: [String] { numbers?.map { Quantity.shortest($0, digits: 3) } ?? values }
+
+    /// An axis for the values, and the position of each value on it.
+    var axis: (axis: Figure.Axis, positions: [Double]) {
+        var axis = Figure.Axis(label)
+        var positions = values.indices.map(Double.init)
+        if let numbers, let least = numbers.first(where: { $0 > 0 }), let most = numbers.last {
+            if most < 8 * least || numbers[0] < 0 {
+                positions = numbers
+            } else if numbers[0] > 0 || least >= 1 {
+                (axis, positions) = (Figure.Axis(label, numbers[0] > 0 ? .logarithmic : .logarithmicFromZero), numbers)
+            }
+            // No scale separates values such as 0, 1e-6 and 1e-3, so these keep equal distances.
+        }
+        if values.count <= 12 || positions != numbers { (axis.tics, axis.ticNames) = (positions, ticNames) }
+        return (axis, positions)
+    }
+
+    /// The text that all values have before and after their number, such as `constant:` in `constant:8`.
+    private static func frame(of values: [String]) -> (before: String, after: String) {
+        func common(_ texts: [[Character]]) -> [Character] {
+            texts.reduce(texts[0]) { shared, text in zip(shared, text).prefix { $0 == $1 }.map(\.0) }
+        }
+        // Digits that all numbers share belong to the numbers.
+        let before = common(values.map(Array.init)).reversed().drop { !":=*".contains($0) }.reversed()
+        let after = common(values.map { Array($0.dropFirst(before.count).reversed()) }).reversed()
+        return (String(before), String(after.drop { !" :,/*%".contains($0) }))
+    }
+}
+
+extension Sequence where Element: Hashable {
+    /// The elements without repetitions, in order of first appearance.
+    var distinct: [Element] {
+        var seen: Set<Element> = []
+        return filter { seen.insert($0).inserted }
+    }
+}
+
+extension Quantity {
+    /// `plain` without trailing zeros in scientific notation either: `5e-05`.
+    static func shortest(_ value: Double, digits: Int = 6) -> String {
+        let parts = plain(value, digits: digits).split(separator: "e")
+        guard parts.count == 2, let mantissa = Double(parts[0]) else { return parts.joined(separator: "e") }
+        return plain(mantissa, digits: digits) + "e" + parts[1]
+    }
+}
