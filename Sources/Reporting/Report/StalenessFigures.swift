@@ -94,11 +94,18 @@ extension ReportFigures {
         let most = curves.compactMap { $0.points.last?.x }.max() ?? 0
         let medians = curves.compactMap { curve in curve.points.first { $0.y >= 0.5 }?.x }
         let isWide = most > 50 * max(1, medians.min() ?? 0)
-        return Figure(
+        var figure = Figure(
             "staleness", title: "Staleness",
             caption: "The share of updates whose gradient missed at most tau updates by others.",
             x: .init("tau (updates)", isWide ? .logarithmicFromZero : .linear, least: 0),
             y: .init("share of updates", least: 0), .curves(curves, marks: marks))
+        // The CSV has all runs.
+        figure.table =
+            Figure(
+                "staleness", title: "", caption: "", x: figure.x, y: figure.y,
+                .curves(tauGroups.compactMap(Self.distribution))
+            ).csv
+        return figure
     }
 
     /// The distribution function of the merge delay of replicas.

@@ -91,6 +91,7 @@ func figures(_ runs: [RunRecord]) throws -> ReportFigures {
         let (alone, two) = (run("asgd", workers: 1, [0: 8]), run("asgd", workers: 2, [0: 2, 1: 6]))
         let drawn = try curves(figures([alone, two]).figure(named: "staleness", at: "--figure"))
         #expect(drawn.map(\.label) == ["asgd, N = 2: mean 0.7500"])
+        #expect(try figures([alone, two]).figure(named: "staleness", at: "--figure").csv.contains("N = 1: mean 0"))
         #expect(try curves(figures([alone]).figure(named: "staleness", at: "--figure")).count == 1)
     }
 
