@@ -35,10 +35,12 @@ struct Relaxed: ParsableCommand {
 
     private static func run(_ words: [String]) -> Int32 {
         var command: any ParsableCommand
+        var words = words
         do {
             // This ends the threads of BLAS, because they would disturb measurements. An error does not matter here:
             // verbs that need BLAS report it.
             try? MatrixProducts.prepare()
+            words = try ArgumentFile.expanding(words)
             try Processes.start(ifAskedBy: words)
             command = try self.command(words)
             if let command = command as? any VerbCommand { try command.meetOtherProcesses() }

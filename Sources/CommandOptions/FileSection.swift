@@ -12,7 +12,7 @@ public final class FileSection: OptionSection {
     public let modelIn = file(
         .modelIn,
         "Start from this saved model. Options that describe the model then default to its properties.", [.train],
-        OptionTraits(rare: true, soughtAs: ["load", "resume", "checkpoint"]))
+        OptionTraits(rare: true, soughtAs: ["load", "checkpoint"]))
 
     public let gradientOut = file(
         .gradientOut,

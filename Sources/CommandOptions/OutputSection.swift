@@ -10,6 +10,13 @@ public final class OutputSection: OptionSection {
         Set(Verb.allCases).subtracting([.report, .dataConvert]).subtracting(Set<Verb>.generators),
         OptionTraits(soughtAs: ["output", "out", "save-json", "log"]))
 
+    public let resume = flag(
+        "resume",
+        """
+        Keep the finished runs in the file of --json, and make only the missing ones. To continue training a model, use \
+        --model-in.
+        """, .training, OptionTraits(rare: true, soughtAs: ["continue"]))
+
     public let csv = file(
         .csv, "Write the results as CSV; - is standard output.",
         .training.union(Set<Verb>.benchmarks).union([.advise, .benchCompare]), OptionTraits(soughtAs: ["table"]))
@@ -34,5 +41,5 @@ public final class OutputSection: OptionSection {
                 .simulate: "The file for --figure. Default: machines.svg.",
             ]))
 
-    public let rules: [OptionRule] = []
+    public var rules: [OptionRule] { [resume.needs(json)] }
 }

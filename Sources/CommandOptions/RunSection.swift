@@ -5,19 +5,30 @@ import Platform
 
 private let onePerCore = "N, the number of workers. Default: one per core."
 private let eight = "N, the number of workers. Default: 8."
+private let algorithms = """
+    From `relaxed algorithms`, each with its own options: sgd,csgd:codec=qsgd:levels=4,bucket=64,epochs=2. Default:\u{20}
+    """
+private let rowsPerBatch = "B, rows per minibatch. Default: 64; asgd, hogwild: 1."
+private let gamma =
+    "gamma: a number, auto, theory, or a schedule such as 0.1/t. Default: auto, falling for single rows."
+private let swept = "Run with each value of an option or setting; can be repeated. Short form: --step-size 0.01,0.1."
+private let repeated = "Repeat with this many seeds, or a list: 1,2,7."
 
 public final class RunSection: OptionSection {
     public let title = "Run"
 
     public let algorithm = text(
         .algorithm, "names",
-        "Algorithms, separated by commas. `relaxed algorithms` lists those for training.",
+        """
+        Algorithms, separated by commas. `relaxed algorithms` lists those for training. Settings, and options for one \
+        algorithm, follow its name and a colon: sgd,csgd:codec=qsgd:levels=4,bucket=64,epochs=2.
+        """,
         [.train, .staleness, .theory, .benchCollectives],
         OptionTraits(
             soughtAs: ["algo", "method"],
             help: [
-                .train: "Algorithms from `relaxed algorithms`, separated by commas. Default: chosen from the data.",
-                .staleness: "Algorithms from `relaxed algorithms`, separated by commas. Default: asgd,hogwild.",
+                .train: algorithms + "chosen from the data.",
+                .staleness: algorithms + "asgd,hogwild.",
                 .theory: "Algorithms, separated by commas. Default: seven that cover all theorems.",
                 .benchCollectives: "The collectives to time, separated by commas.",
             ]),
@@ -61,6 +72,7 @@ public final class RunSection: OptionSection {
         OptionTraits(
             soughtAs: ["batch", "minibatch", "minibatch-size"],
             help: [
+                .train: rowsPerBatch, .staleness: rowsPerBatch,
                 .theory: "B, the rows in a worker's minibatch. Default: 64.",
                 .advise: "B, the rows in a worker's minibatch. Default: 64.",
             ]))
@@ -70,18 +82,43 @@ public final class RunSection: OptionSection {
         """
         gamma: a number, auto, theory, or a schedule such as 0.1/t. Default: auto; for single rows auto*0.3^epoch, \
         stretched beyond 5 epochs.
-        """, .training, OptionTraits(otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"]),
+        """, .training,
+        OptionTraits(
+            otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"],
+            help: [.train: gamma, .staleness: gamma]),
         example: "0.1")
 
     public let seed = CommandOptions.seed(
         .seed, "Seed of every random choice. Default: 1.",
         .problems.union([.topology, .codecs, .benchCodecs, .benchCollectives, .generateSparse, .generateRatings]),
-        OptionTraits(soughtAs: ["random-seed", "random-state"]))
+        OptionTraits(rareVerbs: .training, soughtAs: ["random-seed", "random-state"]))
 
     public let seeds = text(
         .seeds, "count or list",
         "Repeat each run with this many seeds, or with a list of seeds such as 1,2,7.",
-        .training, OptionTraits(soughtAs: ["repeats", "repeat", "runs"]), example: "2")
+        .training,
+        OptionTraits(soughtAs: ["repeats", "repeat", "runs"], help: [.train: repeated, .staleness: repeated]),
+        example: "2")
+
+    public let sweep = text(
+        "sweep", "name=a,b",
+        """
+        Run with each value of an option or of an algorithm's setting. Several sweeps make a grid. Values that contain \
+        commas are separated by semicolons, and flags take yes,no. --step-size, --batch-size, --workers, --bandwidth \
+        and --latency take lists as a short form.
+        """, .training,
+        OptionTraits(
+            soughtAs: ["grid", "vary"], separator: "\n", help: [.train: swept, .staleness: swept]),
+        example: "epochs=1,2")
+
+    public let tune = choice(
+        "tune", "option", ["step-size"], "step-size: search for the lowest training loss.", .training,
+        OptionTraits(soughtAs: ["search", "lr-find"]))
+
+    public let jobs = count(
+        "jobs", in: 1...4_096,
+        "With --clock virtual: make at most this many runs side by side, if memory allows. Default: one per core.",
+        .training, OptionTraits(rare: true, soughtAs: ["parallel"]))
 
     public let targetLoss = number(
         .targetLoss, "loss",
@@ -94,6 +131,11 @@ public final class RunSection: OptionSection {
                 .advise: "Loss to reach. Default: just above the lowest loss of synchronous SGD.",
                 .report: "Compare seconds and bytes to reach this loss.",
             ]))
+
+    public let targetAccuracy = number(
+        "target-accuracy", "share", "Stop at this accuracy, such as 0.95.", .training, OptionTraits(rare: true),
+        expected: "a share above 0 and at most 1, such as 0.95"
+    ) { $0 > 0 && $0 <= 1 }
 
     public let maxSeconds = time(
         .maxSeconds, "Stop after this much training time; evaluation does not count.", .training,
@@ -212,6 +254,8 @@ public final class RunSection: OptionSection {
         [
             nesterov.needs(momentum), stalenessEvery.excludes(staleness, of: ["exact", "off"]),
             measureCost.excludes(staleness, of: ["off"]), momentum.excludes(optimizer, of: ["adam"]),
+            targetAccuracy.excludes(targetLoss), tune.excludes(stepSize), tune.excludes(Options.files.replay),
+            tune.excludes(Options.clock.clock, of: ["mpi"]),
         ]
     }
 }

@@ -72,7 +72,7 @@ public struct TargetRuns {
         self.targetLoss = -.infinity
         let candidate = try Candidate.all(workers: workers)[0]
         var (start, least) = (Double.infinity, Double.infinity)
-        try Self.search(from: stepSize) { size in
+        try Self.search.run(from: stepSize) { size in
             let losses = try run(
                 candidate, workers: workers, size, clock: Self.free(), collective: "parameter-server", epochs: epochs,
                 progress
@@ -85,32 +85,8 @@ public struct TargetRuns {
         self.targetLoss = targetLoss ?? least + 0.01 * (start - least)
     }
 
-    /// The result of a run with one step size, compared with the previous ones.
-    private enum Trial {
-        case better, worse
-        /// The loss decreases, but too slowly. Smaller step sizes would be even slower.
-        case slow
-    }
-
-    /// Searches for the best step size, from `size` up or down in factors of four, as long as the result is `better`.
-    /// The factor is at most 256. Stale gradients may require a much smaller step size.
-    private static func search(from size: Double, _ trial: (Double) throws -> Trial) rethrows {
-        var factor = 1.0
-        switch try trial(size) {
-        case .slow: return
-        case .better:
-            while try factor < 256 && trial(4 * factor * size) == .better { factor *= 4 }
-            if factor > 1 { return }
-        case .worse:
-            var found = Trial.worse
-            while found == .worse && factor > 1.0 / 256 {
-                factor /= 4
-                found = try trial(factor * size)
-            }
-            if found != .better { return }
-        }
-        while try factor > 1.0 / 256 && trial(factor / 4 * size) == .better { factor /= 4 }
-    }
+    /// Advice needs only the order of magnitude of a step size, so its grid is coarse.
+    private static let search = StepSizeSearch(factor: 4, reach: 256, patience: 1)
 
     /// The number of parameters of the trained model.
     var parameterCount: Int { problem.parameterCount }
@@ -143,7 +119,7 @@ public struct TargetRuns {
         let clock = try Self.free(straggler)
         // The result does not depend on the collective, so this uses the one with the fewest messages.
         let collective = candidate.collective == nil ? nil : "parameter-server"
-        try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
+        try Self.search.run(from: candidate.stepShare(workers: workers) * stepSize) { size in
             let least = best?.updates ?? limit
             let (found, isSlow) = try self.progress(
                 candidate, workers: workers, size, clock: clock, collective: collective,
@@ -183,7 +159,7 @@ public struct TargetRuns {
         _ candidate: Candidate, workers: Int, clock: ClockOptions, limit: Double
     ) throws -> Progress? {
         var best: Progress?
-        try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
+        try Self.search.run(from: candidate.stepShare(workers: workers) * stepSize) { size in
             let least = best?.seconds ?? limit
             let (found, isSlow) = try progress(
                 candidate, workers: workers, size, clock: clock, collective: candidate.collective,

@@ -66,7 +66,7 @@ struct AdvisedRun {
             try rows.map { TrainingSession(plan, rows: $0) }
             ?? TrainingSession(plan, team: team, workers: workers)
         guard let job = try session.jobs(workers: workers, evaluators: team.count).first else { return nil }
-        let record = try job.run(in: session, team: team, stop: StopRequest()).record
+        let record = try job.run(on: session.rows.problem, team: team, stop: StopRequest()).record
         let found = header.targetLoss == nil ? record.exchange?.secondsPerIteration : record.secondsToTarget
         guard let found else { return nil }
         seconds = found

@@ -19,6 +19,10 @@ enum ClockKind: String, CaseIterable {
 extension GivenOptions {
     var clockKind: ClockKind { self.clock.flatMap(ClockKind.init) ?? .native }
 
+    /// Whether the threads that read and evaluate are not the workers, and so use all cores: under the virtual clock,
+    /// where one thread runs all workers, and across processes.
+    var workersRunElsewhere: Bool { clockKind == .virtual || clockKind == .mpi }
+
     /// The clock for the fabric that connects N `workers` and their servers.
     func fabricClock(workers: Int) throws(InputError) -> FabricClock {
         switch clockKind {

@@ -94,13 +94,18 @@ struct DataPlan {
         let input = try openUnchecked(path, as: kind ?? (given.factors == nil ? nil : .ratings))
         // The labels of a sparse matrix are in a separate file, which these options name.
         let own = input.isSparseMatrix ? [Options.data.label, Options.data.testLabel].map(\.facts.name) : []
+        try check(input.format, of: input.path, except: own)
+        return input
+    }
+
+    /// Throws if an option is given that the file `name` in `format` cannot use, other than those in `allowed`.
+    func check(_ format: DataFormat, of name: String, except allowed: [String]) throws(InputError) {
         for (option, formats) in Self.formats
-        where given.has(option) && !formats.contains(input.format) && !own.contains(option.name) {
+        where given.has(option) && !formats.contains(format) && !allowed.contains(option.name) {
             throw InputError(
                 at: option.description,
-                "is for \(formats.map(\.rawValue).joined(separator: ", ")); \(input.path) is \(input.format.rawValue)")
+                "is for \(formats.map(\.rawValue).joined(separator: ", ")); \(name) is \(format.rawValue)")
         }
-        return input
     }
 
     /// Like `open`, but accepts options that this format cannot use.

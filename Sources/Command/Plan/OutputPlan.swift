@@ -2,6 +2,7 @@
 
 import CommandOptions
 import Datasets
+import Glibc
 import Platform
 import Reporting
 import SwitchModel
@@ -53,6 +54,13 @@ struct OutputPlan {
                 }
             }
         }
+    }
+
+    /// The file of --json, if it can be replaced again and again; nil for standard output, a pipe or a device.
+    var recordFile: String? {
+        guard let json = given.json, !OutputTargets.isStandardOutput(json) else { return nil }
+        var file = stat()
+        return unsafe stat(json, &file) != 0 || file.st_mode & S_IFMT == S_IFREG ? json : nil
     }
 
     var isQuiet: Bool { given.quiet != nil || Processes.isFollower }

@@ -11,6 +11,13 @@ import Training
 
 /// A checked plan of training runs. `init` reads no data and writes nothing.
 struct TrainingPlan {
+    /// The only algorithm of --algorithm that the plan runs. The others still affect its defaults, as in any comparison.
+    struct Focus {
+        let index: Int
+        /// The options that were swept, or typed for this algorithm. They apply to it whatever it is compared with.
+        let own: Set<Setting>
+    }
+
     let given: GivenOptions
     let data: DataPlan
     let output: OutputPlan
@@ -24,11 +31,30 @@ struct TrainingPlan {
     let leftOut: [String]
     /// Whether the plan is for `staleness`, which runs each algorithm with several worker counts.
     let isSweep: Bool
+    /// Whether the plan is one variant of an experiment with a sweep or with options for one algorithm.
+    let isPart: Bool
+    private let focus: Focus?
+
+    /// The plans of all variants.
+    static func all(of experiment: Experiment, data path: String?, isSweep: Bool) throws(InputError) -> [TrainingPlan] {
+        let count = experiment.variants.count
+        if count > 1, let option = fileOptions(experiment.given).first {
+            throw InputError(
+                at: option.description,
+                experiment.swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
+        }
+        return try experiment.variants.map { variant throws(InputError) in
+            try TrainingPlan(
+                variant.given, data: path, isSweep: isSweep, isPart: !experiment.isPlain, focus: variant.focus)
+        }
+    }
 
     /// Throws if an option is invalid, as far as this can be checked without data.
-    init(_ given: GivenOptions, data path: String?, isSweep: Bool = false) throws(InputError) {
+    init(_ given: GivenOptions, data path: String?, isSweep: Bool = false, isPart: Bool = false, focus: Focus? = nil)
+        throws(InputError)
+    {
         self.given = given
-        self.isSweep = isSweep
+        (self.isSweep, self.isPart, self.focus) = (isSweep, isPart, focus)
         let all =
             isSweep
             ? [Algorithm(ASGD.self), Algorithm(Hogwild.self)]
@@ -45,7 +71,12 @@ struct TrainingPlan {
         }
         seeds = try Self.seeds(given)
         if let named {
-            try SettingUse.check(named, given)
+            let own = focus?.own ?? []
+            try SettingUse.check(named, given, among: SettingUse.all.filter { !own.contains($0.setting) })
+            if let focus {
+                try SettingUse.check(
+                    [named[focus.index]], given, among: SettingUse.all.filter { own.contains($0.setting) })
+            }
             try Self.checkOrder(named, given)
         } else if standard.isEmpty, let use = SettingUse.missing([all[1]], given) {
             throw InputError(at: use.setting, "needs \(Options.run.algorithm) \(use.algorithmNames)")
@@ -69,22 +100,33 @@ struct TrainingPlan {
                 at: "\(Options.files.modelIn) -", "needs data from a file, because standard input has the model")
         }
         // Checks the options before any data are read. These checks are the same for every format.
-        for algorithm in named ?? Array(standard.prefix(1)) { _ = try options(of: algorithm, on: .libsvm) }
+        for algorithm in named == nil ? Array(standard.prefix(1)) : algorithms(for: .libsvm) {
+            _ = try options(of: algorithm, on: .libsvm)
+        }
     }
 
     // MARK: Algorithms
 
     /// The algorithms to run on data of this format.
     func algorithms(for format: DataFormat) -> [Algorithm] {
+        let all = compared(on: format)
+        return focus.map { [all[$0.index]] } ?? all
+    }
+
+    private func compared(on format: DataFormat) -> [Algorithm] {
         named ?? (isSweep ? standard : [format.isDense ? standard[standard.count - 1] : standard[0]])
+    }
+
+    /// The given options that name a file of a single run.
+    static func fileOptions(_ given: GivenOptions) -> [OptionFacts] {
+        Options.files.options.map(\.facts).filter { given.has($0) && $0.setting != .modelIn }
     }
 
     /// Throws if there are several runs and an option names a file that can hold only one.
     private static func checkFiles(_ algorithms: [Algorithm], _ given: GivenOptions, _ seeds: [UInt64])
         throws(InputError)
     {
-        for option in Options.files.options.map(\.facts)
-        where given.has(option) && option.name != Options.files.modelIn.facts.name {
+        for option in fileOptions(given) {
             if algorithms.count > 1 {
                 throw InputError(at: option.description, "needs one algorithm, not \(algorithms.count)")
             }
@@ -102,7 +144,7 @@ struct TrainingPlan {
 
     // MARK: Seeds
 
-    private static func seeds(_ given: GivenOptions) throws(InputError) -> [UInt64] {
+    static func seeds(_ given: GivenOptions) throws(InputError) -> [UInt64] {
         let first = given.seed ?? 1
         guard let text = given.seeds else { return [first] }
         let place = "\(Options.run.seeds)"
@@ -165,7 +207,7 @@ struct TrainingPlan {
 
     /// The default batch size, if there are enough rows.
     func usualBatchSize(of algorithm: Algorithm, on format: DataFormat) -> Int {
-        algorithm.facts.batchSize(among: algorithms(for: format))
+        algorithm.facts.batchSize(among: compared(on: format))
     }
 
     static func usualEpochs(on format: DataFormat) -> Int { format == .ratings ? 20 : 5 }
@@ -212,11 +254,12 @@ struct TrainingPlan {
         options.trainLoss = given.trainLoss.flatMap(EvaluationTimes.init) ?? options.trainLoss
         options.gradientNorm = given.gradientNorm.flatMap(EvaluationTimes.init) ?? .never
         options.targetLoss = given.targetLoss
+        options.targetAccuracy = given.targetAccuracy
         options.maxSeconds = given.maxSeconds
         options.patience = given.earlyStop
         options.limitsEvaluation =
             given.evaluationsPerEpoch == nil && given.trainLoss == nil && given.targetLoss == nil
-            && given.earlyStop == nil && options.gradientNorm == .never
+            && given.targetAccuracy == nil && given.earlyStop == nil && options.gradientNorm == .never
         options.staleness =
             switch given.staleness {
             case "off": .off
@@ -225,7 +268,9 @@ struct TrainingPlan {
             }
         options.needsStaleness = isSweep
         options.countsStalenessTogether = isSweep && given.epochs == nil
-        options.recordingCost = given.measureCost == nil ? .whereCheap : .always
+        // With `--quiet` and without `--json`, nobody would see the measured cost of recording.
+        options.recordingCost =
+            output.isQuiet && given.json == nil ? .never : given.measureCost == nil ? .whereCheap : .always
         options.keepsUpdateLog = given.updateLog != nil
         options.recordsOrder = given.recordOrder != nil
         options.keepsComputeTrace = given.computeTrace != nil
@@ -236,7 +281,7 @@ struct TrainingPlan {
         options.stepRule.weightDecay = given.weightDecay ?? 0
         options.stepRule.clipNorm = given.clipGradient
         options.stepRule.warmUpEpochs = given.warmUp ?? 0
-        options.exchange = try given.exchangeOptions(of: algorithm, among: named ?? [])
+        options.exchange = try given.exchangeOptions(of: algorithm, among: named ?? [], own: focus?.own ?? [])
         try options.check()
         return options
     }
@@ -246,20 +291,25 @@ extension GivenOptions {
     /// The options about messages between the workers of one of the `compared` algorithms.
     ///
     /// Some algorithms are the baselines of the others: see `AlgorithmFacts.takes`. Liars and the rule against them
-    /// apply to all.
-    func exchangeOptions(of algorithm: Algorithm, among compared: [Algorithm]) throws(InputError) -> ExchangeOptions {
+    /// apply to all, and so do the options in `own`.
+    func exchangeOptions(of algorithm: Algorithm, among compared: [Algorithm], own: Set<Setting> = [])
+        throws(InputError) -> ExchangeOptions
+    {
+        func takes(_ settings: Setting...) -> Bool {
+            !own.isDisjoint(with: settings) || algorithm.facts.takes(settings[0], among: compared)
+        }
         var options = ExchangeOptions()
         options.collective = self.collective
         options.codec = try self.codec.map { text throws(InputError) in try CodecConfiguration(parsing: text) }
-        if !algorithm.facts.takes(.codec, among: compared) { options.codec = nil }
+        if !takes(.codec) { options.codec = nil }
         options.hasErrorFeedback = self.errorFeedback != nil
         options.allowsBias = self.allowBias != nil
         options.sendsZeros = self.denseMessages != nil
         options.attack = try self.byzantine.map(ByzantineAttack.init(parsing:))
         options.aggregate = try self.aggregate.map(AggregationRule.init(parsing:))
         options.layerwise = self.overlap != nil ? .overlapping : self.layerwise.map { _ in .afterGradient }
-        if options.attack == nil && !algorithm.facts.takes(.aggregate, among: compared) { options.aggregate = nil }
-        if !algorithm.facts.takes(.layerwise, among: compared) { options.layerwise = nil }
+        if options.attack == nil && !takes(.aggregate) { options.aggregate = nil }
+        if !takes(.layerwise, .overlap) { options.layerwise = nil }
         return options
     }
 

@@ -45,7 +45,8 @@ extension VerbCommand {
 
 /// All options of a verb. They are in one group, because debug builds of ArgumentParser check nested groups many times.
 struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable {
-    private var result: Result<GivenOptions, InputError> = .success(GivenOptions())
+    /// Nil until a command line has been parsed.
+    private var result: Result<Experiment, InputError>?
 
     init() {}
 
@@ -62,17 +63,22 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
                 texts[name] = facts.separator.map { values.isEmpty ? nil : values.joined(separator: $0) } ?? values.last
             }
         }
-        result = Result { () throws(InputError) in try GivenOptions(texts, for: Command.verb) }
+        result = Result { () throws(InputError) in try Experiment(texts, for: Command.verb) }
     }
 
-    /// Throws the error of `GivenOptions.init`.
+    /// Throws the error of `Experiment.init`.
     ///
     /// It is not thrown earlier: ArgumentParser would treat an error from `init(from:)` as its own, and an error from
     /// `validate` would hide the error about an unknown option.
-    func check() throws { _ = try result.get() }
+    func check() throws { _ = try result?.get() }
 
-    /// The given options; empty if `check` throws.
-    var given: GivenOptions { (try? result.get()) ?? GivenOptions() }
+    /// The given options, with the first value of each sweep; empty if `check` throws.
+    var given: GivenOptions { (try? result?.get())?.given ?? GivenOptions() }
+
+    /// The given options with their sweeps.
+    func experiment() throws(InputError) -> Experiment {
+        if let result { try result.get() } else { try Experiment([:], for: Command.verb) }
+    }
 
     var customMirror: Mirror {
         Mirror(

@@ -2,7 +2,6 @@
 
 import CommandOptions
 import Datasets
-import Glibc
 import Measurement
 import Messaging
 import Platform
@@ -77,18 +76,14 @@ extension TrainingSession {
         while let message = try? group.receive(from: 0) {
             let (workers, index) = message.first((Int, Int).self)
             if known.first?.workers != workers { known = try jobs(workers: workers, evaluators: team.count) }
-            try known[index].prepared(in: self, team: team, stop: stop).follow()
+            try known[index].prepared(on: rows.problem, team: team, stop: stop).follow()
         }
     }
 
     /// Returns a function that saves the records so far to `--json` after each evaluation, because one failed process
     /// ends all others at once. Nil with a single process, and unless that is an ordinary file.
     func checkpoint(_ environment: RunEnvironment, after earlier: [RunRecord], isList: Bool) -> ((RunRecord) -> Void)? {
-        guard plan.given.processes != nil, let json = plan.given.json, !OutputTargets.isStandardOutput(json) else {
-            return nil
-        }
-        var file = stat()
-        guard unsafe stat(json, &file) != 0 || file.st_mode & S_IFMT == S_IFREG else { return nil }
+        guard plan.given.processes != nil, let json = plan.output.recordFile else { return nil }
         return { record in
             // Each write has all points and all earlier runs. So writing may take at most 0.2 s plus a tenth of the
             // time; beyond that, evaluations are skipped.

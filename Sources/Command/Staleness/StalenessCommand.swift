@@ -10,7 +10,8 @@ import Training
 struct StalenessCommand: VerbCommand {
     static let verb = Verb.staleness
     static let configuration = described(
-        "Measure how stale gradients are, by algorithm and number of workers.", usage: "[DATA] [OPTIONS]",
+        "Measure how stale gradients are, by algorithm and number of workers.",
+        usage: "[DATA] [OPTIONS] [@FILE of options]",
         more: """
             --help-hidden shows all options. With too few cores, workers take turns.
             """)
@@ -22,77 +23,43 @@ struct StalenessCommand: VerbCommand {
 
     func run() throws {
         if let log = given.log { return try show(log: log) }
-        let plan = try TrainingPlan(given, data: data, isSweep: true)
-        let output = plan.output
-        if given.staleness == "off" {
-            throw InputError(at: "\(Options.run.staleness)", found: "off", expected: "sampled or exact")
+        let experiment = try arguments.experiment()
+        let plans = try TrainingPlan.all(of: experiment, data: data, isSweep: true)
+        let output = plans[0].output
+        var ranges = try plans.map { try WorkerRange($0) }
+        let environment = console.environment(seed: plans[0].seeds[0])
+        let team = try WorkerTeam(placement: ranges[0].cores)
+        var rows = ExperimentData(team: team)
+        var runs: [PlannedRun] = []
+        var notes = Notes(output)
+        for (index, plan) in plans.enumerated() {
+            let session = try rows.session(plan, workers: ranges[index].counts[0])
+            if Processes.isFollower { return try session.follow(team: team) }
+            runs += try ranges[index].runs(of: experiment.variants[index], in: session, &notes)
         }
-        if plan.data.hasOwnFile, try given.workerCounts()?.count != 1 {
-            throw InputError(
-                at: data ?? "", "needs one number of \(Options.run.workers): fewer workers would read fewer files")
+        let making = try ExperimentRun(experiment, runs, team: team, environment: environment) { groups in
+            RunRecords(Self.byWorkers(StalenessSpeedUps(groups.flatMap(\.self)).runs), isList: true)
         }
-        let all = try given.place(workers: nil)
-        var counts = try given.workerCounts() ?? Self.usualCounts(of: all.placement.workers.count)
-        // In virtual time and across processes, these threads only evaluate.
-        let workersRunElsewhere = given.clockKind == .virtual || given.clockKind == .mpi
-        var places = try counts.map { count throws(InputError) in
-            workersRunElsewhere ? all : try given.place(workers: count)
-        }
-
-        let environment = console.environment(seed: plan.seeds[0])
-        var session = try TrainingSession(plan, team: WorkerTeam(placement: all.placement), workers: counts[0])
-        if Processes.isFollower { return try session.follow(team: WorkerTeam(placement: all.placement)) }
-        if let layout = given.processes, given.workers == nil {
-            let most = try session.mostWorkers(in: layout)
-            counts = Self.usualCounts(of: most).filter { $0 <= most }
-            places = counts.map { _ in all }
-        }
-        if given.clockKind == .native { session.sweep = (counts.max() ?? 1, all.placement.workers.count) }
-        // If the largest run is impossible, this says so before the smaller ones run.
-        let isSerial = session.algorithms.allSatisfy(\.facts.isSerial)
-        let largest = isSerial ? 0 : counts.indices.max { counts[$0] < counts[$1] } ?? 0
-        let largestJobs = try session.jobs(
-            workers: counts[largest], evaluators: places[largest].placement.workers.count)
-        output.note(plan.leftOut)
-        let stop = console.stopRequest()
-        var notices: Set<String> = []
-        session.note(places.flatMap(\.notices).filter { notices.insert($0).inserted }, largestJobs)
-        if given.clockKind == .native, let most = counts.max(), most > 1, session.rows.rowCount < 1_000 * most {
-            output.note("with under 1,000 rows each, workers may barely overlap, which lowers tau")
-        }
+        notes.show()
         let display = StalenessDisplay(
-            output, session, workers: counts,
-            marksTurns: given.clockKind == .native && places.contains { $0.placement.oversubscription > 1 })
+            output, runs[0].session, workers: Set(ranges.flatMap(\.counts)).sorted(),
+            marksTurns: ranges.contains(where: \.takesTurns))
+        try making.run { run, record in display.show(run, record) }
 
-        var records: [RunRecord] = []
-        for (index, algorithm) in session.algorithms.enumerated() {
-            // A serial algorithm runs only once, because its result does not depend on the number of workers.
-            for (workers, place) in zip(counts, places).prefix(algorithm.facts.isSerial ? 1 : counts.count)
-            where records.isEmpty || !stop.isRequested {
-                let team = try WorkerTeam(placement: place.placement)
-                let first = index * plan.seeds.count
-                let jobs = try session.jobs(workers: workers, evaluators: team.count)[first..<first + plan.seeds.count]
-                var runs: [RunRecord] = []
-                for job in jobs where records.isEmpty || !stop.isRequested {
-                    let checkpoint = session.checkpoint(environment, after: records, isList: true)
-                    runs.append(
-                        try job.run(in: session, team: team, stop: stop, after: records, checkpoint: checkpoint).record)
-                    records.append(runs[runs.count - 1])
-                }
-                display.show(runs)
-            }
-        }
-
-        records = StalenessSpeedUps(records).runs
-        // In the files, runs are sorted by the number of workers.
-        let sorted = records.indices.sorted { (records[$0].settings.workers, $0) < (records[$1].settings.workers, $1) }
-            .map { records[$0] }
-        if let json = given.json { try RunRecords(sorted, isList: true).write(environment, to: console.file(json)) }
+        let records = StalenessSpeedUps(making.records).runs
+        let sorted = Self.byWorkers(records)
+        try making.save()
         try output.writeCSV(StalenessRow.all(of: sorted))
         if let path = given.stalenessOut { try StalenessFile.write(sorted, to: path) }
         // This comes last, because it ends the process if the reader of standard output has closed it.
         display.end(records)
-        try Interruption.endOfRuns(records, stop: stop)
+        try making.end()
+    }
+
+    /// The runs as the files have them: sorted by the number of workers.
+    private static func byWorkers(_ records: [RunRecord]) -> [RunRecord] {
+        records.indices.sorted { (records[$0].settings.workers, $0) < (records[$1].settings.workers, $1) }
+            .map { records[$0] }
     }
 
     /// The default worker counts: 1, 2, the other powers of two below the number of cores, and all cores.
@@ -152,6 +119,8 @@ private final class StalenessDisplay {
     private let marksTurns: Bool
     private var table: StalenessTable?
     private var algorithm = ""
+    /// The seeds that have not been shown yet.
+    private var pending: [RunRecord] = []
 
     init(_ output: OutputPlan, _ session: TrainingSession, workers: [Int], marksTurns: Bool) {
         self.marksTurns = marksTurns
@@ -161,10 +130,23 @@ private final class StalenessDisplay {
         self.workers = workers
     }
 
+    /// Call this after each run. A line is shown when all its seeds have ended.
+    func show(_ run: PlannedRun, _ record: RunRecord) {
+        if let last = pending.last,
+            last.variantName != record.variantName || last.settings.workers != record.settings.workers
+        {
+            showPending()
+        }
+        pending.append(record)
+        if run.seedIndex == run.session.plan.seeds.count - 1 { showPending() }
+    }
+
     /// Shows the runs of one algorithm with one number of workers. There is one run for each seed.
-    func show(_ runs: [RunRecord]) {
+    private func showPending() {
+        let runs = pending
+        pending = []
         guard let running, let first = runs.first else { return }
-        let name = first.settings.algorithm
+        let name = first.variantName
         if table == nil {
             let made = StalenessTable(first: first, workers: workers, marksTurns: marksTurns)
             table = made
@@ -179,7 +161,8 @@ private final class StalenessDisplay {
             }
             return
         }
-        if name != algorithm { running.show("\(name), batch size \(first.settings.batchSize)\(epochs(of: first))\n") }
+        let batch = first.varied?[Setting.batchSize.name] == nil ? ", batch size \(first.settings.batchSize)" : ""
+        if name != algorithm { running.show("\(name)\(batch)\(epochs(of: first))\n") }
         algorithm = name
         running.show(table?.line(runs) ?? "")
     }
@@ -191,14 +174,16 @@ private final class StalenessDisplay {
 
     /// Shows remarks and the plot after all runs.
     func end(_ records: [RunRecord]) {
+        showPending()
         guard let running, let first = records.first else { return }
         if isDetailed { running.show("\n" + ComparisonTable(.shared, first: first).rendered(records)) }
         running.show(StalenessSpeedUps(records).table)
         running.show(TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }).wrapped())
         running.show((StalenessRemarks.text(on: records) + StalenessRemarks.stepSizes(of: records)).wrapped())
+        running.show(StalenessRemarks.tunedStepSizes(of: records).wrapped())
         var curves: [(name: String, values: [Int: Double])] = []
-        for name in records.map(\.settings.algorithm) where !curves.contains(where: { $0.name == name }) {
-            let runs = records.filter { $0.settings.algorithm == name && $0.staleness.counts == .staleness }
+        for name in records.map(\.variantName) where !curves.contains(where: { $0.name == name }) {
+            let runs = records.filter { $0.variantName == name && $0.staleness.counts == .staleness }
             let means = Dictionary(grouping: runs, by: \.settings.workers).mapValues { runs in
                 Double.mean(of: runs.map(\.staleness.all.mean))
             }

@@ -11,10 +11,10 @@ import Training
 
 /// Standardised rows with classes or standardised targets, and the network to train on them.
 struct DenseTrainingData: TrainingRows {
-    let problem: any MinibatchProblem
+    private(set) var problem: any MinibatchProblem
     let train: DenseDataset
     let test: DenseDataset?
-    let network: MultilayerPerceptron
+    private(set) var network: MultilayerPerceptron
     var lossName: String? { network.loss.rawValue }
     /// The standardisation of the inputs: fitted to the training rows, or taken from the model that training continues.
     /// It is already applied to `train` and `test`.
@@ -106,6 +106,18 @@ struct DenseTrainingData: TrainingRows {
                 expected: "\(Options.data.testLabel) to say where the labels are")
         }
         return test
+    }
+
+    var checksum: UInt64 { train.checksum &* 3 &+ (test?.checksum ?? 0) }
+
+    func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
+        let layers = try plan.layers(like: start?.dense?.network)
+        var rows = self
+        rows.network = try MultilayerPerceptron(
+            inputs: network.inputs, hidden: layers.hidden, outputs: network.outputs, activation: layers.activation,
+            loss: network.loss, l2: plan.given.l2 ?? 0)
+        rows.problem = try DenseProblem(network: rows.network, train: train, test: test)
+        return rows
     }
 
     /// Returns the model with these parameters, ready to be saved.

@@ -9,7 +9,7 @@ import Training
 
 /// Ratings and the matrix factorisation to train on them.
 struct RatingsTrainingData: TrainingRows {
-    private let ratingsProblem: RatingsProblem
+    private var ratingsProblem: RatingsProblem
     private let train: RatingsDataset
     private let test: RatingsDataset?
     let readSeconds: Double
@@ -43,10 +43,24 @@ struct RatingsTrainingData: TrainingRows {
         } else {
             (train, test) = (all, nil)
         }
-        ratingsProblem = try RatingsProblem(
+        ratingsProblem = try Self.problem(train, test, plan, like: model)
+        readSeconds = Double(monotonicNanoseconds() - start) / 1e9
+    }
+
+    private static func problem(
+        _ train: RatingsDataset, _ test: RatingsDataset?, _ plan: DataPlan, like model: RatingsModel?
+    ) throws(InputError) -> RatingsProblem {
+        try RatingsProblem(
             factors: plan.given.factors ?? model?.shape.factors ?? 16, l2: plan.given.l2 ?? 0.1, train: train,
             test: test)
-        readSeconds = Double(monotonicNanoseconds() - start) / 1e9
+    }
+
+    var checksum: UInt64 { train.checksum &* 3 &+ (test?.checksum ?? 0) }
+
+    func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
+        var rows = self
+        rows.ratingsProblem = try Self.problem(train, test, plan, like: start?.ratings)
+        return rows
     }
 
     func write(_ parameters: [Float], to path: String, option: String) throws {

@@ -20,7 +20,8 @@ enum SparseLoss: String, CaseIterable {
 
 /// Sparse rows, and a linear model or a softmax to train on them.
 struct SparseTrainingData: TrainingRows {
-    let problem: any MinibatchProblem
+    private(set) var problem: any MinibatchProblem
+    private let data: (train: SparseDataset, test: SparseDataset?)
     let readSeconds: Double
     private let loss: SparseLoss
     private let countsFromZero: Bool
@@ -95,13 +96,28 @@ struct SparseTrainingData: TrainingRows {
             }
         }
         countsFromZero = fromZero
-        let (l2, intercept) = (plan.given.l2 ?? 0, plan.intercept ?? start?.hasIntercept ?? true)
-        problem =
-            if let kind = LossKind(rawValue: loss.rawValue) {
-                LinearProblem(
-                    objective: LinearObjective(loss: kind, l2: l2, intercept: intercept), train: train, test: test)
-            } else { try SoftmaxProblem(l2: l2, intercept: intercept, train: train, test: test) }
+        data = (train, test)
+        problem = try Self.problem(loss, train, test, plan, like: start)
         readSeconds = Double(monotonicNanoseconds() - begin) / 1e9
+    }
+
+    private static func problem(
+        _ loss: SparseLoss, _ train: SparseDataset, _ test: SparseDataset?, _ plan: DataPlan, like start: StartingModel?
+    ) throws -> any MinibatchProblem {
+        let (l2, intercept) = (plan.given.l2 ?? 0, plan.intercept ?? start?.hasIntercept ?? true)
+        guard let kind = LossKind(rawValue: loss.rawValue) else {
+            return try SoftmaxProblem(l2: l2, intercept: intercept, train: train, test: test)
+        }
+        return LinearProblem(
+            objective: LinearObjective(loss: kind, l2: l2, intercept: intercept), train: train, test: test)
+    }
+
+    var checksum: UInt64 { data.train.checksum &* 3 &+ (data.test?.checksum ?? 0) }
+
+    func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
+        var rows = self
+        rows.problem = try Self.problem(loss, data.train, data.test, plan, like: start)
+        return rows
     }
 
     func describe() -> String {

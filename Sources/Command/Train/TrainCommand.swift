@@ -11,7 +11,7 @@ import Training
 struct TrainCommand: VerbCommand {
     static let verb = Verb.train
     static let configuration = described(
-        "Train a model, and measure how stale the gradients were.", usage: "[DATA] [OPTIONS]",
+        "Train a model, and measure how stale the gradients were.", usage: "[DATA] [OPTIONS] [@FILE of options]",
         more: """
             --help-hidden shows all options. Ctrl-C ends a run early and keeps its results.
             """)
@@ -25,74 +25,108 @@ struct TrainCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
-        let plan = try TrainingPlan(given, data: data)
-        let output = plan.output
-        let workers = try given.workerCount()
-        // Reading and evaluation use all cores if these are not the workers' threads: under the virtual clock, where
-        // one thread runs all workers, and across processes.
-        let workersRunElsewhere = given.clockKind == .virtual || given.clockKind == .mpi
-        let (placement, notices) = try given.place(workers: workersRunElsewhere ? nil : workers)
-        var count = workers ?? given.processes?.capacity ?? placement.workers.count
-        let team = try WorkerTeam(placement: placement)
-        let environment = console.environment(seed: plan.seeds[0])
-        let session = try TrainingSession(plan, team: team, workers: count)
-        if Processes.isFollower { return try session.follow(team: team) }
-        if workers == nil, let layout = given.processes { count = try session.mostWorkers(in: layout) }
-        let fitting = workers == nil && given.processes == nil ? try session.workersThatFit(cores: count) : count
-        let jobs = try session.jobs(
-            workers: fitting, evaluators: fitting < count ? fitting : team.count, choosesWorkers: plan.choosesWorkers())
-        if fitting < count && !session.algorithms.allSatisfy(\.facts.isSerial) {
-            output.note("the data have too few rows for \(count) workers, so the default is \(fitting)")
+        let experiment = try arguments.experiment()
+        let plans = try TrainingPlan.all(of: experiment, data: data, isSweep: false)
+        let (output, seeds) = (plans[0].output, plans[0].seeds)
+        let first = try Workers(given)
+        let team = try WorkerTeam(placement: experiment.isPlain ? first.placement : given.place(workers: nil).placement)
+        let environment = console.environment(seed: seeds[0])
+        var rows = ExperimentData(team: team)
+        var runs: [PlannedRun] = []
+        var notes = Notes(output)
+        var processLine = ""
+        for (variant, plan) in zip(experiment.variants, plans) {
+            var workers = runs.isEmpty ? first : try Workers(plan.given)
+            let session = try rows.session(plan, workers: workers.count)
+            if Processes.isFollower { return try session.follow(team: team) }
+            runs += try workers.runs(of: variant, in: session, &notes)
+            processLine = session.processLine(workers: workers.count)
         }
-        let stop = console.stopRequest()
-        session.note(notices, jobs)
-        let display = TrainingDisplay(
-            output.running(), jobs, algorithms: session.algorithms.map(\.description),
-            seeds: plan.seeds.count, isDetailed: output.isDetailed)
-        display.begin(session.rows, placement, session.processLine(workers: count))
+        let isList = runs.count > 1 || !experiment.swept.isEmpty
+        let making = try ExperimentRun(experiment, runs, team: team, environment: environment) { groups in
+            let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil
+            return RunRecords(groups.flatMap(\.self), summary: summary, isList: isList)
+        }
+        notes.show()
+        let display = TrainingDisplay(output.running(), experiment, runs, isDetailed: output.isDetailed)
+        display.begin(runs[0].session.rows, team.placement, processLine)
 
-        var records: [RunRecord] = []
+        // If a file cannot be written, the record and the other files are still written.
         var failures: [any Error] = []
-        var noted: Set<String> = []
-        func noteOnce(_ line: String) { if noted.insert(line).inserted { output.note(line) } }
-        // The first run starts even after a stop request, so that there is always a record and a model.
-        for (index, job) in jobs.enumerated() where index == 0 || !stop.isRequested {
-            let own =
-                job.workers == count ? team : try WorkerTeam(placement: given.place(workers: job.workers).placement)
-            let trained = try job.run(
-                in: session, team: own, stop: stop, after: records,
-                checkpoint: session.checkpoint(environment, after: records, isList: jobs.count > 1),
-                show: display.evaluations(of: job, session.rows))
-            records.append(trained.record)
-            for (worker, cpu) in zip(own.placement.workers, trained.record.settings.cpus)
-            where cpu == nil && !workersRunElsewhere {
-                if let lost = worker.cpu, count == placement.workers.count {
-                    noteOnce("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")
-                }
-            }
-            if given.measureCost != nil && trained.record.staleness.counts == .mergeDelay {
-                noteOnce(
-                    "\(Options.run.measureCost) has no effect: replicas count updates when they merge, "
-                        + "which costs nothing; use layout=shared"
-                )
-            }
-            display.show(trained.record)
-            // If a file cannot be written, the record and the other files are still written.
-            failures += trained.write(output)
-        }
-        do {
-            if let json = given.json.map(console.file) {
-                let summary = plan.seeds.count > 1 ? display.summaries : nil
-                try RunRecords(records, summary: summary, isList: jobs.count > 1).write(environment, to: json)
-            }
-        } catch { failures.append(error) }
-        do { try output.writeCSV(PointRow.all(of: records)) } catch { failures.append(error) }
+        try making.run(
+            evaluated: display.evaluations(of: runs[0].job, runs[0].session.rows),
+            trained: { failures += $0.write(output) },
+            show: { run, record in
+                notes.add(run.notes(on: record))
+                notes.show()
+                display.show(run, record)
+            })
+        do { try making.save() } catch { failures.append(error) }
+        do { try output.writeCSV(PointRow.all(of: making.records)) } catch { failures.append(error) }
         // This comes after the files are written, because it ends the process if the reader of the tables has closed
         // the pipe.
-        display.end()
-        if let note = zip(jobs, records).lazy.compactMap(session.restartNote).first { output.note(note) }
+        let groups = making.groups
+        display.end(groups)
+        if let note = groups.lazy.compactMap({ $0.run.session.restartNote($0.run.job, $0.records[0]) }).first {
+            output.note(note)
+        }
         for error in failures.dropLast() { Relaxed.say(error) }
         if let last = failures.last { throw last }
-        try Interruption.endOfRuns(records, stop: stop)
+        try making.end()
+    }
+}
+
+/// The workers that the options of one variant ask for.
+private struct Workers {
+    private let asked: Int?
+    let placement: Placement
+    private let notices: [String]
+    private(set) var count: Int
+
+    init(_ given: GivenOptions) throws {
+        let asked = try given.workerCount()
+        let (placement, notices) = try given.place(workers: given.workersRunElsewhere ? nil : asked)
+        (self.asked, self.placement, self.notices) = (asked, placement, notices)
+        count = asked ?? given.processes?.capacity ?? placement.workers.count
+    }
+
+    /// The checked runs. By default they have as many workers as the processes and the rows allow.
+    mutating func runs(
+        of variant: Experiment.Variant, in session: TrainingSession, _ notes: inout Notes
+    ) throws -> [PlannedRun] {
+        let given = variant.given
+        if asked == nil, let layout = given.processes { count = try session.mostWorkers(in: layout) }
+        let fitting = asked == nil && given.processes == nil ? try session.workersThatFit(cores: count) : count
+        let jobs = try session.jobs(
+            workers: fitting, evaluators: fitting < count ? fitting : placement.workers.count,
+            choosesWorkers: session.plan.choosesWorkers())
+        if fitting < count && !session.algorithms.allSatisfy(\.facts.isSerial) {
+            notes.add(["the data have too few rows for \(count) workers, so the default is \(fitting)"])
+        }
+        notes.add(notices + session.notes(on: jobs, withRows: notes.isNew(session.rows)))
+        return try jobs.map { job in
+            PlannedRun(
+                variant: variant, session: session, job: job,
+                placement: job.workers == count ? placement : try given.place(workers: job.workers).placement)
+        }
+    }
+}
+
+extension PlannedRun {
+    /// What the user should know after the run.
+    fileprivate func notes(on record: RunRecord) -> [String] {
+        var notes: [String] = []
+        for (worker, cpu) in zip(placement.workers, record.settings.cpus)
+        where cpu == nil && !job.given.workersRunElsewhere {
+            if let lost = worker.cpu {
+                notes.append("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")
+            }
+        }
+        if job.given.measureCost != nil && record.staleness.counts == .mergeDelay {
+            notes.append(
+                "\(Options.run.measureCost) has no effect: replicas count updates when they merge, "
+                    + "which costs nothing; use layout=shared")
+        }
+        return notes
     }
 }

@@ -6,12 +6,16 @@ import Platform
 import Reporting
 import Training
 
-/// Prints a line per evaluation for a single run, a line per run for several runs, and a line per algorithm for several
-/// algorithms with several seeds each.
+/// Prints a line per evaluation for a single run, a line per seed for one algorithm, and otherwise one table that
+/// compares the algorithms and swept values. With `--details`, a comparison without a sweep grows run by run.
 final class TrainingDisplay {
     private let running: RunningOutput?
     private let algorithms: [String]
     private let jobs: [TrainingJob]
+    /// The names of the axes of the sweep.
+    private let swept: [String]
+    /// Whether the runs are shown only at the end, as an `ExperimentTable`.
+    private let isOneTable: Bool
     /// The number of seeds per algorithm.
     private let seeds: Int
     private let kind: ComparisonTable.Kind
@@ -27,11 +31,16 @@ final class TrainingDisplay {
     private static let mostEvaluations = 20
     /// The records of the finished runs.
     private var records: [RunRecord] = []
+    /// The seeds whose summary has not been shown yet.
+    private var pending: [RunRecord] = []
 
     /// Prints nothing if `running` is nil.
-    init(_ running: RunningOutput?, _ jobs: [TrainingJob], algorithms: [String], seeds: Int, isDetailed: Bool) {
-        (self.running, self.jobs, self.algorithms) = (running, jobs, algorithms)
-        (self.seeds, self.isDetailed) = (seeds, isDetailed)
+    init(_ running: RunningOutput?, _ experiment: Experiment, _ runs: [PlannedRun], isDetailed: Bool) {
+        (self.running, self.isDetailed, swept) = (running, isDetailed, experiment.swept)
+        (jobs, seeds) = (runs.map(\.job), runs[0].session.plan.seeds.count)
+        algorithms = runs.filter { $0.seedIndex == 0 }.map(\.label)
+        let isPlain = experiment.isPlain && experiment.given.tune == nil
+        isOneTable = !swept.isEmpty || algorithms.count > 1 && !(isDetailed && isPlain)
         kind = jobs.allSatisfy(\.isDataParallel) ? .exchange : .shared
     }
 
@@ -42,13 +51,14 @@ final class TrainingDisplay {
             given?.modelIn == nil
             ? "chosen from the labels; \(Options.model.objective) changes it" : "from the saved model"
         let loss = given?.objective == nil ? rows.lossName.map { "loss   \($0), \(source)\n" } : nil
-        let reader = processes.isEmpty && jobs.allSatisfy { $0.workerChoice == nil } ? "worker" : "thread"
+        let reader =
+            processes.isEmpty && swept.isEmpty && jobs.allSatisfy { $0.workerChoice == nil } ? "worker" : "thread"
         running?.show(rows.description(placement: placement, reader: reader) + (loss ?? "") + processes + "\n")
     }
 
     /// Returns the function that prints the evaluations of a run; nil if they are not shown.
     func evaluations(of job: TrainingJob, _ rows: any TrainingRows) -> ((TrainingPoint) -> Void)? {
-        guard let running, algorithms.count == 1, seeds == 1 else { return nil }
+        guard let running, !isOneTable, algorithms.count == 1, seeds == 1 else { return nil }
         let step = isDetailed ? 1 : (job.evaluations + Self.mostEvaluations - 1) / Self.mostEvaluations
         var count = 0
         return { [self] point in
@@ -70,18 +80,19 @@ final class TrainingDisplay {
     }
 
     /// Call this after each run.
-    func show(_ record: RunRecord) {
+    func show(_ run: PlannedRun, _ record: RunRecord) {
         records.append(record)
-        guard let running, seeds > 1 || algorithms.count > 1 else { return }
+        guard let running, !isOneTable, seeds > 1 || algorithms.count > 1 else { return }
         if seeds == 1 {
             if comparison == nil {
-                let table = ComparisonTable(kind, first: record, names: algorithms, isShort: !isDetailed)
+                let table = ComparisonTable(kind, first: record, names: algorithms)
                 comparison = table
                 running.show(table.header)
             }
             running.show(comparison?.line(record) ?? "")
             return
         }
+        if pending.last?.settings.algorithm != record.settings.algorithm { showSummary() }
         if seedsTable == nil {
             let table = SeedsTable(
                 first: record, algorithms: algorithms.count > 1 ? algorithms : nil, isShort: !isDetailed)
@@ -91,37 +102,43 @@ final class TrainingDisplay {
         if algorithms.count == 1 && (isDetailed || seeds <= Self.mostEvaluations) {
             running.show(seedsTable?.line(record) ?? "")
         }
-        if records.count.isMultiple(of: seeds) { showSummary() }
+        pending.append(record)
+        if run.seedIndex == seeds - 1 { showSummary() }
     }
 
     /// Prints means and standard deviations over the seeds of the last algorithm that ran.
     private func showSummary() {
-        if let summary = summaries.last { running?.show(seedsTable?.lines(summary) ?? "") }
-    }
-
-    /// One summary per algorithm, over its seeds.
-    var summaries: [RunSummary] {
-        stride(from: 0, to: records.count, by: seeds).compactMap { first in
-            RunSummary(of: Array(records[first..<min(records.count, first + seeds)]))
-        }
+        if let summary = RunSummary(of: pending) { running?.show(seedsTable?.lines(summary) ?? "") }
+        pending = []
     }
 
     /// Call this after all runs. There must be at least one run.
-    func end() {
+    func end(_ groups: [(run: PlannedRun, records: [RunRecord])]) {
         guard let running, let first = records.first else { return }
         if let hidden { running.show(evaluationTable?.line(hidden) ?? "") }
         // If the runs were stopped before the last seed, this summary has not been shown yet.
-        if seeds > 1 && !records.count.isMultiple(of: seeds) { showSummary() }
+        showSummary()
+        if isOneTable {
+            let rows = groups.map { ExperimentTable.Row($0.run.label, swept: $0.run.variant.swept, runs: $0.records) }
+            let table = ExperimentTable(rows, swept: swept, showsExchange: kind == .exchange)
+            running.show(table.rendered(isDetailed: isDetailed))
+        }
         running.show(evaluationTable?.rest ?? comparison?.rest ?? seedsTable?.rest ?? "")
-        running.show(isDetailed ? details(first) : outline(first))
+        running.show(!swept.isEmpty ? sweepNote : isDetailed ? details(first) : outline(first))
         running.end()
+    }
+
+    /// The notes on single runs would repeat for each point of a sweep, and the network may be what is swept.
+    private var sweepNote: String {
+        jobs.allSatisfy(\.given.clockKind.isModel) ? "seconds are those of a modelled network\n" : ""
     }
 
     private func details(_ first: RunRecord) -> String {
         // Only algorithms that exchange messages, or run on a modelled clock, have an exchange to show.
-        let exchanged = zip(jobs, records).filter { job, record in
-            record.exchange.map { job.isDataParallel || $0.clock != "native" } ?? false
-        }.map(\.1)
+        let dataParallel = Set(jobs.filter(\.isDataParallel).map(\.options.algorithm.description))
+        let exchanged = records.filter { record in
+            record.exchange.map { dataParallel.contains(record.settings.algorithm) || $0.clock != "native" } ?? false
+        }
         if algorithms.count == 1 && seeds == 1 { return "\n" + TrainingTables.summary(of: first) }
         if kind == .exchange { return TrainingTables.notes(below: records) + TrainingTables.remarks(on: records) }
         if seeds > 1 || exchanged.isEmpty { return TrainingTables.remarks(on: records) }

@@ -1,4 +1,5 @@
-// Runs one algorithm with all its options for the command, and writes the result to its files. The main thread uses it.
+// Runs one algorithm with all its options for the command, and writes the result to its files. Any one thread may
+// make a run; the main thread writes.
 
 import CommandLoops
 import CommandOptions
@@ -13,7 +14,7 @@ import Theory
 import Training
 
 /// A run that was requested.
-struct TrainingJob {
+struct TrainingJob: Sendable {
     var options: TrainingOptions
     /// N, the number of workers.
     var workers: Int
@@ -27,6 +28,18 @@ struct TrainingJob {
     var theory: RunRecord.Theory?
     /// How the number of workers was chosen; nil if it was given, or is one for each core.
     var workerChoice: RunRecord.WorkerChoice?
+    /// The bytes that the run takes in addition to the rows.
+    var memoryBytes = 0
+    /// With `--tune`, until the step size is known: the options of the first seed, with which the search is made.
+    var searchOptions: TrainingOptions?
+    /// The search that has found the step size.
+    var tuning: StepSizeTuning?
+
+    var needsTuning: Bool { searchOptions != nil }
+
+    mutating func use(_ tuning: StepSizeTuning) {
+        (self.tuning, searchOptions, options.stepSize.start) = (tuning, nil, tuning.stepSize)
+    }
 
     /// Whether this is data-parallel SGD. Tables then show what the workers exchange instead of their staleness.
     var isDataParallel: Bool { options.algorithm.facts.isDataParallel }
@@ -42,63 +55,55 @@ struct TrainingJob {
         return try TrainingRun.forecast(problem: problem, workers: workers, options: options).servers
     }
 
-    /// Trains, with progress on the terminal, and calls `show` after every evaluation. `earlier` has the records of the
-    /// runs to which this one is compared.
+    /// Searches for the step size if that is still to do, then trains. `searching` and `progress` are called from time to
+    /// time during the one and the other.
     ///
     /// The threads of `team` evaluate. For algorithms in shared memory they are also the workers. Algorithms that
     /// exchange messages get threads of their own. Under the virtual clock one thread runs all ranks.
     func run(
-        in session: TrainingSession, team: WorkerTeam, stop: StopRequest, after earlier: [RunRecord] = [],
-        checkpoint: ((RunRecord) -> Void)? = nil, show: ((TrainingPoint) -> Void)? = nil
-    ) throws -> TrainedModel {
-        let rows = session.rows
+        on problem: any MinibatchProblem, team: WorkerTeam, stop: StopRequest, checkpoint: ((RunRecord) -> Void)? = nil,
+        searching: () -> Void = {}, progress: (TrainingProgress) -> Void = { _ in }
+    ) throws -> TrainingResult {
         var job = self
-        // Reuses an earlier run's measured compute time for this batch size, so that the comparison is fair.
-        let alike = earlier.first {
-            $0.settings.batchSize == options.batchSize && $0.exchange?.computeWasMeasured == true
-        }
-        if let alike {
-            job.options.clock.computeSeconds = alike.exchange?.computeSeconds
-            job.options.clock.computeWasMeasured = true
-        }
-        let isQuiet = session.plan.output.isQuiet
-        // With `--quiet` and without `--json`, nobody would see the measured cost of recording.
-        if isQuiet && session.plan.given.json == nil { job.options.recordingCost = .never }
+        if let searchOptions { try job.tune(from: searchOptions, on: problem, team: team, stop: stop, searching) }
+        let wasSearchStopped = needsTuning && stop.isRequested
         // The other processes wait for this in `TrainingSession.follow`.
         try given.processes?.group.broadcast(ControlMessage((workers, index)))
-        let training = try job.prepared(in: session, team: team, stop: stop)
+        let training = try job.prepared(on: problem, team: team, stop: stop)
+        let figures = [workerChoice?.figure, job.tuning?.figure].compactMap(\.self)
         func completed(_ record: RunRecord) -> RunRecord {
             var record = record
-            (record.modelIn, record.network, record.theory) = (model, rows.networkRecord, theory)
-            if let workerChoice { record.add(workerChoice.figure) }
-            let texts = given.all.map { ($0.option.name, $0.text) }
-            record.settings.options = texts.isEmpty ? nil : Dictionary(uniqueKeysWithValues: texts)
-            if session.files != nil, let path = session.plan.data.path { record.train.name = path }
+            record.theory = theory
+            for figure in figures { record.add(figure) }
+            if wasSearchStopped { record.status = .interrupted }
             return record
         }
         if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
-        var line = ProgressLine(isQuiet: isQuiet)
-        let result = try training.run { progress in
-            if let show, let point = progress.point {
-                line.clear()
-                show(point)
+        var result = try training.run(progress: progress)
+        result.record = completed(result.record)
+        return result
+    }
+
+    private mutating func tune(
+        from first: TrainingOptions, on problem: any MinibatchProblem, team: WorkerTeam, stop: StopRequest,
+        _ searching: () -> Void
+    ) throws {
+        var trial = self
+        let tuning = try StepSizeTuning(first, stop: stop) { tried in
+            // A time for a minibatch that was measured once holds for all trials, and for the run itself.
+            trial.options = tried
+            trial.options.clock.computeSeconds = options.clock.computeSeconds
+            let record = try trial.prepared(on: problem, team: team, stop: stop).run { _ in searching() }.record
+            if let exchange = record.exchange, exchange.computeWasMeasured {
+                (options.clock.computeSeconds, options.clock.computeWasMeasured) = (exchange.computeSeconds, true)
             }
-            line.update(
-                ProgressLine.State(
-                    label: options.algorithm.description,
-                    fraction: max(
-                        progress.epoch / Double(max(1, progress.epochs)),
-                        options.maxSeconds.map { progress.seconds / $0 } ?? 0),
-                    loss: progress.loss,
-                    updatesPerSecond: progress.seconds > 0 ? Double(progress.updates) / progress.seconds : nil))
+            return record
         }
-        line.clear()
-        return TrainedModel(record: completed(result.record), result: result, rows: rows, team: team)
+        use(tuning)
     }
 
     /// The run, ready to start.
-    func prepared(in session: TrainingSession, team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
-        let problem = session.rows.problem
+    func prepared(on problem: any MinibatchProblem, team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
         let count = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)
         return try TrainingRun(
             problem: problem, workers: workers, team: team, ranks: try count.flatMap(given.team),
@@ -108,10 +113,14 @@ struct TrainingJob {
 
 /// The result of a run.
 struct TrainedModel {
-    let record: RunRecord
-    fileprivate let result: TrainingResult
-    fileprivate let rows: any TrainingRows
-    fileprivate let team: WorkerTeam
+    private let result: TrainingResult
+    private let rows: any TrainingRows
+    private let team: WorkerTeam
+    private var record: RunRecord { result.record }
+
+    init(_ result: TrainingResult, rows: any TrainingRows, team: WorkerTeam) {
+        (self.result, self.rows, self.team) = (result, rows, team)
+    }
 
     /// Writes the requested files. If one cannot be written, the others still are. Returns the errors.
     func write(_ output: OutputPlan) -> [any Error] {

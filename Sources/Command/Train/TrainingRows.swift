@@ -22,6 +22,10 @@ protocol TrainingRows {
     var notes: [String] { get }
     /// The network, for the record of the run; nil for other models.
     var networkRecord: RunRecord.Network? { get }
+    /// A checksum of the training and test rows.
+    var checksum: UInt64 { get }
+    /// The same rows with the model that `plan` or `start` describes. The loss stays the same.
+    func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
     /// Saves the model with these parameters.
     func write(_ parameters: [Float], to path: String, option: String) throws
 }

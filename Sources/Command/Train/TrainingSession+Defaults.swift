@@ -43,7 +43,8 @@ extension TrainingSession {
     /// Says that a falling default step size has started again with `--model-in`, and how to continue it instead. Nil
     /// if it has not.
     func restartNote(_ job: TrainingJob, _ record: RunRecord) -> String? {
-        guard job.model != nil, plan.given.stepSize == nil, let last = record.points.last, last.epoch > 0,
+        guard job.model != nil, plan.given.stepSize == nil, plan.given.tune == nil, let last = record.points.last,
+            last.epoch > 0,
             let start = (try? StepSize(parsing: record.settings.stepSize))?.start
         else { return nil }
         let epochs = TrainingPlan.usualEpochs(on: format)

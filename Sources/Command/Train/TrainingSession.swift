@@ -21,6 +21,8 @@ struct TrainingSession {
     private let start: StartingModel?
     let format: DataFormat
     private let survey: ProblemSurvey?
+    /// A checksum of the rows, for `--resume`; nil if no record is written.
+    let checksum: UInt64?
     /// For `staleness` on the native clock: the largest number of workers in the sweep, and the number of cores.
     var sweep: (workers: Int, cores: Int)?
 
@@ -37,11 +39,31 @@ struct TrainingSession {
         rows = try plan.data.read(input, like: start, team: team, output: plan.output)
         try start?.check(rows)
         files = try Self.compare(rows, plan.data)
+        checksum = plan.given.json == nil ? nil : rows.checksum
+        survey = plan.stepsByTheory ? try Self.survey(rows, plan, start, team) : nil
+    }
+
+    /// Shares the rows of `other`, whose plan reads the data in the same way.
+    init(_ plan: TrainingPlan, sharing other: TrainingSession, isSameModel: Bool, team: WorkerTeam) throws {
+        self.plan = plan
+        (format, start, files, checksum) = (other.format, other.start, other.files, other.checksum)
+        algorithms = plan.algorithms(for: format)
+        // The options about the data are those of `other`, which has checked them.
+        try plan.data.check(format, of: other.rows.name, except: Options.data.options.map(\.facts.name))
+        try start?.check(plan.data)
+        rows = isSameModel ? other.rows : try other.rows.withModel(of: plan.data, like: start)
+        if isSameModel, let known = other.survey {
+            survey = known
+        } else {
+            survey = plan.stepsByTheory ? try Self.survey(rows, plan, start, team) : nil
+        }
+    }
+
+    private static func survey(
+        _ rows: any TrainingRows, _ plan: TrainingPlan, _ start: StartingModel?, _ team: WorkerTeam
+    ) throws -> ProblemSurvey {
         let seed = plan.seeds[0]
-        survey =
-            plan.stepsByTheory
-            ? try ProblemSurvey(rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
-            : nil
+        return try ProblemSurvey(rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
     }
 
     /// Uses rows that were already read.
@@ -50,7 +72,7 @@ struct TrainingSession {
         self.rows = rows
         format = rows.format
         algorithms = plan.algorithms(for: format)
-        (start, survey, files) = (nil, nil, nil)
+        (start, survey, files, checksum) = (nil, nil, nil, nil)
     }
 
     /// Returns the runs with `workers` workers, after checking each against the data. `evaluators` is the number of
@@ -64,19 +86,25 @@ struct TrainingSession {
                 problem.epochsForStaleness(workers: min($0.workers, $0.cores), batchSize: batchSize, usual: usual)
             } ?? usual
         }
+        if plan.given.targetAccuracy != nil && rows.lossName ?? "squared" == "squared" {
+            throw InputError(
+                at: "\(Options.run.targetAccuracy)",
+                "needs a model that predicts classes; use \(Options.run.targetLoss)")
+        }
         var choice: RunRecord.WorkerChoice?
+        var firstSeed: TrainingOptions?
         return try all.map { job in
             var job = job
             job.options.files = files
             job.options.mostComparedWorkers = sweep?.workers ?? 1
-            job.options.isOnlyRun = all.count == 1 && !plan.isSweep
+            job.options.isOnlyRun = all.count == 1 && !plan.isSweep && !plan.isPart
             if let start {
                 job.model = start.path
                 job.options.startParameters = start.parameters(for: rows, seed: job.options.seed)
             }
             // Messages take as long as those of a model with this many parameters.
             if let priced { try job.options.clock.price(problem.parameterCount, as: priced) }
-            if let survey {
+            if let survey, plan.stepsByTheory {
                 let theory = try survey.forecast(job.options, workers: workers).record
                 job.options.stepSize = try StepSize(nil).resolved(automatic: theory.stepSize, for: rows.name)
                 job.theory = theory
@@ -89,24 +117,27 @@ struct TrainingSession {
                 }
             }
             (job.workers, job.workerChoice) = (choice?.workers ?? workers, choice)
-            try TrainingRun.check(
+            if job.index.isMultiple(of: plan.seeds.count) { firstSeed = job.options }
+            if plan.given.tune != nil { job.searchOptions = firstSeed }
+            job.memoryBytes = try TrainingRun.memoryBytes(
                 problem: problem, workers: job.workers, evaluators: choice?.workers ?? evaluators, options: job.options)
             return job
         }
     }
 
-    /// Prints `notices`, and notes on the data that the user should know before the runs.
-    func note(_ notices: [String], _ jobs: [TrainingJob]) {
-        plan.output.note(notices + rows.notes + processNotes(workers: jobs.first?.workers ?? 1))
+    /// What the user should know before the runs. Notes on the rows take a pass over them, so they are optional.
+    func notes(on jobs: [TrainingJob], withRows: Bool) -> [String] {
+        var notes = (withRows ? rows.notes : []) + processNotes(workers: jobs.first?.workers ?? 1)
         if let job = jobs.first, let cost = job.options.clock.kind.cost, cost.links != nil {
             let servers = jobs.compactMap { try? $0.servers(on: rows.problem) }.max() ?? 0
-            plan.output.note(cost.notes(workers: job.workers, servers: servers))
+            notes += cost.notes(workers: job.workers, servers: servers)
         }
-        if let note = batchSizeNote(jobs) { plan.output.note(note) }
+        if let note = batchSizeNote(jobs) { notes.append(note) }
         if jobs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
-            plan.output.note(
+            notes.append(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; "
                     + "\(Options.run.order) shuffled trains better")
         }
+        return notes
     }
 }

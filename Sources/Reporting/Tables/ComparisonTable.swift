@@ -23,7 +23,7 @@ extension RowTable where Row == RunRecord {
     public init(_ kind: Kind, first: RunRecord, names: [String] = [], isShort: Bool = false) {
         let (isExchange, isLong) = (kind == .exchange, !isShort)
         let (isLongShared, isLongExchange) = (isLong && !isExchange, isLong && isExchange)
-        let (hasTarget, isClassification) = (first.settings.targetLoss != nil, first.points[0].accuracy != nil)
+        let (hasTarget, isClassification) = (first.hasTarget, first.points[0].accuracy != nil)
         let quality = QualityFields(first.points[0], hasTest: first.test != nil)
         var fields: [Field] = []
         func add(_ field: Field, if isShown: Bool = true) { if isShown { fields.append(field) } }

@@ -7,9 +7,11 @@ private struct RunKey: Encodable {
     let algorithm: String
     let workers: Int
     let seed: UInt64
+    let varied: [String: String]?
 
     init(_ record: RunRecord) {
         (algorithm, workers, seed) = (record.settings.algorithm, record.settings.workers, record.settings.seed)
+        varied = record.varied
     }
 }
 

@@ -40,6 +40,8 @@ public struct RunSummary: Codable, Sendable {
 
     public let algorithm: String
     public let workers: Int
+    /// The swept values, and the options that only this algorithm got; nil if there are none.
+    let varied: [String: String]?
     /// The seeds in the order of the runs.
     public let seeds: [UInt64]
     /// The number of runs by `RunStatus`.
@@ -76,6 +78,7 @@ public struct RunSummary: Codable, Sendable {
         }
         algorithm = runs[0].settings.algorithm
         workers = runs[0].settings.workers
+        varied = runs[0].varied
         seeds = runs.map(\.settings.seed)
         endings = runs.reduce(into: [:]) { $0[$1.status.rawValue, default: 0] += 1 }
         loss = Figure(runs.map { $0.points[$0.keptPoint].loss })

@@ -36,6 +36,17 @@ package enum StalenessRemarks {
             + "asgd:read=asked makes them read before they queue"
     }
 
+    /// A line for each algorithm whose step size was tuned, with the step size at each N.
+    package static func tunedStepSizes(of records: [RunRecord]) -> String {
+        var lines: [(name: String, steps: [String])] = []
+        for record in records where record.settings.options?["tune"] != nil {
+            if lines.last?.name != record.variantName { lines.append((record.variantName, [])) }
+            let step = "\(record.settings.stepSize) (N = \(record.settings.workers))"
+            if lines[lines.count - 1].steps.last != step { lines[lines.count - 1].steps.append(step) }
+        }
+        return lines.map { "\($0): tuned step size \($1.joined(separator: ", "))\n" }.joined()
+    }
+
     /// A line on the runs of a sweep whose automatic step size was lowered; empty if there are none.
     package static func stepSizes(of records: [RunRecord]) -> String {
         let limited = records.filter { $0.allFigures.contains { $0.name == "stepLimit" } }

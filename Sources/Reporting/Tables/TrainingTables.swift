@@ -94,7 +94,7 @@ public enum TrainingTables {
         if record.samples != record.updates { end += ", \(Quantity.count(record.samplesPerSecond)) rows/s" }
         if let seconds = record.secondsToTarget, let epochs = record.epochsToTarget {
             end += "; target after \(Quantity.seconds(seconds)), \(Quantity.number(epochs, digits: 3)) epochs"
-        } else if record.settings.targetLoss != nil {
+        } else if record.hasTarget {
             end += "; target not reached"
         }
         let evaluation = [

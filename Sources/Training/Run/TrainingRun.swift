@@ -23,7 +23,7 @@ public struct TrainingProgress: Sendable {
 
 /// The result of a run.
 public struct TrainingResult: Sendable {
-    public let record: RunRecord
+    public package(set) var record: RunRecord
     /// The parameters of the kept model.
     public let parameters: [Float]
     /// One entry per update, in no particular order, if a log was requested and the algorithm keeps one.
@@ -100,9 +100,18 @@ public final class TrainingRun {
     public static func check(
         problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions
     ) throws(InputError) {
+        _ = try memoryBytes(problem: problem, workers: workers, evaluators: evaluators, options: options)
+    }
+
+    /// The bytes that a run takes in addition to its problem. Checks the run as `check` does.
+    package static func memoryBytes(
+        problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions
+    ) throws(InputError) -> Int {
         let plan = try ResolvedPlan.resolve(problem, workers: workers, options)
         let team = try WorkerTeam(placement: .unpinned(workers: evaluators))
-        _ = try plan.layOut(team: team, ranks: nil, stop: StopRequest())
+        let before = MemoryCount.bytes
+        let runner = try plan.layOut(team: team, ranks: nil, stop: StopRequest()).runner
+        return withExtendedLifetime(runner) { MemoryCount.bytes - before }
     }
 
     /// Trains. `progress` is called on the calling thread from time to time, and after every evaluation.
@@ -165,6 +174,12 @@ public final class TrainingRun {
             variesBy: result.variesBy ?? end, status: status, points: state.points,
             keptPoint: state.keptPoint, updates: state.updates, samples: result.samples, seconds: state.seconds,
             orderSeconds: state.orderSeconds, staleness: result.staleness, exchange: result.exchange)
+        if let target = options.targetAccuracy {
+            record.add(AlgorithmFigure("targetAccuracy", target))
+            let point = state.points.first(where: options.isTarget)
+            (record.secondsToTarget, record.epochsToTarget) = (point?.seconds, point?.epoch)
+            record.updatesToTarget = point?.updates
+        }
         record.evaluationSeconds = state.evaluationSeconds
         record.epochsPerEvaluation = options.evaluationsPerEpoch == 1 ? options.epochsPerEvaluation : nil
         record.sampledRows = state.sampledRows

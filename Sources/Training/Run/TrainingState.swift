@@ -50,12 +50,12 @@ struct TrainingState {
         let figures = try timed(figures(isEnd: true), ofKept: false, evaluate)
         valueAtStart = value(figures)
         points.append(point(figures))
+        if options.targetAccuracy != nil && points[0].accuracy == nil {
+            throw InputError(at: Setting("target-accuracy"), "needs a model that predicts classes")
+        }
     }
 
-    var hasReachedTarget: Bool {
-        guard let target = options.targetLoss else { return false }
-        return points[points.count - 1].loss <= target
-    }
+    var hasReachedTarget: Bool { options.isTarget(points[points.count - 1]) }
 
     var progress: TrainingProgress {
         TrainingProgress(

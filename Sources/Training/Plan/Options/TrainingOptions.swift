@@ -86,6 +86,8 @@ public struct TrainingOptions: Sendable {
     public var gradientNorm: EvaluationTimes = .never
     /// Stop when the loss is at most this: the test loss, if there are test rows.
     public var targetLoss: Double?
+    /// Stop when the accuracy is at least this, above 0 and at most 1: the test accuracy, if there are test rows.
+    public var targetAccuracy: Double?
     /// Stop after this many seconds of training.
     public var maxSeconds: Double?
     /// Stop when the test loss has not improved for this many evaluations, and keep the best model.
@@ -138,6 +140,13 @@ public struct TrainingOptions: Sendable {
         stepSize = algorithm.facts.stepSize
     }
 
+    /// Whether the model of `point` has the target loss or the target accuracy.
+    func isTarget(_ point: TrainingPoint) -> Bool {
+        if let targetLoss, point.loss <= targetLoss { return true }
+        guard let targetAccuracy, let accuracy = point.accuracy else { return false }
+        return accuracy >= targetAccuracy
+    }
+
     /// B, or 1 if the algorithm has no batch size.
     var rowsPerUpdate: Int { algorithm.facts.options.contains(.batchSize) ? batchSize : 1 }
     /// Whether workers without a lock stamp their updates to measure staleness.
@@ -171,6 +180,11 @@ public struct TrainingOptions: Sendable {
         try require(
             evaluationsPerEpoch > 0 || targetLoss == nil && patience == nil, .evaluationsPerEpoch,
             "0 with \(Setting.targetLoss) or \(Setting.earlyStop)", "at least 1")
+        if let targetAccuracy {
+            let setting = Setting("target-accuracy")
+            try require(evaluationsPerEpoch > 0, .evaluationsPerEpoch, "0 with \(setting)", "at least 1")
+            try require(targetAccuracy > 0 && targetAccuracy <= 1, setting, targetAccuracy, "above 0 and at most 1")
+        }
         precondition(epochsPerEvaluation >= 1, "epochsPerEvaluation is \(epochsPerEvaluation)")
         try require(targetLoss?.isFinite ?? true, .targetLoss, targetLoss ?? 0, "a number")
         try require(

@@ -1,0 +1,103 @@
+// Replaces `@FILE` on a command line by the arguments in that file. The main thread uses it.
+
+import CommandOptions
+import Glibc
+import Platform
+
+/// A text file with one argument of `train` or `staleness` on each line.
+enum ArgumentFile {
+    /// An option with its value, or the data.
+    private struct Argument {
+        /// What the argument sets: an option, a swept name, or "" for the data.
+        let subject: String
+        let words: [String]
+        var isFromFile = false
+    }
+
+    /// `words`, which begin with the verb, with the arguments of each `@FILE` in its place. An argument from a file is
+    /// left out if a later one sets the same thing.
+    static func expanding(_ words: [String]) throws(InputError) -> [String] {
+        guard let verb = words.first.flatMap(Verb.init), Experiment.verbs.contains(verb),
+            words.contains(where: { $0.hasPrefix("@") })
+        else { return words }
+        var arguments: [Argument] = []
+        var rest = words.dropFirst()
+        while let word = rest.popFirst() {
+            let next: [Argument]
+            if word == "--" {
+                next = [Argument(subject: "", words: [word] + rest)]
+                rest = []
+            } else if word.hasPrefix("@"), unsafe access(word, F_OK) != 0 {
+                // A data file whose name begins with @ stays data.
+                next = try read(String(word.dropFirst()))
+            } else {
+                let takesValue = word.hasPrefix("--") && Options.named(String(word.dropFirst(2)))?.isFlag == false
+                let own = [word] + (takesValue ? [rest.popFirst()].compactMap(\.self) : [])
+                next = [Argument(subject: subject(of: own), words: own)]
+            }
+            let subjects = Set(next.map(\.subject))
+            arguments.removeAll { $0.isFromFile && subjects.contains($0.subject) }
+            arguments += next
+        }
+        return [words[0]] + arguments.flatMap(\.words)
+    }
+
+    private static func read(_ path: String) throws(InputError) -> [Argument] {
+        let file = try TextLines(reading: path, expected: "a file with an option on each line")
+        var arguments: [Argument] = []
+        for (index, line) in file.lines.enumerated() {
+            let words = try words(of: line, at: file.place(index))
+            if words.isEmpty { continue }
+            let argument = Argument(subject: subject(of: words), words: words, isFromFile: true)
+            if argument.subject.isEmpty && arguments.contains(where: \.subject.isEmpty) {
+                throw InputError(
+                    at: file.place(index), found: TextLines.shown(line),
+                    expected: "an option, which begins with --: an earlier line names the data")
+            }
+            arguments.append(argument)
+        }
+        return arguments
+    }
+
+    /// The words of a line: none, the data, a flag, or an option and its value. Spaces within a value need no quotes.
+    static func words(of line: Substring, at place: String) throws(InputError) -> [String] {
+        func refusal(_ expected: String) -> InputError {
+            InputError(at: place, found: TextLines.shown(line), expected: expected)
+        }
+        var rest = line.drop(while: \.isWhitespace)
+        if rest.isEmpty || rest.hasPrefix("#") { return [] }
+        if rest.hasPrefix("@") { throw refusal("an option: a file of arguments cannot name another one") }
+        var words: [String] = []
+        if rest.hasPrefix("--") {
+            let name = rest.prefix { !$0.isWhitespace && $0 != "=" }
+            words = [String(name)]
+            rest = rest.dropFirst(name.count)
+            rest = (rest.hasPrefix("=") ? rest.dropFirst() : rest).drop(while: \.isWhitespace)
+        }
+        if let quote = rest.first, quote == "'" || quote == "\"" {
+            let parts = rest.dropFirst().split(separator: quote, maxSplits: 1, omittingEmptySubsequences: false)
+            guard parts.count == 2, parts[1].first(where: { !$0.isWhitespace }) ?? "#" == "#" else {
+                throw refusal("one value between two quotation marks")
+            }
+            words.append(String(parts[0]))
+        } else {
+            var value = rest.hasPrefix("#") ? "" : rest[..<(rest.firstRange(of: /\s#/)?.lowerBound ?? rest.endIndex)]
+            while value.last?.isWhitespace == true { value.removeLast() }
+            if value.contains(/\s--[a-z]/) { throw refusal("one option on each line") }
+            if !value.isEmpty { words.append(String(value)) }
+        }
+        if let name = words.first, name.hasPrefix("--"), let option = Options.named(String(name.dropFirst(2))),
+            option.isFlag != (words.count == 1)
+        {
+            throw refusal(option.isFlag ? "\(name) without a value" : "a value after \(name)")
+        }
+        return words
+    }
+
+    private static func subject(of words: [String]) -> String {
+        guard words[0].hasPrefix("-"), words[0] != "-" else { return "" }
+        let parts = words.joined(separator: "=").split(separator: "=").map { String($0.drop { $0 == "-" }) }
+        let name = parts[parts[0] == Options.run.sweep.facts.name && parts.count > 1 ? 1 : 0]
+        return Options.named(name)?.name ?? "-" + name
+    }
+}

@@ -1,0 +1,167 @@
+// Expands the sweeps of a command line into ordinary command lines. It reads no files and prints nothing. Any thread may
+// use it.
+
+import CommandOptions
+import Platform
+import Training
+
+/// What a command line of `train` or `staleness` asks for.
+struct Experiment {
+    /// One algorithm at one point of the sweep.
+    struct Variant {
+        /// The options, each with a single value.
+        let given: GivenOptions
+        /// Nil if the variant has all algorithms of `given`, or the default ones.
+        var focus: TrainingPlan.Focus?
+        /// The algorithm as it was typed; nil without `focus`.
+        var label: String?
+        /// The values of the axes that apply to the algorithm, by name.
+        var swept: [String: String] = [:]
+        /// The options that were typed for this algorithm only.
+        var own: [String: String] = [:]
+    }
+
+    static let verbs: Set<Verb> = [.train, .staleness]
+    static let mostRuns = 100_000
+
+    /// At least one, by algorithm. The last axis changes fastest.
+    private(set) var variants: [Variant] = []
+    /// The names of the axes.
+    let swept: [String]
+    /// Whether there is neither a sweep nor an option for one algorithm.
+    let isPlain: Bool
+    private let verb: Verb
+
+    /// `texts` has the values of the options by name, as for `GivenOptions`. Throws if any variant is invalid.
+    init(_ texts: [String: String], for verb: Verb) throws(InputError) {
+        self.verb = verb
+        var texts = texts
+        let axes = Self.verbs.contains(verb) ? try SweepAxis.take(from: &texts, for: verb) : []
+        swept = axes.map(Self.name)
+        var listed: [ListedAlgorithm] = []
+        if let list = texts[Options.run.algorithm.facts.name], Self.verbs.contains(verb),
+            !axes.isEmpty || list.contains("=")
+        {
+            for algorithm in try Algorithm.list(parsing: list) { listed.append(try .init(algorithm, for: verb)) }
+        }
+        isPlain = axes.isEmpty && listed.allSatisfy(\.options.isEmpty)
+        if isPlain {
+            variants = [Variant(given: try GivenOptions(texts, for: verb))]
+            return
+        }
+
+        let targets: [[ListedAlgorithm.Target?]] =
+            listed.isEmpty
+            ? [axes.map { $0.option.flatMap { $0.canVary(in: verb) ? .option($0) : nil } }]
+            : listed.map { algorithm in axes.map { algorithm.target(of: $0, in: verb) } }
+        for (index, axis) in axes.enumerated() { try check(axis, targets.compactMap { $0[index] }, listed, texts) }
+        let used = targets.map { zip(axes, $0).compactMap { axis, target in target.map { (axis, $0) } } }
+        let points = used.reduce(0.0) { $0 + $1.reduce(1.0) { $0 * Double($1.0.values.count) } }
+        try Self.check(runs: points * Double(repeats(texts)))
+        for (index, axes) in used.enumerated() {
+            try expand(axes, of: listed.isEmpty ? nil : index, among: listed, texts)
+        }
+        if variants.contains(where: { $0.given.clockKind == .mpi }) {
+            throw InputError(
+                at: "\(Options.clock.clock) mpi", "cannot be combined with a sweep or with options for one algorithm")
+        }
+    }
+
+    /// The options of the first variant. Those about output and seeds are the same in all.
+    var given: GivenOptions { variants[0].given }
+
+    /// Throws if a command would make too many runs.
+    static func check(runs: Double) throws(InputError) {
+        guard runs > Double(mostRuns) else { return }
+        throw InputError(
+            at: "\(Options.run.sweep) and \(Options.run.seeds)",
+            found: "\(Int(exactly: runs).map { "\($0)" } ?? "\(runs)") runs",
+            expected: "at most \(mostRuns)")
+    }
+
+    private static func name(of axis: SweepAxis) -> String { axis.option?.name ?? axis.key }
+
+    /// The runs of one variant, as far as the options tell.
+    private func repeats(_ texts: [String: String]) throws(InputError) -> Int {
+        let names = [Options.run.seed.facts, Options.run.seeds.facts, Options.run.workers.facts].flatMap(\.allNames)
+        let given = try GivenOptions(texts.filter { names.contains($0.key) }, for: verb)
+        return try TrainingPlan.seeds(given).count * (verb == .staleness ? given.workerCounts()?.count ?? 1 : 1)
+    }
+
+    /// Throws if `axis` changes nothing, or if something else sets the same option.
+    private func check(
+        _ axis: SweepAxis, _ targets: [ListedAlgorithm.Target], _ listed: [ListedAlgorithm], _ texts: [String: String]
+    ) throws(InputError) {
+        let name = Self.name(of: axis)
+        let place = "\(Options.run.sweep) \(name)"
+        if swept.count(where: { $0 == name }) > 1 { throw InputError(at: place, "is given twice") }
+        for case .option(let option) in targets where option.allNames.contains(where: { texts[$0] != nil }) {
+            throw InputError(at: place, "cannot be combined with \(option)")
+        }
+        guard targets.isEmpty else { return }
+        if let option = axis.option, option.verbs.contains(verb), !option.canVary(in: verb) {
+            let list = option.setting == .seed ? Options.run.seeds.facts : option
+            let takesList = [.algorithm, .seeds].contains(list.setting)
+            throw InputError(
+                at: place, "is not possible: " + (takesList ? "\(list) takes a list" : "all runs share it"))
+        }
+        if axis.option?.canVary(in: verb) == true || listed.contains(where: { $0.hasSetting(axis.key) }) {
+            throw InputError(
+                at: place, "changes no run: each algorithm either has a value of its own or does not use \(name)")
+        }
+        let names =
+            listed.flatMap { $0.facts.settings.map(\.key) }
+            + Options.all.map(\.facts).filter { $0.canVary(in: verb) }.map(\.name)
+        throw InputError(
+            at: "\(Options.run.sweep)", found: "\"\(axis.key)\"",
+            expected: "an option of \(verb.rawValue), or a setting of an algorithm in \(Options.run.algorithm)"
+                + (names.nearest(to: axis.key).map { "; did you mean \($0)?" } ?? ""))
+    }
+
+    /// Adds a variant for each combination of the values of `axes`. `index` is the algorithm's place in `listed`.
+    private mutating func expand(
+        _ axes: [(SweepAxis, ListedAlgorithm.Target)], of index: Int?, among listed: [ListedAlgorithm],
+        _ shared: [String: String]
+    ) throws(InputError) {
+        let typed = index.map { listed[$0].options } ?? []
+        let points = axes.reduce([[String]()]) { points, axis in
+            points.flatMap { point in axis.0.values.map { point + [$0] } }
+        }
+        for point in points {
+            var (texts, options, settings) = (shared, typed, [String]())
+            for ((_, target), value) in zip(axes, point) {
+                switch target {
+                case .setting(let key): settings.append("\(key)=\(value)")
+                case .option(let option): options.append((option, value))
+                }
+            }
+            for (option, value) in options { try Self.set(option, to: value, in: &texts) }
+            // An algorithm with a step size of its own is not tuned.
+            if typed.contains(where: { $0.option.setting == .stepSize }) { texts[Options.run.tune.facts.name] = nil }
+            if let index {
+                texts[Options.run.algorithm.facts.name] = listed.indices
+                    .map { listed[$0].text(adding: $0 == index ? settings : []) }.joined(separator: ",")
+            }
+            variants.append(
+                Variant(
+                    given: try GivenOptions(texts, for: verb),
+                    focus: index.map { TrainingPlan.Focus(index: $0, own: Set(options.map(\.option.setting))) },
+                    label: index.map { listed[$0].label },
+                    swept: Dictionary(uniqueKeysWithValues: zip(axes.map { Self.name(of: $0.0) }, point)),
+                    own: Dictionary(uniqueKeysWithValues: typed.map { ($0.option.name, $0.value) })))
+        }
+    }
+
+    private static func set(_ option: OptionFacts, to value: String, in texts: inout [String: String])
+        throws(InputError)
+    {
+        for name in option.allNames { texts[name] = nil }
+        if !option.isFlag {
+            texts[option.name] = value
+        } else if value == "yes" {
+            texts[option.name] = ""
+        } else if value != "no" {
+            throw InputError(at: "\(option)", unknown: value, expected: ["yes", "no"])
+        }
+    }
+}

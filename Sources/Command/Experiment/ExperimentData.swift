@@ -1,0 +1,36 @@
+// Reads the data of an experiment, and shares them among its variants. The main thread uses it.
+
+import CommandOptions
+import Platform
+
+/// The rows that were read so far. Variants that differ in an option about the data, or in the loss, which decides how
+/// labels are read, have rows of their own. All others share them.
+struct ExperimentData {
+    private let team: WorkerTeam
+    /// The last session for each way to read the data, and for each model.
+    private var byData: [[String: String]: TrainingSession] = [:]
+    private var byModel: [[String: String]: TrainingSession] = [:]
+
+    /// The threads of `team` read.
+    init(team: WorkerTeam) { self.team = team }
+
+    /// The plan with its rows, for runs of N `workers`.
+    mutating func session(_ plan: TrainingPlan, workers: Int) throws -> TrainingSession {
+        func texts(_ options: [OptionFacts]) -> [String: String] {
+            options.reduce(into: [:]) { $0[$1.name] = plan.given.text(of: $1) }
+        }
+        let data = texts(Options.data.options.map(\.facts) + [Options.model.objective.facts])
+        let model = data.merging(texts(Options.model.options.map(\.facts))) { $1 }
+        let session: TrainingSession
+        if let other = byModel[model] ?? byData[data] {
+            session = try TrainingSession(plan, sharing: other, isSameModel: byModel[model] != nil, team: team)
+        } else if !byData.isEmpty && plan.data.inputs.contains("-") {
+            throw InputError(
+                at: "standard input", "can be read only once, but the runs differ in how they read the data")
+        } else {
+            session = try TrainingSession(plan, team: team, workers: workers)
+        }
+        (byData[data], byModel[model]) = (session, session)
+        return session
+    }
+}

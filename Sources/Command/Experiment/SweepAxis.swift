@@ -1,0 +1,105 @@
+// Reads what a sweep varies: `--sweep NAME=A,B,C` and its short forms. Any thread may use these plain values.
+
+import CommandOptions
+import Platform
+
+/// An option, or a setting of algorithms, with the values that a sweep gives it.
+struct SweepAxis {
+    /// The name as it was typed. With two hyphens it can only mean an option.
+    let key: String
+    let values: [String]
+
+    /// Options that take a list as a short form of `--sweep`.
+    private static let listed: [OptionFacts] = [
+        Options.run.workers.facts, Options.run.batchSize.facts, Options.run.stepSize.facts,
+        Options.clock.bandwidth.facts, Options.clock.latency.facts,
+    ]
+
+    /// Reads `NAME=A,B,C`. In `codec=qsgd:levels=4,bucket=64,sign`, `bucket=64` belongs to the value before it. If
+    /// there is a semicolon, it separates the values instead of the comma.
+    init(parsing text: String) throws(InputError) {
+        let halves = text.split(separator: "=", maxSplits: 1).map(String.init)
+        guard halves.count == 2 else {
+            throw InputError(at: "\(Options.run.sweep)", found: "\"\(text)\"", expected: "NAME=A,B,C")
+        }
+        try self.init(halves[0], list: halves[1], at: "\(Options.run.sweep) \(halves[0])")
+    }
+
+    private init(_ key: String, list: String, at place: String) throws(InputError) {
+        var values: [String] = []
+        let separator: Character = list.contains(";") ? ";" : ","
+        for part in list.split(separator: separator, omittingEmptySubsequences: false) {
+            let isSetting = separator == "," && part.contains("=") && !part.prefix { $0 != "=" }.contains(":")
+            if isSetting, values.last?.contains(":") == true {
+                values[values.count - 1] += "," + part
+            } else {
+                values.append(String(part.drop(while: \.isWhitespace)))
+            }
+        }
+        var seen: Set<String> = []
+        for value in values {
+            // 1,024 is more likely one number than two.
+            let isGroup = value.hasPrefix("0") && value.dropFirst().first?.isNumber == true
+            if value.isEmpty || isGroup {
+                throw InputError(at: place, found: "\"\(list)\"", expected: "values separated by commas, such as 8,64")
+            }
+            if !seen.insert(value).inserted {
+                throw InputError(at: place, found: "\(value) twice", expected: "different values")
+            }
+        }
+        (self.key, self.values) = (key, values)
+    }
+
+    /// Takes all axes out of `texts`, the options of a command line by name.
+    static func take(from texts: inout [String: String], for verb: Verb) throws(InputError) -> [SweepAxis] {
+        let workers = Options.run.workers.facts
+        var axes: [SweepAxis] = []
+        for text in texts.removeValue(forKey: Options.run.sweep.facts.name)?.split(
+            separator: "\n", omittingEmptySubsequences: false) ?? []
+        {
+            let axis = try SweepAxis(parsing: String(text))
+            if axis.option?.name == workers.name && workers.allNames.allSatisfy({ texts[$0] == nil }) {
+                texts[workers.name] = axis.values.joined(separator: ",")
+            } else {
+                axes.append(axis)
+            }
+        }
+        for option in listed {
+            guard let name = option.allNames.first(where: { texts[$0] != nil }), var list = texts[name] else {
+                continue
+            }
+            if option.name == workers.name {
+                // `staleness` goes through its worker counts itself, because their defaults depend on the largest one.
+                guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-\d+/) != nil else { continue }
+                let counts = try GivenOptions([name: list], for: verb).workerCounts() ?? []
+                list = counts.map { "\($0)" }.joined(separator: ",")
+            } else if !list.contains(",") {
+                continue
+            }
+            texts[name] = nil
+            axes.append(try SweepAxis("\(option)", list: list, at: "--\(name)"))
+        }
+        return axes
+    }
+
+    /// The option of this name; nil if there is none.
+    var option: OptionFacts? { Options.named(key: key) }
+}
+
+extension OptionFacts {
+    var allNames: [String] { [name] + otherNames }
+
+    /// Whether the runs of one command may differ in this option.
+    func canVary(in verb: Verb) -> Bool {
+        let run = Options.run
+        let fixed =
+            [run.algorithm.facts, run.seed.facts, run.seeds.facts, run.sweep.facts, run.tune.facts, run.jobs.facts]
+            + [Options.data.log.facts] + (Options.output.options + Options.files.options).map(\.facts)
+        return verbs.contains(verb) && !fixed.contains { $0.name == name }
+    }
+}
+
+extension Options {
+    /// The option that `key` names, with or without its two hyphens.
+    static func named(key: String) -> OptionFacts? { named(key.hasPrefix("--") ? String(key.dropFirst(2)) : key) }
+}

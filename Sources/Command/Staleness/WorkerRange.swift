@@ -1,0 +1,72 @@
+// Plans the runs of `staleness` for all its numbers of workers. The main thread uses it.
+
+import CommandOptions
+import Platform
+import Training
+
+/// The worker counts of one variant, and where the workers of each run.
+struct WorkerRange {
+    private(set) var counts: [Int]
+    /// One thread on each usable core.
+    let cores: Placement
+    private var places: [(placement: Placement, notices: [String])]
+    private let given: GivenOptions
+
+    init(_ plan: TrainingPlan) throws(InputError) {
+        let given = plan.given
+        if given.staleness == "off" {
+            throw InputError(at: "\(Options.run.staleness)", found: "off", expected: "sampled or exact")
+        }
+        if plan.data.hasOwnFile, try given.workerCounts()?.count != 1 {
+            throw InputError(
+                at: plan.data.path ?? "",
+                "needs one number of \(Options.run.workers): fewer workers would read fewer files")
+        }
+        let all = try given.place(workers: nil)
+        let counts = try given.workerCounts() ?? StalenessCommand.usualCounts(of: all.placement.workers.count)
+        places = try counts.map { count throws(InputError) in
+            given.workersRunElsewhere ? all : try given.place(workers: count)
+        }
+        (self.given, self.counts, cores) = (given, counts, all.placement)
+    }
+
+    /// Whether some runs in real time have more workers than cores.
+    var takesTurns: Bool { given.clockKind == .native && places.contains { $0.placement.oversubscription > 1 } }
+
+    /// The checked runs, by algorithm, number of workers and seed.
+    mutating func runs(
+        of variant: Experiment.Variant, in session: TrainingSession, _ notes: inout Notes
+    ) throws -> [PlannedRun] {
+        var session = session
+        if let layout = given.processes, given.workers == nil {
+            let most = try session.mostWorkers(in: layout)
+            counts = StalenessCommand.usualCounts(of: most).filter { $0 <= most }
+            places = Array(repeating: places[0], count: counts.count)
+        }
+        if given.clockKind == .native { session.sweep = (counts.max() ?? 1, cores.workers.count) }
+        // A serial algorithm runs only once, because its result does not depend on the number of workers.
+        let used = counts.indices.prefix(session.algorithms.allSatisfy(\.facts.isSerial) ? 1 : counts.count)
+        // The largest run is the most likely to be impossible, so it is checked first.
+        let largestFirst = used.sorted { [counts] in counts[$0] > counts[$1] }
+        var jobs = [[TrainingJob]](repeating: [], count: used.count)
+        for index in largestFirst {
+            jobs[index] = try session.jobs(workers: counts[index], evaluators: places[index].placement.workers.count)
+        }
+        notes.add(session.plan.leftOut + places.flatMap(\.notices))
+        notes.add(session.notes(on: jobs[largestFirst[0]], withRows: notes.isNew(session.rows)))
+        if given.clockKind == .native, let most = counts.max(), most > 1, session.rows.rowCount < 1_000 * most {
+            notes.add(["with under 1,000 rows each, workers may barely overlap, which lowers tau"])
+        }
+        let seeds = session.plan.seeds.count
+        var runs: [PlannedRun] = []
+        for (number, algorithm) in session.algorithms.enumerated() {
+            for index in used.prefix(algorithm.facts.isSerial ? 1 : used.count) {
+                for job in jobs[index][number * seeds..<(number + 1) * seeds] {
+                    runs.append(
+                        PlannedRun(variant: variant, session: session, job: job, placement: places[index].placement))
+                }
+            }
+        }
+        return runs
+    }
+}
