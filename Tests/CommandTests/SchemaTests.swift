@@ -100,6 +100,7 @@ import Testing
             "train data --epochs 1 --workers 4 --clock virtual --compute 1ms --algorithm "
                 + "choco-sgd,easgd,ad-psgd,ssp,relay-sum,moniqua,local-sgd,gradient-coding,ec-sgd,delayed-sgd"
         ),
+        ("runs", "train data --algorithm sgd --sweep epochs=1,2 --seeds 2 --tune step-size --target-accuracy 0.9"),
         ("simulate", "simulate --pattern ring-allreduce --workers 3 --megabytes 1"),
         ("advise", "advise --parameters 1e6 --compute 1ms --codec-time none"),
         ("advise-range", "advise --parameters 1e6 --compute 1ms --codec-time none --workers 2-4"),

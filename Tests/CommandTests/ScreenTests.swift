@@ -14,6 +14,12 @@ import Testing
             40
         ),
         ("train data --algorithm ec-sgd --codec sign --workers 4 --batch-size 4 --clock virtual --compute 1ms", 40),
+        (
+            "train data --algorithm sgd,asgd --epochs 1 --workers 2 --step-size 1,2,3,4,5 --sweep l2=0,0.1,0.2 --seeds 2",
+            40
+        ),
+        ("train data --algorithm gradient-aggregation,asgd --workers 2 --epochs 1 --tune step-size --seeds 2", 40),
+        ("staleness data --workers 1,2 --epochs 1 --batch-size 1,4", 40),
         ("staleness data --workers 1,2,4,8 --epochs 2", 31),
         (
             "staleness data --workers 1-4 --seeds 2 --clock virtual --compute 1ms --algorithm asgd,gradient-aggregation",

@@ -56,6 +56,7 @@ import Training
                 "train", [WithoutExample.self, RunRecord.self],
                 racing.map { "train sparse --epochs 1 --workers 2 --algorithm \($0)" }
                     + exchanging.map { "train sparse --epochs 1 --workers 4 --batch-size 8 --algorithm \($0)" }
+                    + ["train sparse --algorithm sgd:epochs=1 --tune step-size --target-accuracy 0.9"]
             ),
             ("runs", [Runs.self], ["train sparse --epochs 1 --workers 2 --algorithm \(racing.joined(separator: ","))"]),
             (
@@ -234,7 +235,7 @@ private struct RecordSchema {
     }
 
     /// Objects in the examples that are dictionaries: their keys are data, such as the names of column kinds.
-    private static let anyKeys = ["terms", "columnsByKind"]
+    private static let anyKeys = ["terms", "columnsByKind", "varied", "identity"]
 
     /// The description of `key`. Prefers the section named after the innermost key of `path`.
     private mutating func description(of key: String, in path: [String]) -> String {

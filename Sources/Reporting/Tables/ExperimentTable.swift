@@ -31,9 +31,9 @@ package struct ExperimentTable {
             mean(value).map { format($0.mean) } ?? "-"
         }
 
-        /// The mean, with its standard error if the seeds differ.
+        /// The mean, with its standard error unless that is too small for `format` to show.
         func estimate(_ value: (RunRecord) -> Double?, _ format: (Double) -> String) -> String {
-            guard let mean = mean(value), let error = mean.standardError, error > 1e-6 * abs(mean.mean),
+            guard let mean = mean(value), let error = mean.standardError, format(error) != format(0),
                 abs(mean.mean) < 1e6
             else { return text(value, format) }
             return Quantity.mean(mean.mean, standardError: error, digits: 1)
@@ -133,7 +133,12 @@ package struct ExperimentTable {
         }
         add("seconds", rank: 2) { $0.estimate(\.seconds, seconds) }
         if rows.contains(where: { $0.runs[0].hasTarget }) {
-            add("to target", rank: 0) { $0.estimate(\.secondsToTarget, seconds) }
+            add("to target", rank: 0) { row in
+                let reached = row.runs.filter { $0.secondsToTarget != nil }
+                if reached.isEmpty { return "-" }
+                if reached.count == row.runs.count { return row.estimate(\.secondsToTarget, seconds) }
+                return "\(reached.count) of \(row.runs.count)"
+            }
         }
         add(lossHeader, rank: 0) { row in
             if row.hasDiverged { return "diverged" }

@@ -17,7 +17,7 @@ public struct TerminalPlot: Sendable {
         workers = Set(curves.flatMap(\.values.keys)).sorted()
     }
 
-    /// The plot. Its first line names the curves, and its last line has the worker counts. Empty if there are fewer than two worker counts, or if no
+    /// The plot. Its first lines name the curves, and its last line has the worker counts. Empty if there are fewer than two worker counts, or if no
     /// value is above 0.
     public func rendered(_ title: String, width: Int = Terminal.shortWidth, height: Int = 6) -> String {
         let most = curves.flatMap(\.values.values).filter(\.isFinite).max() ?? 0
@@ -34,7 +34,11 @@ public struct TerminalPlot: Sendable {
             }
         }
         let names = curves.enumerated().map { "\(Self.sign($0.offset)) \($0.element.name)" }
-        var lines = [title + "   " + names.joined(separator: "   ")]
+        var lines = [title]
+        for name in names {
+            if lines[lines.count - 1].terminalWidth + 3 + name.terminalWidth > width { lines.append("") }
+            lines[lines.count - 1] += "   " + name
+        }
         for (row, cells) in rows.enumerated() {
             let label = row == 0 ? top : row == height - 1 ? "0" : ""
             lines.append(label.padded(to: margin - 2, .right) + " │" + String(cells))

@@ -1,0 +1,99 @@
+import Foundation
+import Testing
+
+/// `--resume` and `@FILE`.
+@Suite struct ResumeTests {
+    private let workspace: Workspace
+    private let train = "train data --epochs 1 --workers 2 --batch-size 4 --clock virtual --compute 1ms"
+
+    init() throws {
+        workspace = try Workspace()
+        try workspace.write("data", sampleRows(64))
+    }
+
+    private func stored() throws -> [StoredRun] { try StoredRun.all(in: workspace.text("r.json")) }
+
+    @Test(arguments: ["", "--tune step-size"])
+    func `more seeds, algorithms and values are missing runs, and finished ones are kept`(tune: String) throws {
+        #expect(try workspace.relaxed("\(train) \(tune) --algorithm dsgd --latency 1ms --json r.json").code == 0)
+        let first: Double? = try stored()[0]["evaluationSeconds"]
+        let more = "\(train) \(tune) --algorithm asgd,dsgd --latency 2ms,1ms --seeds 2"
+        let outcome = try workspace.relaxed("\(more) --json r.json --resume")
+        #expect(outcome.code == 0 && outcome.errors.contains("1 of 8 runs"), "\(outcome.errors)")
+        #expect(try stored().map { try $0.results() } == workspace.runs(more).map { try $0.results() })
+        // This time is real, so a new run would have another one.
+        #expect(try first != nil && stored()[6]["evaluationSeconds"] == first)
+    }
+
+    @Test func `a sweep that is killed at ten random moments ends with the results of an undisturbed one`() throws {
+        let line = "\(train) --algorithm asgd,dsgd --step-size 0.1,0.2,0.4,1e38 --seeds 8 --jobs 2 --quiet"
+        func saved() -> Int { (try? stored().count) ?? 0 }
+        var (state, kills) = (UInt64(5), 0)
+        for _ in 0..<10 {
+            let (before, process) = (saved(), try workspace.process("\(line) --json r.json --resume"))
+            try process.run()
+            while process.isRunning && saved() == before { usleep(2_000) }
+            state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
+            usleep(UInt32((state >> 33) % 20_000))
+            if process.isRunning { kill(process.processIdentifier, SIGKILL) }
+            process.waitUntilExit()
+            if process.terminationReason == .uncaughtSignal { kills += 1 }
+            #expect(try stored().count >= before)
+        }
+        #expect(try workspace.relaxed("\(line) --json r.json --resume").code == 0)
+        #expect(try stored().map { try $0.results() } == workspace.runs(line).map { try $0.results() })
+        #expect(try stored().count == 64 && kills > 0)
+    }
+
+    @Test func `staleness resumes with more workers`() throws {
+        let line = "staleness data --epochs 1 --algorithm asgd --clock virtual --compute 1ms --workers"
+        #expect(try workspace.relaxed("\(line) 2 --json r.json --resume").code == 0)
+        #expect(try workspace.relaxed("\(line) 1-4 --json r.json --resume").errors.contains("1 of 3 runs"))
+        #expect(try stored().map { try $0.results() } == workspace.runs("\(line) 1-4").map { try $0.results() })
+    }
+
+    @Test(arguments: [
+        ("--epochs 2", "--epochs 1"), ("--momentum 0.5", "no --momentum"), ("--seeds 1", "--seed 2"),
+        ("--algorithm asgd", "--algorithm dsgd"), ("--test data", "other data"), ("--json -", "ordinary file"),
+        ("--json data", "an input"), ("--json notes", "invalid or incomplete JSON"),
+    ])
+    func `other settings are refused by name, and the record stays`(words: String, fragment: String) throws {
+        let line = "\(train) --algorithm dsgd --seeds 2 --json r.json --resume"
+        #expect(try workspace.relaxed(line).code == 0)
+        try workspace.write("notes", "text")
+        let before = try workspace.text("r.json")
+        try expectRefusal("\(line) \(words)", in: workspace, [fragment])
+        #expect(try workspace.text("r.json") == before)
+    }
+
+    @Test func `data of the same size with another value are refused`() throws {
+        let line = "\(train) --algorithm dsgd --seeds 2 --json r.json --resume"
+        #expect(try workspace.relaxed(line).code == 0)
+        try workspace.write("data", sampleRows(64).replacing(":0.1", with: ":0.7", maxReplacements: 1))
+        try expectRefusal(line, in: workspace, ["other data"])
+    }
+
+    @Test func `a file has arguments, and later ones override it`() throws {
+        try workspace.write("my rows", sampleRows(32))
+        try workspace.write(
+            "plan",
+            "# A study\r\n\r\nmy rows\r\n--algorithm csgd  # why not\r\n  --codec=qsgd\r\n--workers '2'\r\n--error-feedback\r\n"
+                + "--epochs 1\r\n--sweep step-size=0.1,0.2\r\n")
+        let runs = try workspace.runs("train --epochs 3 @plan")
+        #expect(runs.map { $0.text("settings.stepSize") } == ["0.1", "0.2"] && runs[0]["train.rows"] == 32)
+        #expect(runs[0]["settings.epochs"] == 1 && runs[0]["exchange.errorFeedback"] == true)
+        let changed = try workspace.runs("train @plan data --lr 0.3 --codec ternary --sweep epochs=1,2")
+        #expect(changed.map { $0.text("settings.stepSize") } == ["0.3", "0.3"] && changed[1]["settings.epochs"] == 2)
+        #expect(changed[0]["train.rows"] == 64 && changed[0].text("settings.options.codec") == "ternary")
+    }
+
+    @Test(arguments: [
+        ("--epochs 1 --workers 2", "one option on each line"), ("--epochs", "a value after --epochs"),
+        ("--quiet yes", "without a value"), ("@plan", "cannot name another"), ("epochs 2", "names the data"),
+        ("--label 'a", "quotation marks"),
+    ])
+    func `a line that is no argument is refused with its number`(line: String, fragment: String) throws {
+        try workspace.write("plan", "data\n\(line)\n")
+        try expectRefusal("train @plan", in: workspace, ["plan:2", fragment])
+    }
+}
