@@ -122,7 +122,8 @@ import Testing
         func width(workers: Int = 4, free: Int? = nil, addresses: Int? = nil) -> Int {
             RunScheduler.width(64, bytes: 1 << 30, workers: workers, freeBytes: free, freeAddresses: addresses)
         }
-        #expect([width(), width(free: 8 << 30), width(free: 1), width(addresses: 3 << 30)] == [64, 4, 1, 2])
+        let widths: [Int] = [width(), width(free: 8 << 30), width(free: 1), width(addresses: 3 << 30)]
+        #expect(widths == [64, 4, 1, 2])
         #expect(width(workers: 10_000) == 1)
     }
 
