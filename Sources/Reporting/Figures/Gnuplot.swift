@@ -202,7 +202,9 @@ extension Figure {
         let ink = "noenhanced textcolor rgb '\(colors.ink)'"
         var script = x.scale == .linear ? "" : "set xtics (0, \((0...15).map { "1e\($0)" }.joined(separator: ", ")))\n"
         if hasSeparatePanels {
-            script += "set key at graph -0.2, graph 1.05 left bottom vertical Left reverse samplen 1.5 \(ink)\n"
+            // Above a narrow panel, the key also uses the room of the axis labels.
+            let left = single != nil || panels.count > 1 ? -0.2 : 0
+            script += "set key at graph \(left), graph 1.05 left bottom vertical Left reverse samplen 1.5 \(ink)\n"
             script += "set tmargin \(Double(panelKeyLines) + 2.8)\nset lmargin 10\n"
         } else {
             let points = curves.flatMap(\.points).filter(isDrawn)

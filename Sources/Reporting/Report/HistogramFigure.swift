@@ -59,12 +59,15 @@ extension ReportFigures {
                 curves.append(line)
             }
         }
+        let hasWideBins = curves.contains { $0.barWidths.contains { $0 > 1 } }
         var figure = Figure(
             "staleness-histogram", title: "Distribution of tau",
             caption: "Bars: the share of updates with each tau, for the first seed. Lines: the fitted laws."
                 + (hasLongTail ? "" : " Each panel shows at least 99.5 percent of the updates."),
             x: .init("tau (updates)", hasLongTail ? .logarithmicFromZero : .linear),
-            y: .init("share of updates", hasLongTail ? .logarithmic : .linear), .curves(curves))
+            y: .init(
+                hasWideBins ? "share of updates per tau" : "share of updates", hasLongTail ? .logarithmic : .linear),
+            .curves(curves))
         (figure.table, figure.hasSeparatePanels) = (table, true)
         figure.panelColumns = settings.count > 1 && settings[0].values.count <= 5 ? settings[0].values.count : nil
         if shown.count < panels.count { figure.heading = "The first \(shown.count) of \(panels.count) panels" }
@@ -76,13 +79,13 @@ extension ReportFigures {
 struct TauBins {
     let ranges: [ClosedRange<Int>]
 
-    /// Bins that grow by a third each and cover all updates, or at most 50 equal bins that cover 99.5 percent.
+    /// Bins that grow by a third each and cover all updates, or at most 300 equal bins that cover 99.5 percent.
     init(for distributions: [StalenessSummary.Distribution], isGeometric: Bool) {
         let last = distributions.map { Self.quantile(isGeometric ? 1 : 0.995, of: $0) }.max() ?? 0
         var ranges: [ClosedRange<Int>] = []
         var first = 0
         while first <= last + 1 {
-            let width = isGeometric ? max(1, first / 3) : (last + 1) / 50 + 1
+            let width = isGeometric ? max(1, first / 3) : (last + 1) / 300 + 1
             ranges.append(first...first + width - 1)
             first += width
         }

@@ -72,6 +72,13 @@ import Testing
                 """))
     }
 
+    @Test func `each tau of 256 workers has a bar of its own, and wider bins say so`() throws {
+        let narrow = try figures([run(workers: 256, [255: 4], law: nil)]).stalenessHistogram
+        #expect(narrow.curves[0].points.map(\.x) == [255] && narrow.curves[0].points.map(\.y) == [1])
+        let wide = try figures([run(workers: 512, [511: 4], law: nil)]).stalenessHistogram
+        #expect(wide.curves[0].points.map(\.y) == [0.5] && wide.y.label == "share of updates per tau")
+    }
+
     @Test func `the growing bins of a long tail hold all updates`() throws {
         let figure = try figures([run(workers: 2, [0: 6, 700: 1, 1 << 30: 1], law: nil)]).stalenessHistogram
         let bars = figure.curves[0]
