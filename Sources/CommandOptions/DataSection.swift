@@ -109,6 +109,7 @@ public final class DataSection: OptionSection {
     public var rules: [OptionRule] {
         [
             holdOut.excludes(test), testLabel.needs(test), testArray.needs(test), cache.excludes(cacheFile),
+            log.excludes(Options.output.resume),
         ]
     }
 }

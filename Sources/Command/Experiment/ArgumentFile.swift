@@ -3,6 +3,7 @@
 import CommandOptions
 import Glibc
 import Platform
+import Training
 
 /// A text file with one argument of `train` or `staleness` on each line.
 enum ArgumentFile {
@@ -97,7 +98,14 @@ enum ArgumentFile {
     private static func subject(of words: [String]) -> String {
         guard words[0].hasPrefix("-"), words[0] != "-" else { return "" }
         let parts = words.joined(separator: "=").split(separator: "=").map { String($0.drop { $0 == "-" }) }
-        let name = parts[parts[0] == Options.run.sweep.facts.name && parts.count > 1 ? 1 : 0]
+        let isSweep = parts[0] == Options.run.sweep.facts.name && parts.count > 1
+        let name = parts[isSweep ? 1 : 0]
+        // A swept name without hyphens can mean an algorithm's setting. It then leaves the option of that name alone.
+        if isSweep, !words.joined().contains("--" + name),
+            Algorithm.builtIn.contains(where: { $0.facts.settings.contains { $0.key == name } })
+        {
+            return "-" + name
+        }
         return Options.named(name)?.name ?? "-" + name
     }
 }

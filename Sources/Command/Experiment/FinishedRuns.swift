@@ -22,6 +22,10 @@ enum FinishedRuns {
             guard let index = open[identity]?.popLast() else { throw refusal(identity, identities, at: place) }
             found[index] = runs[index].completed(record)
         }
+        // An interrupted run is made again, but one of another command must not be overwritten.
+        if stored.allSatisfy({ $0.status == .interrupted }), let other = stored.first?.identity, open[other] == nil {
+            throw refusal(other, identities, at: place)
+        }
         return found
     }
 
@@ -35,7 +39,11 @@ enum FinishedRuns {
         let alike = asked.filter { $0[algorithm] == stored[algorithm] }
         let nearest = alike.min { differences($0).count < differences($1).count } ?? asked[0]
         let names = alike.isEmpty ? [algorithm] : differences(nearest)
-        guard let name = names.first(where: { $0 != PlannedRun.dataKey }) else {
+        if names == [PlannedRun.filesKey] {
+            return InputError(
+                at: place, found: "runs with another network, graph or trace", expected: "unchanged files")
+        }
+        guard let name = names.first(where: { $0 != PlannedRun.dataKey && $0 != PlannedRun.filesKey }) else {
             return names.isEmpty
                 ? InputError(at: place, found: "the same run twice", expected: "it once, as in this command")
                 : InputError(at: place, found: "runs on other data", expected: "the same training and test rows")

@@ -2,6 +2,8 @@
 
 import CommandOptions
 import Compression
+import Datasets
+import Glibc
 import Measurement
 import Platform
 import Reporting
@@ -41,8 +43,30 @@ struct PlannedRun {
         identity[run.epochs.facts.name] = "\(options.epochs)"
         identity[Options.exchange.codec.facts.name] = options.exchange.codec?.description
         identity[Self.dataKey] = session.checksum.map { String($0, radix: 16) }
+        let faults: [String?] = job.given.faults?.split(separator: "+").map { String($0) } ?? []
+        let paths = OutputPlan.files(namedIn: [algorithm.description, job.given.straggler] + faults)
+        let sums = (paths + [job.given.network].compactMap(\.self)).compactMap(Self.checksum(ofFile:))
+        identity[Self.filesKey] = sums.isEmpty ? nil : String(sums.reduce(0, &+), radix: 16)
         return identity
     }
+
+    /// Nil unless `path` is an ordinary file that can be read.
+    private static func checksum(ofFile path: String) -> UInt64? {
+        var status = stat()
+        guard unsafe stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size > 0 else {
+            return nil
+        }
+        let (file, size) = (unsafe open(path, O_RDONLY | O_CLOEXEC), Int(status.st_size))
+        guard file >= 0 else { return nil }
+        defer { close(file) }
+        guard let bytes = unsafe mmap(nil, size, PROT_READ, MAP_PRIVATE, file, 0), Int(bitPattern: bytes) != -1
+        else { return nil }
+        defer { unsafe munmap(bytes, size) }
+        return unsafe Checksum.of(UnsafeRawBufferPointer(start: bytes, count: size))
+    }
+
+    /// The key of the checksum of the other files that the run reads.
+    static let filesKey = "files"
 
     /// The key of the checksum of the rows in `identity`.
     static let dataKey = "data"
@@ -63,7 +87,7 @@ struct PlannedRun {
         }
         record.settings.options = texts.isEmpty ? nil : texts
         if session.files != nil, let path = session.plan.data.path { record.train.name = path }
-        let varied = variant.swept.merging(variant.own) { $1 }
+        let varied = variant.swept.merging(variant.own) { swept, _ in swept }
         record.varied = varied.isEmpty ? nil : varied
         record.identity = session.checksum == nil ? nil : identity
         return record

@@ -38,7 +38,8 @@ struct OutputPlan {
         }
         if let format = given.svg.flatMap(FigureFile.init(converting:))?.format { try SVGConverter.check(format) }
         let labels = DenseReader.labelFiles(named: [given.label, given.testLabel], images: inputs)
-        try OutputTargets.requireDistinct(named, from: inputs + labels + [given.replay, given.network])
+        let arguments: [String?] = console.commandLine.filter { $0.hasPrefix("@") }.map { String($0.dropFirst()) }
+        try OutputTargets.requireDistinct(named, from: inputs + labels + arguments + [given.replay, given.network])
         let others = named.filter { $0.option != Options.files.modelOut.description }
         if given.modelIn != "-" {
             try OutputTargets.requireDistinct([(Options.files.modelIn.description, given.modelIn)] + others)

@@ -25,6 +25,34 @@ import Testing
         #expect(try first != nil && stored()[6]["evaluationSeconds"] == first)
     }
 
+    @Test func `a changed trace, another program's log and the file of arguments overwrite nothing`() throws {
+        let line = "train data --epochs 1 --algorithm delayed-sgd:law=trace:delays --json r.json --resume"
+        try workspace.write("delays", "0\n1\n")
+        #expect(try workspace.relaxed(line).code == 0 && workspace.relaxed(line + " --seeds 2").code == 0)
+        try workspace.write("delays", "3\n3\n")
+        try expectRefusal(line + " --seeds 3", in: workspace, ["another network, graph or trace"])
+        try expectRefusal("staleness --log delays --json r.json --resume", in: workspace, ["--log", "--resume"])
+        try workspace.write("options", "--epochs 1\n")
+        try expectRefusal("train data @options --json options", in: workspace, ["options"])
+    }
+
+    @Test func `an interrupted run of another command is not overwritten`() throws {
+        #expect(try workspace.relaxed("\(train) --algorithm dsgd --json r.json").code == 0)
+        try workspace.write("r.json", workspace.text("r.json").replacing("\"completed\"", with: "\"interrupted\""))
+        try expectRefusal("\(train) --algorithm asgd --json r.json --resume", in: workspace, ["--algorithm dsgd"])
+        #expect(try workspace.relaxed("\(train) --algorithm dsgd --json r.json --resume").code == 0)
+    }
+
+    @Test func `a swept setting leaves the option of the same name alone`() throws {
+        let sweep = "--algorithm diloco:period=2 --sweep momentum=0.1,0.5"
+        try workspace.write("options", "--momentum 0.9\n")
+        let typed = try workspace.runs("\(train) --momentum 0.9 \(sweep)").map { try $0.results() }
+        #expect(try workspace.runs("\(train) @options \(sweep)").map { try $0.results() } == typed)
+        let own = try workspace.runs("\(train) --algorithm diloco:--momentum=0.9 --sweep momentum=0.1,0.5")
+        let varied: [[String: String]?] = own.map { $0["varied"] }
+        #expect(varied == [["momentum": "0.1"], ["momentum": "0.5"]])
+    }
+
     @Test func `a sweep that is killed at ten random moments ends with the results of an undisturbed one`() throws {
         let line = "\(train) --algorithm asgd,dsgd --step-size 0.1,0.2,0.4,1e38 --seeds 8 --jobs 2 --quiet"
         func saved() -> Int { (try? stored().count) ?? 0 }
