@@ -42,6 +42,8 @@ package struct ControlMessage: Sendable {
     package mutating func takeAll<Value: BitwiseCopyable>(_ type: Value.Type = Value.self) -> [Value] {
         let count = take(Int.self)
         let range = skip(count * MemoryLayout<Value>.stride)..<next
+        // All empty arrays share one buffer, and the initialiser below would write its count from several threads.
+        if count == 0 { return [] }
         return unsafe Array(unsafeUninitializedCapacity: count) { values, filled in
             unsafe UnsafeMutableRawBufferPointer(values).copyBytes(from: bytes[range])
             filled = count
