@@ -21,7 +21,7 @@ package struct CodecEffort: Sendable {
     /// The default for each tensor of a file, where `counts` are their numbers of elements.
     ///
     /// The tensors share the time of one vector. A tensor is encoded once, so nothing is remembered between draws. A
-    /// large file has so many elements that the fewest repetitions give stable totals.
+    /// large file gets few repetitions, because totals over many elements hardly vary.
     package static func ofTensors(_ counts: [Int]) -> [CodecEffort] {
         // Below 4,096 floats, the time depends on the number of calls.
         let weights = counts.map { max($0, 4_096) }
