@@ -13,9 +13,9 @@ public struct OptionRule: Sendable {
     /// The verbs for which the rule holds.
     public let verbs: Set<Verb>
 
-    init(_ option: OptionFacts, excludes other: OptionFacts, of values: [String]? = nil) {
+    init(_ option: OptionFacts, excludes other: OptionFacts, of values: [String]? = nil, verbs: Set<Verb>? = nil) {
         (self.option, self.other, self.values, isNeed) = (option, other, values, false)
-        verbs = option.verbs.intersection(other.verbs)
+        self.verbs = option.verbs.intersection(other.verbs).intersection(verbs ?? option.verbs)
     }
 
     init(_ option: OptionFacts, needs other: OptionFacts, of values: [String]? = nil, verbs: Set<Verb>? = nil) {

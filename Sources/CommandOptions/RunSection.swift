@@ -13,6 +13,10 @@ private let gamma =
     "gamma: a number, auto, theory, or a schedule such as 0.1/t. Default: auto, falling for single rows."
 private let swept = "Run with each value of an option or setting; can be repeated. Short form: --step-size 0.01,0.1."
 private let repeated = "Repeat with this many seeds, or a list: 1,2,7."
+private let roundsOfSweep = """
+    Repeat the whole sweep this many times, at most 1000; -n and -w count in each. `bench compare` uses the spread of \
+    the rounds. Default: 5; with -n or --clock, 1.
+    """
 
 public final class RunSection: OptionSection {
     public let title = "Run"
@@ -65,6 +69,12 @@ public final class RunSection: OptionSection {
                 .staleness: "Passes over the rows. Default: 5 to 40, rising with N.",
                 .theory: "Passes over the rows. Default: 5.", .advise: "Passes over the rows. Default: 2.",
             ]))
+
+    public let rounds = count(
+        "rounds",
+        "With local steps, as in fedavg and diloco: end after this many rounds, instead of --epochs.",
+        [.train, .staleness, .benchCollectives, .benchMailboxes],
+        OptionTraits(rare: true, help: [.benchCollectives: roundsOfSweep, .benchMailboxes: roundsOfSweep]))
 
     public let batchSize = count(
         .batchSize, value: "rows", in: 1...Int(Int32.max),
@@ -254,7 +264,8 @@ public final class RunSection: OptionSection {
         [
             nesterov.needs(momentum), stalenessEvery.excludes(staleness, of: ["exact", "off"]),
             measureCost.excludes(staleness, of: ["off"]), momentum.excludes(optimizer, of: ["adam"]),
-            targetAccuracy.excludes(targetLoss), tune.excludes(stepSize), tune.excludes(Options.files.replay),
+            rounds.excludes(epochs), targetAccuracy.excludes(targetLoss), tune.excludes(stepSize),
+            tune.excludes(Options.files.replay),
             tune.excludes(Options.clock.clock, of: ["mpi"]),
         ]
     }

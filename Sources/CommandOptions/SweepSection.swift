@@ -18,13 +18,6 @@ public final class SweepSection: OptionSection {
     public let c = count(
         "c", value: "0|1", in: 0...1, "Whether to check the results: 1 or 0. Default: 1.", .benchmarks)
 
-    public let rounds = count(
-        "rounds", in: 1...1_000,
-        """
-        Repeat the whole sweep this many times; -n and -w count in each. `bench compare` uses the spread of the \
-        rounds. Default: 5; with -n or --clock, 1.
-        """, [.benchCollectives, .benchMailboxes], OptionTraits(rare: true))
-
     public let input = text(
         "input", "kind",
         """
@@ -62,7 +55,9 @@ public final class SweepSection: OptionSection {
     public var rules: [OptionRule] {
         [
             fit.excludes(Options.clock.compute), fit.excludes(Options.exchange.codec),
-            rounds.excludes(Options.clock.clock, of: ["virtual"]),
+            OptionRule(
+                Options.run.rounds.facts, excludes: Options.clock.clock.facts, of: ["virtual"],
+                verbs: [.benchCollectives, .benchMailboxes]),
             OptionRule(Options.clock.codecTime.facts, needs: Options.exchange.codec.facts, verbs: [.benchCollectives]),
         ]
     }

@@ -19,8 +19,12 @@ import Training
 
     /// All algorithms that can run on a modelled clock, except ad-psgd. Its price is always measured in a long run.
     /// saga needs real rows, so its own tests check its time. The price of one-bit-adam leaves out its warm-up.
+    /// Federated rounds depend on the clients' rows.
     static let modelled = Algorithm.builtIn.map { $0.facts }
-        .filter { $0.options.contains(.clock) && !["ad-psgd", "saga", "one-bit-adam"].contains($0.name) }.map(\.name)
+        .filter {
+            $0.options.contains(.clock)
+                && !["ad-psgd", "saga", "one-bit-adam", "fedavg", "scaffold", "fedbuff"].contains($0.name)
+        }.map(\.name)
 
     @Test(arguments: modelled) func `every algorithm has a price, which is what it takes`(name: String) throws {
         let algorithm = try Algorithm(parsing: name)

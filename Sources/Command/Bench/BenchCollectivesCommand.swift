@@ -24,7 +24,7 @@ struct BenchCollectivesCommand: VerbCommand {
 
     func run() throws {
         let output = try OutputPlan(given)
-        var rounds = BenchRounds(given)
+        var rounds = try BenchRounds(given)
         let plan = try CollectivePlan(given, rounds: rounds.count, keptEvents: output.keptEvents)
         if let option = [Options.files.svg, Options.files.trace].first(where: { given.has($0.facts) }),
             plan.parts.count > 1

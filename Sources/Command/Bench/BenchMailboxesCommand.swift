@@ -46,7 +46,7 @@ struct BenchMailboxesCommand: VerbCommand {
         let cases = contests.flatMap { contest in (contest == .oneSlotRoundTrip ? [8] : sizes).map { (contest, $0) } }
         var found = cases.map { _ in [MailboxRound]() }
         var rows: [MailboxRow] = []
-        var rounds = BenchRounds(given)
+        var rounds = try BenchRounds(given)
         let planned = rounds.count
         var line = ProgressLine(isQuiet: output.isQuiet)
         try rounds.run(across: placement) { round, isLast in

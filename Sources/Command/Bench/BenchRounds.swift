@@ -16,7 +16,10 @@ struct BenchRounds {
     /// By default, a round that begins after this time is the last.
     private static let mostSeconds = 30.0
 
-    init(_ given: GivenOptions) {
+    init(_ given: GivenOptions) throws(InputError) {
+        if let rounds = given.rounds, rounds > 1_000 {
+            throw InputError(at: "\(Options.run.rounds)", found: "\(rounds)", expected: "1 to 1000")
+        }
         count = given.rounds ?? (given.n == nil && given.clockKind == .native ? 5 : 1)
         isLimited = given.rounds == nil
     }

@@ -240,6 +240,7 @@ struct TrainingPlan {
         options.searchesLine = given.lineSearch != nil
         options.startSpread = try given.start.flatMap(TrainingOptions.startSpread(parsing:))
         options.epochs = given.epochs ?? Self.usualEpochs(on: format)
+        options.rounds = given.rounds
         options.batchSize = given.batchSize ?? options.batchSize
         options.order = given.order.flatMap(RowOrder.init) ?? algorithm.facts.order(on: format)
         options.orderVariant = given.order.flatMap(OrderVariant.init)

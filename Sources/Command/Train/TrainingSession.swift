@@ -96,6 +96,7 @@ struct TrainingSession {
         return try all.map { job in
             var job = job
             job.options.files = files
+            job.options.epochs = try TrainingRun.epochs(problem: problem, workers: job.workers, options: job.options)
             job.options.mostComparedWorkers = sweep?.workers ?? 1
             job.options.isOnlyRun = all.count == 1 && !plan.isSweep && !plan.isPart
             if let start {

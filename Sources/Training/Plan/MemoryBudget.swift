@@ -40,7 +40,8 @@ struct MemoryBudget {
         // Asynchronous workers access windows without mailboxes.
         let pattern = exchange.isAsynchronous ? nil : exchange.pattern
         let own = exchange.pairs ?? 0
-        let (messages, vectors) = pattern?.mostUnderWay(workers: plan.run.workers) ?? (own, own)
+        let most = exchange.mostUnderWay ?? own
+        let (messages, vectors) = pattern?.mostUnderWay(workers: plan.run.workers) ?? (most, most)
         try MemoryCount.add(
             Fabric.memoryBytes(
                 ranks: ranks, clock: options.clock.kind,
@@ -52,7 +53,7 @@ struct MemoryBudget {
     /// error that names their options if the logs alone do not fit.
     private func countLogs() throws(InputError) {
         let options = plan.run.options
-        let updates = plan.steps.perEpoch.multiplied(by: options.epochs)
+        let updates = plan.steps.total
         var logs = MemoryEstimate()
         let isWindow = plan.steps.areUpdates
         let entry = MemoryLayout<UpdateLogEntry>.stride

@@ -54,6 +54,9 @@ extension RunPlan {
     /// Whether mailboxes hold copies of the messages in flight.
     var hasMailboxes: Bool { !options.clock.kind.isVirtual }
 
+    /// Whether only one rank runs at a time.
+    var ranksTakeTurns: Bool { options.clock.kind.isVirtual }
+
     var hasStragglers: Bool { options.clock.straggler != .none }
 
     /// Whether messages wait for the ports of the switch model.

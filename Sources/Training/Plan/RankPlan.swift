@@ -11,6 +11,8 @@ final class RankPlan: Sendable {
     let algorithm: any MessageAlgorithm
     /// The same algorithm, if its workers push gradients to a server.
     let gradientServer: (any GradientServerAlgorithm)?
+    /// The same algorithm, if its steps are rounds of clients.
+    let federation: (any FederatedAlgorithm)?
     let stepSize: StepSize
     /// Computed once, because describing a compressed exchange creates a codec.
     let exchange: ExchangeShape
@@ -27,7 +29,7 @@ final class RankPlan: Sendable {
     let pauses: PauseRule
     let recording: RankRecording
     /// The length of a worker's x and gradient: d, or 0 if it works on single coordinates.
-    let workerFloats: Int
+    private let workerFloats: Int
     /// Nil if all workers start from x_0.
     let startSpread: StartSpread?
     /// Algorithms of other packages may read x_0 in `prepare`. Ours do not, so x can stay untouched until the run fits.
@@ -39,12 +41,13 @@ final class RankPlan: Sendable {
         let evaluates = options.algorithm.facts.evaluates
         (self.run, self.algorithm, self.stepSize) = (run, algorithm, stepSize)
         gradientServer = algorithm as? any GradientServerAlgorithm
+        federation = algorithm as? any FederatedAlgorithm
         exchange = algorithm.exchange
         rankCount = algorithm.ranks(workers: run.workers)
         processes = options.clock.processes
         home =
             switch evaluates {
-            case .rank0: RankZeroHome.self
+            case .rank0: federation == nil ? RankZeroHome.self : ActiveServerHome.self
             case .mean: WorkersHome.self
             case .window: ServerHome.self
             case .windows: WindowsHome.self
@@ -54,14 +57,23 @@ final class RankPlan: Sendable {
         clock = RankClock(options.clock)
         let isVirtual = options.clock.kind.isVirtual
         pauses = PauseRule(
-            pauser: isVirtual ? home.pauser : .everyRank, isAtEverySegment: isVirtual || evaluates == .window,
+            pauser: isVirtual || home.pauser == .server ? home.pauser : .everyRank,
+            isAtEverySegment: isVirtual || evaluates == .window,
             canBeMissed: !isVirtual || options.replay != nil)
-        recording = RankRecording(run, exchange, steps, windows: chunks.count)
+        recording = RankRecording(run, exchange, steps, windows: chunks.count, isFederated: federation != nil)
         workerFloats = if case .derivatives = gradientServer?.store { 0 } else { d }
         startSpread = try run.startSpread()
         preparesAtStart = !Algorithm.builtIn.contains { $0 == type(of: algorithm) }
         if let processes { try run.check(algorithm, in: processes) }
         try checkWait(computeSeconds: options.clock.computeSeconds)
+    }
+
+    /// The length of a rank's x and gradient. Clients borrow theirs.
+    func floats(isServer: Bool) -> Int { federation != nil && !isServer ? 0 : workerFloats }
+
+    /// The rows that went into the model, which has made `count` steps.
+    func visitedRows(after count: UInt64) -> Double {
+        federation.map { Double($0.visitedRows) } ?? Double(count) * steps.rows
     }
 
     /// The ranks of this process.
@@ -83,26 +95,7 @@ final class RankPlan: Sendable {
     }
 }
 
-/// What a step of a run is.
-struct StepCounts: Sendable {
-    /// Whether a step is one update of a window; otherwise it is an iteration of all workers.
-    let areUpdates: Bool
-    /// The number of minibatch gradients in a step, and of their rows.
-    let gradients: Int
-    let rows: Double
-    let perEpoch: Int
-}
-
 extension RunPlan {
-    func steps(of algorithm: any MessageAlgorithm) -> StepCounts {
-        let areUpdates = options.algorithm.facts.evaluates.countsUpdates
-        let gradients = areUpdates ? algorithm.gradientsPerUpdate : workers
-        let rows = Double(gradients) * Double(options.batchSize)
-        return StepCounts(
-            areUpdates: areUpdates, gradients: gradients, rows: rows,
-            perEpoch: max(1, Int((Double(rowCount) / rows).rounded())))
-    }
-
     /// Nil if all workers start from x_0.
     func startSpread() throws(InputError) -> StartSpread? {
         guard let radius = options.startSpread, options.algorithm.facts.canUse(.start) else { return nil }

@@ -26,15 +26,19 @@ struct RankRecording: Sendable {
     /// Whether steps are discarded if their modelled delay was cut short.
     let discardsSteps: Bool
     /// How many updates of a segment a worker can record at each window, to reconstruct the order of all updates; 0 if
-    /// no update can be delayed.
+    /// no update can be delayed, or if a delay has no single author.
     let traceCapacity: Int
     /// Whether no gradient can be stale, because there is one worker that holds none back.
     let isAlone: Bool
     /// Whether staleness depends on time alone. It does not with prescribed delays, and with gradients that a worker
     /// holds back itself.
     let hasCauses: Bool
+    /// If a server waits for its clients, they record no staleness. They then share this empty recorder, because 10,000 of
+    /// their own would take 160 MB.
+    let unused: StalenessRecorder?
 
-    init(_ run: RunPlan, _ exchange: ExchangeShape, _ steps: StepCounts, windows: Int) {
+    init(_ run: RunPlan, _ exchange: ExchangeShape, _ steps: StepCounts, windows: Int, isFederated: Bool) {
+        unused = isFederated && windows == 0 ? StalenessRecorder() : nil
         let (options, clock) = (run.options, run.options.clock)
         let (facts, holdsBack) = (options.algorithm.facts, (exchange.servers?.pipelined ?? 1) > 1)
         isOn = options.staleness != .off
@@ -52,7 +56,7 @@ struct RankRecording: Sendable {
         // Each gradient of an update is recorded.
         let gradients = (steps.perEpoch / max(1, options.evaluationsPerEpoch) + 1).multiplied(by: steps.gradients)
         traceCapacity =
-            windows > 0 && isOn && (run.workers > 1 || holdsBack)
+            windows > 0 && !isFederated && isOn && (run.workers > 1 || holdsBack)
             ? WindowObserver.capacity(steps: min(1 << 40, gradients), workers: run.workers, windows: windows) : 0
     }
 }

@@ -15,6 +15,7 @@ extension RunPlan {
             throw InputError(at: .workers, found: "\(workers)", expected: "at least 1")
         }
         var options = options
+        options.epochs = try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
         if options.limitsEvaluation {
             let summary = problem.summary
             // The number of multiplications for each value of a row: 1 in a linear model with one output, more in

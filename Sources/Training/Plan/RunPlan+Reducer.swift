@@ -43,6 +43,12 @@ extension RunPlan {
         }
     }
 
+    /// What combines the vectors of a round with so many `clients`.
+    func clientMean(of clients: Int) throws(InputError) -> any ClientMean {
+        if options.exchange.robustSetting != nil { return try InspectedMean(for: self, clients: clients) }
+        return try WeightedMean(count: problem.parameterCount)
+    }
+
     /// The settings that ask for another reducer than the plain sum.
     var reducerSettings: [Setting] {
         let exchange = options.exchange

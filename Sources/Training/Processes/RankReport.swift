@@ -20,7 +20,7 @@ struct RankReport {
         _ worker: RankWorker, traffic: Communicator.AllTraffic?, activity: RankActivity, hasModel: Bool, isLast: Bool
     ) {
         self.traffic = traffic
-        coding = worker.coded.map(CodingTotals.init)
+        coding = CodingTotals(of: worker)
         seconds = activity.seconds
         model = hasModel && !worker.isServer ? worker.pauses.model.elements : []
         computeSeconds = isLast ? worker.minibatches.seconds : []

@@ -198,6 +198,8 @@ public struct ExchangeShape: Sendable {
     /// taken place.
     public var programs: (@Sendable (_ worker: RankWorker?, _ coding: CodingPrice) -> [any RankPrograms])?
 
+    /// The most messages in flight at the same time, if these are fewer than `pairs`.
+    var mostUnderWay: Int?
     /// For each of `programs`, the share of the computation that it waits for: see `LayerSizes.shares(overlaps:)`.
     var computeShares = [1.0]
     /// Whether the exchange averages models by `RankWorker.modelWeights`.

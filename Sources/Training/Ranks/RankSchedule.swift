@@ -9,6 +9,9 @@ internal import Synchronization
 final class RankSchedule: Sendable {
     let stepsPerEpoch: Int
     let epochs: Int
+    /// The steps of the whole run, whose last epoch may be incomplete.
+    let stepCount: UInt64
+    let segmentCount: Int
     /// Parts of an epoch. The run can be evaluated at the end of each segment.
     let segments: Int
     private let run: RunPlan
@@ -43,6 +46,7 @@ final class RankSchedule: Sendable {
     private let arrived = Locked<[Int: Int]>([:])
     /// The number of segments at whose ends the run has already paused.
     private let evaluated = Atomic(0)
+    private let serverHasEnded = Atomic(false)
     private let seconds = Locked((reached: 0.0, modelled: 0.0))
 
     init(_ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest) {
@@ -51,7 +55,8 @@ final class RankSchedule: Sendable {
         (run, stepSize, pauses, workers) = (plan.run, plan.stepSize, plan.pauses, plan.run.workers)
         (stepsPerEpoch, countsUpdates) = (plan.steps.perEpoch, plan.steps.areUpdates)
         (stopLatency, serverEnds) = (algorithm.stopLatency, algorithm.serverEnds)
-        (epochs, secondsLimit) = (options.epochs, options.maxSeconds)
+        (epochs, secondsLimit) = (plan.steps.epochs, options.maxSeconds)
+        (stepCount, segmentCount) = (UInt64(plan.steps.total), plan.steps.segmentCount(perEpoch: segments))
         countsOwnSteps = algorithm.countsOwnSteps
         scheduledSteps = countsOwnSteps ? max(1, stepsPerEpoch * algorithm.gradientsPerUpdate / workers) : stepsPerEpoch
         warmUp = options.stepRule.warmUpEpochs * Double(scheduledSteps)
@@ -63,13 +68,18 @@ final class RankSchedule: Sendable {
     /// The first step after segment `segment`. Segments are counted from 0 at the beginning of the run.
     func end(ofSegment segment: Int) -> UInt64 {
         let (epoch, part) = segment.quotientAndRemainder(dividingBy: segments)
-        let end = UInt64(epoch * stepsPerEpoch + stepsPerEpoch * (part + 1) / segments)
+        let end = min(stepCount, UInt64(epoch * stepsPerEpoch + stepsPerEpoch * (part + 1) / segments))
         guard let replay else { return end }
         if segment + 1 == segmentCount { return replay.updateCount }
         return segment < replay.ends.count ? replay.ends[segment] : min(end, replay.updateCount)
     }
 
-    var segmentCount: Int { epochs * segments }
+    /// Whether all other ranks only wait for the server's messages. The run is then over when its program has ended.
+    var isLedByServer: Bool { pauses.pauser == .server }
+
+    // Relaxed: the pause that follows releases it to the coordinator.
+    func noteEndOfServer() { serverHasEnded.store(true, ordering: .relaxed) }
+    var hasServerEnded: Bool { serverHasEnded.load(ordering: .relaxed) }
 
     /// Whether the run ends at the instant of its last update: under the virtual clock, everything that other workers
     /// do later is discarded.

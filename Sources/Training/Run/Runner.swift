@@ -15,6 +15,9 @@ protocol Runner: AnyObject {
     /// The number of segments per epoch, given the requested evaluations per epoch.
     func segmentsPerEpoch(evaluations: Int) -> Int
 
+    /// The number of segments of the whole run. Default: the product.
+    func segmentCount(perEpoch: Int, epochs: Int) -> Int
+
     /// Trains on segment `segment` of a run with `count` segments per epoch, and updates the counts and times in `state`.
     ///
     /// Calls `progress` from time to time. Throws if a worker fails for a reason other than numbers that are not finite.
@@ -45,6 +48,7 @@ protocol Runner: AnyObject {
 }
 
 extension Runner {
+    func segmentCount(perEpoch: Int, epochs: Int) -> Int { perEpoch * epochs }
     func checkpoint(_ state: TrainingState) -> RunnerResult? { nil }
     func follow() throws { preconditionFailure("the run has only one process") }
 }

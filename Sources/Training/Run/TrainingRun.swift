@@ -88,6 +88,13 @@ public final class TrainingRun {
         try RunPlan.checked(problem, workers: workers, options).rankThreads()
     }
 
+    /// The epochs of a run, or those that its rounds begin.
+    package static func epochs(
+        problem: any MinibatchProblem, workers: Int, options: TrainingOptions
+    ) throws(InputError) -> Int {
+        try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
+    }
+
     /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.
     public static func check(penalty l2: Double) throws(InputError) {
         guard l2 >= 0, Float(l2).isFinite else {
@@ -127,16 +134,17 @@ public final class TrainingRun {
             options: options, hasHeldOutRows: plan.run.problem.summary.test != nil, evaluated)
         progress(state.progressWithPoint)
         let segments = runner.segmentsPerEpoch(evaluations: max(1, options.evaluationsPerEpoch))
+        let count = runner.segmentCount(perEpoch: segments, epochs: options.epochs)
         saveCheckpoint(state)
         var status = state.hasReachedTarget ? RunStatus.targetReached : nil
         var segment = 0
-        while status == nil && segment < options.epochs * segments {
+        while status == nil && segment < count {
             timing?(true)
             let end = try runner.train(segment: segment, of: segments, &state, progress)
             timing?(false)
             segment += 1
             let seen = state.points.count
-            let isLast = segment == options.epochs * segments || end == .over
+            let isLast = segment == count || end == .over
             status = try state.append(
                 finite: end != .notFinite, isModelFinite: { runner.isFinite }, isLast: isLast, stop: stop,
                 keep: runner.keep, evaluated)
@@ -179,6 +187,9 @@ public final class TrainingRun {
             let point = state.points.first(where: options.isTarget)
             (record.secondsToTarget, record.epochsToTarget) = (point?.seconds, point?.epoch)
             record.updatesToTarget = point?.updates
+        }
+        if let rounds = options.rounds, options.algorithm.facts.takesRounds {
+            record.add(AlgorithmFigure("rounds", rounds))
         }
         record.evaluationSeconds = state.evaluationSeconds
         record.epochsPerEvaluation = options.evaluationsPerEpoch == 1 ? options.epochsPerEvaluation : nil

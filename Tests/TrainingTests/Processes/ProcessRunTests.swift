@@ -41,7 +41,7 @@ import Testing
     }
 
     private static let messageAlgorithms = Algorithm.builtIn.map { $0.facts }.filter {
-        $0.options.contains(.clock) && $0.name != "lars"
+        $0.options.contains(.clock) && !["lars", "fedavg", "scaffold", "fedbuff"].contains($0.name)
     }
 
     @Test(arguments: messageAlgorithms.map(\.name))
@@ -64,6 +64,16 @@ import Testing
             )
             #expect(abs((own ?? 0) - (other ?? 0)) <= 1e-12 * (other ?? 0))
         }
+    }
+
+    @Test(arguments: ["fedavg", "scaffold", "fedbuff"]) func `clients need one process`(name: String) {
+        #expect(throws: InputError.self) { try Self.result(Self.options(name)) }
+    }
+
+    @Test func `fragments of diloco give the results of one process`() throws {
+        let options = try Self.options("diloco:fragments=3,delay=2")
+        let native = try TrainingRun(problem: Self.problem(), workers: 4, options: options).run()
+        #expect(try Self.result(options).parameters == native.parameters)
     }
 
     @Test func `evaluations change nothing, and each is saved`() throws {

@@ -44,6 +44,12 @@ final class AdamMoments: @unchecked Sendable {
         meanSquare = try Vector(count: count)
     }
 
+    func reset() {
+        mean.fill(with: 0)
+        meanSquare.fill(with: 0)
+        steps = [:]
+    }
+
     /// 1 - beta^steps: the share of its true size that a moving average has reached from 0.
     static func reached(_ beta: Float, steps: Int) -> Float { Float(1 - pow(Double(beta), Double(steps))) }
 

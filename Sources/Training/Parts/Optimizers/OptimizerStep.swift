@@ -22,6 +22,13 @@ struct OptimizerStep {
         adam = rule.usesAdam ? try AdamMoments(.init(), count: count, weightDecay: rule.weightDecay) : nil
     }
 
+    /// Forgets all earlier steps.
+    func reset() {
+        velocity.fill(with: 0)
+        lost?.fill(with: 0)
+        adam?.reset()
+    }
+
     /// Moves the parameters of x in `range` by one step along `share` times the gradient.
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
         if let adam { return adam.descend(x, along: gradient, stepSize, share: share, in: range) }

@@ -32,7 +32,7 @@ private struct MeanOfModels: ModelAverage {
     func closingStep(of worker: RankWorker) -> UInt64? { nil }
 
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
-        worker.weighModel()
+        worker.weigh(worker.x)
         try mean.averageModels(worker, step, over: communicator)
     }
 }
@@ -48,13 +48,11 @@ private struct MeanOfChanges: ModelAverage {
 
     func beginRound(at x: Vector) { start.copy(from: x) }
 
-    func closingStep(of worker: RankWorker) -> UInt64? {
-        worker.schedule.end(ofSegment: worker.schedule.segmentCount - 1) - 1
-    }
+    func closingStep(of worker: RankWorker) -> UInt64? { worker.schedule.stepCount - 1 }
 
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         worker.x.add(-1, times: start)
-        worker.weighModel()
+        worker.weigh(worker.x)
         try mean.reduce(worker.x, of: worker, step: step.t, stepSize: 1, over: communicator)
         if share != 1 { worker.x.scale(by: share) }
         worker.x.add(times: start)
@@ -62,8 +60,8 @@ private struct MeanOfChanges: ModelAverage {
 }
 
 extension RankWorker {
-    /// Multiplies x by N times this worker's share of the rows.
-    fileprivate func weighModel() {
-        if let modelWeights, !isServer { x.scale(by: Float(modelWeights.values[rank])) }
+    /// Multiplies a model, or a part of it, by N times this worker's share of the rows.
+    func weigh(_ model: Vector) {
+        if let modelWeights, !isServer { model.scale(by: Float(modelWeights.values[rank])) }
     }
 }

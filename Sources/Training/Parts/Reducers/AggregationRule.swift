@@ -46,6 +46,11 @@ public struct AggregationRule: Sendable, Equatable, CustomStringConvertible {
         (description, self.index) = (text, index)
     }
 
+    /// What tables say about the rule and the liars.
+    func note(against attack: ByzantineAttack?) -> String {
+        "the server aggregates by \(self)" + (attack.map { "; lying workers: \($0)" } ?? "")
+    }
+
     /// The rule for a run. Throws if it promises nothing for this many workers and liars.
     func make(workers: Int, liars: Int) throws(InputError) -> any RobustRule {
         try Self.builtIn[index].init(RuleRequest(text: description, workers: workers, liars: liars))

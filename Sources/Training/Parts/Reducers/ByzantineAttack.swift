@@ -107,6 +107,8 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
                 var stream = RandomStream(seed: seed, for: .fault, rank: UInt32(rank), step: t)
                 for j in 0..<forged.count { forged[j] = Float(deviation * stream.nextNormal()) }
             case .zero: forged.fill(with: 0)
+            // Without honest vectors, there is nothing to hide among.
+            case .littleIsEnough where first == 0: break
             case .littleIsEnough where rank > first: forged.copy(from: gradients[first])
             case .littleIsEnough(let given):
                 let z = given ?? Self.largestHiddenShift(workers: gradients.count, liars: liars) ?? 0

@@ -14,12 +14,14 @@ struct CompressedMean: Reducer {
     let codec: CodecConfiguration
     private let hasFeedback: Bool
     private let plan: RunPlan
+    private var elements: Int
 
     /// Throws if the codec does not suit the collective.
     init(
         _ codec: CodecConfiguration, by collective: CompressedCollective, hasFeedback: Bool, for plan: RunPlan
     ) throws(InputError) {
         (self.codec, self.collective, self.hasFeedback, self.plan) = (codec, collective, hasFeedback, plan)
+        elements = plan.problem.parameterCount
         if collective == .natural { _ = try average(rank: 0) }
     }
 
@@ -27,9 +29,15 @@ struct CompressedMean: Reducer {
     var isExact: Bool { false }
     func ranks(workers: Int) -> Int { collective.ranks(workers: workers) }
 
+    func resized(to elements: Int) -> any Reducer {
+        var resized = self
+        resized.elements = elements
+        return resized
+    }
+
     private func average(rank: Int) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
-            collective, codec: codec, hasFeedback: hasFeedback, elements: plan.problem.parameterCount, rank: rank,
+            collective, codec: codec, hasFeedback: hasFeedback, elements: elements, rank: rank,
             workers: plan.workers, seed: plan.options.seed, codecTime: plan.options.clock.codecTime)
     }
 
@@ -40,7 +48,7 @@ struct CompressedMean: Reducer {
         let average = try average(rank: worker.rank)
         (worker.coded, worker.average) = (average, average)
         // Omega in double precision, for `figures`.
-        if hasFeedback && worker.rank == 0 { try MemoryCount.add(8, times: plan.problem.parameterCount) }
+        if hasFeedback && worker.rank == 0 { try MemoryCount.add(8, times: elements) }
         return average
     }
 

@@ -64,11 +64,3 @@ struct LayerwiseSum: Reducer, Reduction {
         }
     }
 }
-
-extension RankWorker {
-    /// Does the work of `computeGradient`, for a caller that charges the time itself.
-    fileprivate func computeGradientUnpriced() {
-        recorder.beginGradient()
-        note(finite: minibatches.timedGradient(at: x, into: gradient))
-    }
-}

@@ -23,12 +23,16 @@ protocol Reducer: Sendable {
     /// What the ranks send if they call `Reduction.reduceToServers`, and the servers answer by `pull`. Default: `exchange`.
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape
 
+    /// The same reducer for vectors of `elements` floats, for `Reduction.reduce` only. Default: itself.
+    func resized(to elements: Int) -> any Reducer
+
     /// One rank's part. It must not write to its buffers before the run.
     func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction
 }
 
 extension Reducer {
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { exchange }
+    func resized(to elements: Int) -> any Reducer { self }
 
     /// The factor that turns a result into the mean.
     var share: Float { 1 / Float(terms) }

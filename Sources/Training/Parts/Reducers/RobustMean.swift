@@ -11,17 +11,20 @@ internal import Platform
 /// The rule itself takes no modelled time.
 struct RobustMean: Reducer {
     private let attack: ByzantineAttack?
-    private let aggregate: AggregationRule
+    private let note: String
     private let rule: any RobustRule
     private let poisoned: (any MinibatchProblem)?
     private let plan: RunPlan
+    /// The length of the vectors; nil for that of the model.
+    private var elements: Int?
 
     /// Throws if the attack is not possible, or if the rule promises nothing against it.
     init(_ aggregate: AggregationRule, against attack: ByzantineAttack?, for plan: RunPlan) throws(InputError) {
         try attack?.check(workers: plan.workers)
         rule = try aggregate.make(workers: plan.workers, liars: attack?.liars ?? 0)
         poisoned = try attack?.poisoned(plan.problem)
-        (self.aggregate, self.attack, self.plan) = (aggregate, attack, plan)
+        (self.attack, self.plan) = (attack, plan)
+        note = aggregate.note(against: attack)
     }
 
     var terms: Int { 1 }
@@ -31,8 +34,14 @@ struct RobustMean: Reducer {
     /// The messages of a parameter server, with a note for the tables on the rule and the liars.
     var exchange: ExchangeShape {
         var shape = plan.shape(of: .parameterServer)
-        shape.note = "the server aggregates by \(aggregate)" + (attack.map { "; lying workers: \($0)" } ?? "")
+        shape.note = note
         return shape
+    }
+
+    func resized(to elements: Int) -> any Reducer {
+        var resized = self
+        resized.elements = elements
+        return resized
     }
 
     func makeReduction(for worker: RankWorker) throws(InputError) -> any Reduction {
@@ -41,8 +50,9 @@ struct RobustMean: Reducer {
         }
         return try RobustReduction(
             rule: rule, attack: attack, seed: plan.options.seed,
-            received: worker.makeVectors(worker.isServer ? plan.workers : 0),
-            result: worker.makeVector(count: worker.isServer ? nil : 0))
+            received: worker.makeVectors(worker.isServer ? plan.workers : 0, count: elements),
+            result: worker.makeVector(count: worker.isServer ? elements : 0),
+            scratch: worker.isServer && elements != nil ? worker.makeVector(count: elements) : worker.gradient)
     }
 }
 
@@ -54,6 +64,7 @@ struct RobustReduction: Reduction {
     /// On the server: the workers' vectors, and the latest aggregate.
     let received: [Vector]
     let result: Vector
+    let scratch: Vector
 
     func reduce(
         _ vector: Vector, of worker: RankWorker, step t: UInt64, stepSize: Float, over communicator: Communicator
@@ -88,7 +99,7 @@ struct RobustReduction: Reduction {
         communicator.unpriced {
             for own in received { convert(own) }
             attack?.forge(received, step: t, seed: seed)
-            if !rule.apply(to: received, updating: result, scratch: worker.gradient) { worker.unconvergedSteps += 1 }
+            if !rule.apply(to: received, updating: result, scratch: scratch) { worker.unconvergedSteps += 1 }
         }
     }
 }

@@ -36,6 +36,9 @@ public struct ExchangeOptions: Sendable {
     /// The setting that asks for a server which sees each worker's vector; nil if none does.
     var robustSetting: Setting? { attack != nil ? .byzantine : aggregate != nil ? .aggregate : nil }
 
+    /// What tables say about such a server; nil without one.
+    var robustNote: String? { robustSetting.map { _ in (aggregate ?? .mean).note(against: attack) } }
+
     public init() {}
 }
 

@@ -28,6 +28,7 @@ package struct SettingUse: Sendable {
             SettingUse(.fetchTime, isForAll: true),
             SettingUse(.updateTime, isForAll: true),
             SettingUse(.byzantine, isForAll: true),
+            SettingUse(.rounds, isForAll: true),
             SettingUse(.start, isForAll: true),
             SettingUse(.lineSearch, isForAll: false),
             SettingUse(.aggregate, isForAll: false),
@@ -46,6 +47,10 @@ package struct SettingUse: Sendable {
     }
 }
 
+extension Setting {
+    static let rounds = Setting("rounds")
+}
+
 /// What an algorithm averages. This decides which reducers make sense for it.
 enum AveragedVectors {
     /// The workers' minibatch gradients, as `RankWorker.computeGradient` makes them.
@@ -59,7 +64,7 @@ enum AveragedVectors {
         switch self {
         case .gradients: [.codec, .aggregate, .byzantine, .overlap, .layerwise, .fetchTime, .updateTime]
         case .terms: [.codec]
-        case .rounds: [.codec, .aggregate, .byzantine]
+        case .rounds: [.codec, .aggregate, .byzantine, .rounds]
         }
     }
 }
@@ -69,6 +74,9 @@ extension AlgorithmFacts {
     package var listedSettings: Set<Setting> {
         ownSettings.union(options.map(\.setting)).union(averaged?.settings ?? [])
     }
+
+    /// Whether the length of a run can be given in rounds.
+    var takesRounds: Bool { averaged == .rounds }
 
     /// Whether `setting` applies to this algorithm in a comparison. It goes to the algorithms that need it most, and the
     /// others are their baselines: `csgd` before `model-aggregation`, and that before `local-sgd`.

@@ -45,6 +45,8 @@ public enum EvaluationTimes: String, CaseIterable, Sendable {
 public struct TrainingOptions: Sendable {
     public var algorithm = Algorithm(Hogwild.self)
     public var epochs = 5
+    /// For algorithms with local steps: the number of averages or steps of the server. It replaces `epochs`.
+    public var rounds: Int?
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1
     /// B divided by the algorithm's usual batch size, if a front end has lowered this default for lack of rows.
@@ -172,6 +174,7 @@ public struct TrainingOptions: Sendable {
         if let refusal = former.commandLine.refusal { throw refusal }
         // The total number of evaluations or of visited rows must fit an Int, too.
         try require((1...1_000_000_000).contains(epochs), .epochs, epochs, "1 to 1000000000")
+        try require((1...1_000_000_000).contains(rounds ?? 1), .rounds, rounds ?? 1, "1 to 1000000000")
         try require(
             (1...Int(Int32.max)).contains(batchSize), .batchSize, batchSize, "1 to \(Int32.max)")
         try require(

@@ -18,7 +18,7 @@ final class ServerHome: ModelHome {
                 .parameters(chunk: index), on: ranks.owner(ofChunk: index), count: chunk.range.count,
                 serverState: index == 0 ? plan.algorithm.serverStateCount : 0,
                 isCounted: index == plan.chunks.count - 1,
-                lastVersion: UInt64(plan.run.options.epochs.multiplied(by: plan.steps.perEpoch)),
+                lastVersion: UInt64(plan.steps.total),
                 isFair: plan.gradientServer?.layout.hasFairLock ?? true)
             // All workers read and write this window equally often.
             vector.place(onNodes: ranks.placement?.replicaNodes ?? [])

@@ -25,11 +25,14 @@ final class StalenessTally {
         for (index, order) in orders.enumerated() {
             order.merge(computing.compactMap { $0.observers[index].trace }, end: ranks.version(ofChunk: index))
         }
-        if recording.isOn { overTime.note(updates: updates, computing.flatMap { $0.observers.map(\.staleness) }) }
+        if recording.isOn && recording.unused == nil {
+            overTime.note(updates: updates, computing.flatMap { $0.observers.map(\.staleness) })
+        }
     }
 
     /// The staleness of `updates` steps. `isMean` says that each worker has a model of its own.
     func summary(updates: UInt64, isMean: Bool) -> StalenessSummary {
+        if recording.unused != nil { return .serial(updates: updates) }
         let (exchange, steps) = (ranks.plan.exchange, ranks.plan.steps)
         let recorders = computing.map { worker in StalenessRecorder(all: worker.observers.map(\.staleness)) }
         let sawNone = recorders.allSatisfy { $0.count == 0 }

@@ -15,7 +15,7 @@ final class UpdateRecorder: @unchecked Sendable {
     private let staleness: StalenessRecorder
     private let trace: UpdateTrace?
     /// With several windows: by how many updates the versions within one read differ.
-    let readSpan = StalenessRecorder()
+    private(set) lazy var readSpan = StalenessRecorder()
     /// How old the models of neighbours were, by the neighbours' ranks.
     private(set) var lags: [Int: NeighbourLag] = [:]
     /// Under the native clock: how long a sample of the updates waited for the lock.
@@ -55,7 +55,11 @@ final class UpdateRecorder: @unchecked Sendable {
         notesTimes = recording.hasModelledTimes || keepsLog
         let traceCapacity = isServer ? 0 : recording.traceCapacity
         var observers: [WindowObserver] = []
-        for _ in 0..<max(1, windows) { observers.append(try WindowObserver(capacity: traceCapacity)) }
+        for _ in 0..<max(1, windows) {
+            observers.append(
+                try WindowObserver(capacity: traceCapacity, staleness: recording.unused ?? StalenessRecorder()))
+        }
+        if windows > 1 { try MemoryCount.add(StalenessRecorder.memoryBytes) }
         self.observers = observers
         staleness = observers[0].staleness
         trace = observers[0].trace

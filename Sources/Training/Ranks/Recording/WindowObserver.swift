@@ -8,7 +8,7 @@ internal import Platform
 final class WindowObserver: @unchecked Sendable {
     // Sendable: it is written under the window's lock, or by the only rank that is running, and it is read in pauses.
 
-    let staleness = StalenessRecorder()
+    let staleness: StalenessRecorder
     /// Nil if the order of all updates is not reconstructed.
     let trace: UpdateTrace?
 
@@ -21,7 +21,8 @@ final class WindowObserver: @unchecked Sendable {
     func note(secondsUnderWay seconds: Double) { secondsUnderWay += seconds }
 
     /// `capacity` is the number of updates that fit into the trace of a segment; 0 for no trace.
-    init(capacity: Int) throws(InputError) {
+    init(capacity: Int, staleness: StalenessRecorder = StalenessRecorder()) throws(InputError) {
+        self.staleness = staleness
         trace = capacity > 0 ? try UpdateTrace(capacity: capacity) : nil
     }
 

@@ -89,6 +89,11 @@ final class LocalRanks: RankGroup {
                 throw error
             }
             worker.end()
+            // Its clients would fail if it left. They wait until the coordinator cancels the run.
+            if schedule.isLedByServer {
+                schedule.noteEndOfServer()
+                try communicator.pause()
+            }
         }
         self.schedule = schedule
         return schedule
@@ -98,11 +103,19 @@ final class LocalRanks: RankGroup {
     private func measuredComputeSeconds() throws(InputError) -> Double {
         let sampler = try plan.run.sampler(partitions, worker: 0)
         let times = Locked<[Double]>([])
-        evaluators.run { [workers] rank in
+        let (first, d) = (workers[0], plan.run.problem.parameterCount)
+        // A client has no buffers of its own.
+        let x = plan.federation == nil ? first.x : try Vector(count: d)
+        let gradient = plan.federation == nil ? first.gradient : try Vector(count: d)
+        if plan.federation != nil {
+            x.begin(at: try plan.run.startParameters())
+            first.minibatches.source = try plan.run.makeGradients(batchSize: plan.run.options.batchSize)
+        }
+        evaluators.run { rank in
             guard rank == 0 else { return }
             for _ in 0..<11 {
                 let start = monotonicNanoseconds()
-                _ = workers[0].minibatches.nextGradient(of: sampler, at: workers[0].x, into: workers[0].gradient)
+                _ = first.minibatches.nextGradient(of: sampler, at: x, into: gradient)
                 let end = monotonicNanoseconds()
                 times.withLock { $0.append(Double(end - start) / 1e9) }
             }
@@ -116,7 +129,7 @@ final class LocalRanks: RankGroup {
         if order.closesWindows { fabric.closeWindows() }
         schedule.note(evaluated: order.evaluated)
         do {
-            return try run.advance(whileWaiting: whileWaiting) ? .paused : .ended
+            return try run.advance(whileWaiting: whileWaiting) && !schedule.hasServerEnded ? .paused : .ended
         } catch CodecError.notFinite, CodecError.tooLarge {
             return .overflowed
         }
@@ -129,7 +142,7 @@ final class LocalRanks: RankGroup {
     }
 
     func traffic(of rank: Int) -> Communicator.AllTraffic? { run?.traffic(of: rank) }
-    func coding(of worker: RankWorker) -> CodingTotals? { worker.coded.map(CodingTotals.init) }
+    func coding(of worker: RankWorker) -> CodingTotals? { CodingTotals(of: worker) }
 
     func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
         var gradient = [Double](repeating: 0, count: wanted.contains(.gradient) ? x.count : 0)

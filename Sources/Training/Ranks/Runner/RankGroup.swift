@@ -68,8 +68,14 @@ struct CodingTotals {
     let codecSeconds: Double
     let codedFloats: Int
 
-    init(_ coded: CodedMessages) {
-        (hasFeedback, codecSeconds, codedFloats) = (coded.hasFeedback, coded.codecSeconds, coded.codedFloats)
-        (uncompressedBytes, encodedBytes) = (coded.uncompressedBytes, coded.encodedBytes)
+    /// Nil if the rank uses no codec.
+    init?(of worker: RankWorker) {
+        guard let coded = worker.coded else { return nil }
+        let all = worker.earlierCoded + [coded]
+        hasFeedback = coded.hasFeedback
+        uncompressedBytes = all.reduce(0) { $0 + $1.uncompressedBytes }
+        encodedBytes = all.reduce(0) { $0 + $1.encodedBytes }
+        codecSeconds = all.reduce(0) { $0 + $1.codecSeconds }
+        codedFloats = all.reduce(0) { $0 + $1.codedFloats }
     }
 }

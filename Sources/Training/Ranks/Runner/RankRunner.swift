@@ -47,6 +47,7 @@ final class RankRunner: Runner {
     // MARK: Segments
 
     func segmentsPerEpoch(evaluations: Int) -> Int { min(evaluations, plan.steps.perEpoch) }
+    func segmentCount(perEpoch: Int, epochs: Int) -> Int { plan.steps.segmentCount(perEpoch: perEpoch) }
 
     func train(
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
@@ -98,7 +99,7 @@ final class RankRunner: Runner {
 
     private func note(_ steps: UInt64, in state: inout TrainingState) {
         state.updates = steps
-        state.epochs = Double(steps) * plan.steps.rows / Double(plan.run.rowCount)
+        state.epochs = plan.visitedRows(after: steps) / Double(plan.run.rowCount)
     }
 
     // MARK: The model

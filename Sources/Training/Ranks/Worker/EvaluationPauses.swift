@@ -4,8 +4,9 @@ internal import Messaging
 
 /// When and how the ranks pause at the end of a segment.
 struct PauseRule: Sendable {
-    /// Who pauses. If one thread runs all ranks, all pause as soon as one does.
-    enum Pauser { case everyRank, rankZero, lastWorker, firstWorker }
+    /// Who pauses. If one thread runs all ranks, all pause as soon as one does. A `server` is the only rank that
+    /// follows the schedule: the others wait for its messages.
+    enum Pauser { case everyRank, rankZero, lastWorker, firstWorker, server }
 
     let pauser: Pauser
     /// Whether they also pause if no evaluation follows. Threads avoid that, because all would wait for the slowest. But
@@ -62,7 +63,7 @@ final class EvaluationPauses: @unchecked Sendable {
     /// Whether this rank has to pause the run at the end of the segment.
     private func mustPause(_ schedule: RankSchedule) -> Bool {
         switch schedule.pauses.pauser {
-        case .everyRank: return true
+        case .everyRank, .server: return true
         case .rankZero: return rank == 0
         case .lastWorker:
             if isServer { return false }

@@ -14,7 +14,7 @@ final class Minibatches {
     var factors: [Float] = []
     /// The seconds of each gradient computation, if the run records them.
     private(set) var seconds: [Double] = []
-    /// Computes gradients; nil for a server. An algorithm may replace it before the run.
+    /// Computes gradients; nil for a server and for a client. An algorithm may replace it before the run.
     var source: (any MinibatchGradients)?
     /// The sum of the gradients, if there are several samplers.
     private let sum: Vector
@@ -25,7 +25,8 @@ final class Minibatches {
     init(_ samplers: [RowSampler], _ plan: RankPlan) throws(InputError) {
         let run = plan.run
         self.samplers = samplers
-        source = samplers.isEmpty ? nil : try run.makeGradients(batchSize: run.options.batchSize)
+        source =
+            samplers.isEmpty || plan.federation != nil ? nil : try run.makeGradients(batchSize: run.options.batchSize)
         sum = try Vector(count: samplers.count > 1 ? run.problem.parameterCount : 0)
         clipNorm = run.options.stepRule.clipNorm
         mostTimed = plan.recording.timedComputations
@@ -67,6 +68,16 @@ final class Minibatches {
         return x.withSpan { x in
             g.withMutableSpan { source!.gradient(at: x, chosen: chosen.span, into: &$0) }
         }
+    }
+
+    /// Computes the clipped mean gradient over the next `rows` rows with a borrowed `source`, and without a weight.
+    /// Returns whether it is finite.
+    func nextGradient(rows: Int, by source: any MinibatchGradients, at x: Vector, into g: Vector) -> Bool {
+        samplers[0].advance(rows: rows)
+        let chosen = samplers[0].chosen
+        let isFinite = x.withSpan { x in g.withMutableSpan { source.gradient(at: x, chosen: chosen.span, into: &$0) } }
+        clip(g)
+        return isFinite
     }
 
     /// Gradient clipping: scales g down to the norm `clipNorm` if it is longer.

@@ -27,7 +27,8 @@ extension RankWorker {
                 places += own.flatMap(\.partition.chunks).map { (range: $0, node: node) }
             }
             let worker = try RankWorker(
-                rank: rank, isServer: samplers.isEmpty, samplers: samplers, floats: plan.workerFloats, memoryNode: node,
+                rank: rank, isServer: samplers.isEmpty, samplers: samplers,
+                floats: plan.floats(isServer: samplers.isEmpty), memoryNode: node,
                 plan)
             if plan.preparesAtStart { worker.x.begin(at: start) }
             // The algorithm may also state what its program allocates later.

@@ -32,6 +32,8 @@ public final class RankWorker: @unchecked Sendable {
     /// The messages that this rank sends through a codec, compressed or without zeros. The algorithm's `prepare` sets
     /// this; it is nil if plain vectors are sent.
     public var coded: CodedMessages?
+    /// Further such messages, if parts of the model have codecs of their own.
+    var earlierCoded: [CodedMessages] = []
     /// `coded`, if it averages vectors.
     var average: CompressedAverage?
     /// The state of a `StatefulAlgorithm`.

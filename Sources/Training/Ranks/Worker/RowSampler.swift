@@ -93,6 +93,12 @@ public final class RowSampler: @unchecked Sendable {
         for i in chosen.indices { chosen[i] = nextRow() }
     }
 
+    /// Chooses the next `rows` rows.
+    func advance(rows: Int) {
+        chosen.removeAll(keepingCapacity: true)
+        for _ in 0..<rows { chosen.append(nextRow()) }
+    }
+
     /// The next row of the sequence. Does not change `chosen`.
     @inline(__always) func nextRow() -> Int {
         if left == 0 || rest.isEmpty { beginBlock() }

@@ -84,6 +84,7 @@ internal import Synchronization
     /// when its links have no updates left.
     func endSoon(after steps: UInt64) {
         if schedule.isReplay { return }
-        communicator.end(before: asksServer ? Self.stopRequest : schedule.stopLatency.map { steps + $0 } ?? 0)
+        let latency = schedule.isLedByServer ? 0 : schedule.stopLatency
+        communicator.end(before: asksServer ? Self.stopRequest : latency.map { steps + $0 } ?? 0)
     }
 }

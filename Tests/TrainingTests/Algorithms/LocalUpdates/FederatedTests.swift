@@ -45,7 +45,7 @@ import Testing
     @Test func `every set of workers is drawn equally often`() throws {
         let federation = try federation(0.4, workers: 5)
         var counts: [[Int]: Int] = [:]
-        for round in 0..<3_000 { counts[federation.sample(round: UInt64(round)), default: 0] += 1 }
+        for round in 0..<3_000 { counts[federation.draw.clients(inRound: UInt64(round)), default: 0] += 1 }
         // The standard deviation of a count is 16.
         #expect(counts.count == 10 && counts.allSatisfy { $0.key.count == 2 && abs($0.value - 300) < 65 })
     }
@@ -62,7 +62,7 @@ import Testing
         for t in UInt64(0)..<20 {
             // Worker 1 has missed the means of steps 5 and 8.
             if t == 11 && faults.isStopped(1, round: 10) { x[1] = server }
-            let drawn = federation?.sample(round: t / 3) ?? Array(0..<5)
+            let drawn = federation?.draw.clients(inRound: t / 3) ?? Array(0..<5)
             for n in drawn where !faults.isStopped(n, round: t) {
                 x[n] = sum([x[n]], -Self.gamma, [gradients(of: n, at: x[n])])[0]
                 computed += 1
@@ -141,7 +141,7 @@ import Testing
     }
 
     @Test func `workers that were not drawn are not in the kept model`() throws {
-        let drawn = try federation(0.4, workers: 5).sample(round: 6)
+        let drawn = try federation(0.4, workers: 5).draw.clients(inRound: 6)
         let (result, models) = try run("local-sgd:period=3,participants=0.4", workers: 5, steps: 20)
         expect([result.parameters], [mean(drawn.map { models[$0].map(Double.init) })], "drawn")
     }

@@ -2,7 +2,6 @@
 // rank runs it.
 
 internal import Collectives
-internal import Kernels
 internal import Messaging
 internal import Platform
 
@@ -12,13 +11,13 @@ internal import Platform
 /// If no model arrives, the server sends its previous mean. A worker that does not receive the mean keeps its own model
 /// (as in Yu et al. 2019). If it was stopped at the time, it gets the server's model when it returns.
 struct FederatedAverage: Sendable {
-    /// m.
-    let participants: Int
+    let draw: ClientDraw
     private let plan: RunPlan
 
     /// Reads the setting `participants`. Nil if all workers always take part and nothing is lost.
     init?(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let share = try settings.positiveNumber("participants", upTo: 1) ?? 1
+        draw = try ClientDraw(&settings, for: run)
+        let share = draw.share
         if share == 1 && run.options.faults.isNone { return nil }
         if let other = run.reducerSettings.first {
             throw InputError(at: other, "cannot be combined with \(share < 1 ? "participants" : "\(Setting.faults)")")
@@ -34,18 +33,7 @@ struct FederatedAverage: Sendable {
                 at: .faults, found: "a cut of the link \(a)-\(b)",
                 expected: "loss, stop or trace, because workers have links to the server only")
         }
-        participants = max(1, Int((share * Double(run.workers)).rounded()))
         plan = run
-    }
-
-    /// The ascending ranks of a round's workers. Each set of m workers is equally likely (Floyd's algorithm).
-    func sample(round: UInt64) -> [Int] {
-        var stream = RandomStream(seed: plan.options.seed, for: .gossipPartner, step: round)
-        var chosen: Set<Int> = []
-        for last in plan.workers - participants..<plan.workers {
-            if !chosen.insert(Int(stream.next(upperBound: UInt64(last + 1)))).inserted { chosen.insert(last) }
-        }
-        return chosen.sorted()
     }
 
     /// Replaces x by the mean of the models of `sample`, at the end of step `t`.

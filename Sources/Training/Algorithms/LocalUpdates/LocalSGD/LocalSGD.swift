@@ -38,6 +38,9 @@ public struct LocalSGD: StatefulAlgorithm {
         if isAdaptive && !run.options.faults.isNone {
             throw InputError(at: .faults, "cannot be combined with local-sgd:period=adaptive")
         }
+        if isAdaptive && run.options.rounds != nil {
+            throw InputError(at: .rounds, "cannot be combined with local-sgd:period=adaptive")
+        }
         let period = try settings.integer(
             isAdaptive ? "first" : "period", default: isAdaptive ? 32 : 8, in: 1...1_000_000)
         federation = try FederatedAverage(&settings, for: run)
@@ -51,7 +54,7 @@ public struct LocalSGD: StatefulAlgorithm {
     /// The server does not hear from workers that were not drawn.
     public var serverEnds: Bool { federation != nil }
     public var stepsUntilMixed: Int? { average.period }
-    public var gradientsTaken: Int? { federation?.participants }
+    public var gradientsTaken: Int? { federation?.draw.count }
 
     public var exchange: ExchangeShape {
         var shape = average.exchange
@@ -93,7 +96,7 @@ public struct LocalSGD: StatefulAlgorithm {
         state.mean.beginRound(at: worker.x)
         let last = state.mean.closingStep(of: worker)
         var (round, alone): (UInt64, Int) = (0, 0)
-        var sample = federation?.sample(round: 0)
+        var sample = federation?.draw.clients(inRound: 0)
         var stopped: [Int] = []
         while let step = try worker.nextStep() {
             if !stopped.isEmpty { try federation?.readmit(&stopped, worker, step: step.t, over: communicator) }
@@ -117,7 +120,7 @@ public struct LocalSGD: StatefulAlgorithm {
             if isAdaptive { state.period.note(average: worker.x, anchor: state.anchor) }
             state.mean.beginRound(at: worker.x)
             (round, alone) = (round + 1, 0)
-            sample = federation?.sample(round: round)
+            sample = federation?.draw.clients(inRound: round)
         }
     }
 }

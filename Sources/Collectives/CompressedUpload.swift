@@ -1,0 +1,62 @@
+package import Compression
+package import Messaging
+package import Platform
+
+/// One end of a link on which clients send compressed vectors to a server.
+///
+/// It keeps no residual, so that one instance can serve different clients in turn.
+package final class CompressedUpload: CodedMessages {
+    /// Makes an end for `slots` messages at a time, each for a vector of `elements` floats. Ends with different `number`s
+    /// draw different random numbers.
+    package init(
+        codec configuration: CodecConfiguration, hasFeedback: Bool, elements: Int, slots: Int, number: Int,
+        seed: UInt64, codecTime: CodecTime
+    ) throws(InputError) {
+        let sites = try CompressionSites(
+            .whole(weight: 1), length: elements, codec: configuration, hasFeedback: false, rank: number,
+            workers: number + 1, seed: seed)
+        try super.init(
+            sites: sites, slots: slots, elements: elements, rank: number, workers: number + 1,
+            hasFeedback: hasFeedback, seed: seed, codecTime: codecTime)
+    }
+
+    /// Encodes `vector` into a slot. With a `residual`, first adds it to `vector`, and then stores in it what the
+    /// message has lost. `draw` must differ between calls.
+    package func encode(
+        _ vector: Vector, residual: Vector?, into slot: Int, draw: UInt64, over communicator: Communicator
+    ) throws {
+        try code(elements, communicator) { () throws(CodecError) in
+            if let residual { vector.add(times: residual) }
+            try unsafe encode(vector.floats, at: 0, step: draw, into: slot)
+            guard let residual else { return }
+            residual.copy(from: vector)
+            try unsafe sites.codec(of: 0).decode(messages[slot], adding: -1, to: residual.floats)
+        }
+    }
+
+    package func byteCount(of slot: Int) -> Int { unsafe messages[slot].count }
+
+    /// Decodes the message of a slot, as its receiver does.
+    package func decode(_ slot: Int, into vector: Vector, over communicator: Communicator) throws {
+        try code(elements, communicator) { () throws(CodecError) in
+            try unsafe sites.codec(of: 0).decode(messages[slot], scale: nil, into: vector.floats)
+        }
+    }
+
+    /// Posts the message of a slot, which must not change until `server` has read it.
+    package func post(_ slot: Int, to server: Int, over communicator: Communicator) throws {
+        try unsafe communicator.post(messages[slot], to: server)
+    }
+
+    /// Receives the next message of `client`, and decodes it into `vector`.
+    package func receive(into vector: Vector, from client: Int, over communicator: Communicator) throws {
+        let codec = sites.codec(of: 0)
+        var seconds = 0.0
+        try unsafe receive(by: codec, from: client, communicator, releasing: true) { bytes in
+            coding.time(elements, &seconds) { () throws(CodecError) in
+                try unsafe codec.decode(bytes, scale: nil, into: vector.floats)
+            }
+        }
+        try coding.charge(elements, seconds, communicator)
+    }
+}

@@ -1,0 +1,90 @@
+// fedbuff: clients never wait, and the server steps after some of their changes (Nguyen et al. 2022). The thread of each
+// client runs it.
+
+public import Measurement
+public import Messaging
+public import Platform
+
+/// Each client downloads x, makes local steps from it to y, uploads y - x, and begins again. The server collects K such
+/// changes, each times 1 / sqrt(1 + tau), and adds eta times their mean to x.
+///
+/// tau counts the server's steps between a client's download and its upload. With N equally fast clients it is about
+/// N / K. As in the paper, rows do not count: a client that uploads more often weighs more.
+@_documentation(visibility: internal)
+public struct FedBuff: FederationMember, ServerAlgorithm, StatefulAlgorithm {
+    public static let facts = AlgorithmFacts.federated(
+        name: "fedbuff", summary: "clients never wait; the server steps after K changes",
+        section: "Nguyen et al. 2022",
+        settings: [SettingFacts("buffer", default: nil, "K, changes in a step of the server. Default: 10, at most N")]
+            + LocalTraining.settings + [LocalTraining.proxSetting]
+            + ServerStep.settings.map {
+                $0.key != "server-step"
+                    ? $0
+                    : SettingFacts($0.key, default: nil, "eta. Default: sqrt(K / N); less with `momentum` and `adam`")
+            }, isAsynchronous: true
+    ).with(rule: "x += eta (mean of the next K changes y_n - x_read, each / sqrt(1 + tau))")
+
+    let federation: Federation
+    public var plan: RunPlan { federation.plan }
+
+    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+        let buffer = try settings.integer("buffer", default: min(10, run.workers), in: 1...1 << 24)
+        // N / K steps go into the model before a client sees the first of them, each with a weight near sqrt(K / N).
+        // Together they may add one mean change: with more, the model oscillates and grows.
+        let damping = min(1, (Float(buffer) / Float(run.workers)).squareRoot())
+        federation = try Federation(&settings, for: run, clientsPerRound: buffer, seats: run.workers, damping: damping)
+    }
+
+    public var gradientsPerUpdate: Int { clientsPerRound }
+    /// The number of changes in the buffer.
+    public var serverStateCount: Int { 1 }
+
+    public var exchange: ExchangeShape {
+        var shape = federation.exchange
+        shape.isAsynchronous = true
+        return shape
+    }
+
+    public struct State {
+        let y: Vector
+        /// What a biased codec has lost of a client's changes.
+        let residual: Vector?
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        try State(
+            y: worker.makeVector(count: worker.isServer ? 0 : plan.problem.parameterCount),
+            residual: federation.uplink.join(worker))
+    }
+
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+        let size = Double(federation.serverStep.size)
+        return [AlgorithmFigure("serverStep", size, text: "the server's step size is \(.number(size, digits: 3))")]
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        let server = communicator.window(.parameters, on: worker.server)
+        let (y, seat, buffered) = (state.y, worker.rank, server.serverState)
+        var uploads: UInt64 = 0
+        while try worker.nextStep() != nil {
+            let read = try server.pull(into: y)
+            try federation.local.train(y, of: worker, seat: seat, stepSize: worker.stepSize(ofUpdate: read))
+            if worker.schedule.stop.isRequested { continue }
+            let bytes = try federation.uplink.encode(
+                y, residual: state.residual, seat: seat, round: uploads, over: communicator)
+            try federation.uplink.decodeOwn(y, seat: seat, over: communicator)
+            uploads += 1
+            var part = 0
+            let (t, _) = try server.post(byteCount: bytes) { x, t in
+                let factor = 1 / Float(1 + t - read).squareRoot()
+                y.withSpan { federation.add($0, of: seat, rows: worker.rowCount, weight: 1, factor: factor) }
+                part = Int(buffered[0])
+                buffered[0] = Float((part + 1) % clientsPerRound)
+                if buffered[0] > 0 { return false }
+                federation.step(x, round: t, by: worker)
+                return true
+            }
+            worker.recordUpdate(read: read, t: t, part: part)
+        }
+    }
+}

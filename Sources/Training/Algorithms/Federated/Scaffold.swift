@@ -1,0 +1,89 @@
+// scaffold: fedavg with control variates against the drift of clients (Karimireddy et al. 2020). The thread of each rank
+// runs it.
+
+public import Messaging
+public import Platform
+
+/// Client n downloads x and c, and steps along g_n(y) - c_n + c. Its new c_n is the mean of the g_n of these steps, which
+/// is option II of the paper. It uploads the changes of y and of c_n. The server keeps c, the mean of all c_n.
+///
+/// Both means are weighted by rows, so that the fixed point is the minimum over all rows. With a codec, a client changes
+/// c_n by what the server decodes, so c stays their mean.
+@_documentation(visibility: internal)
+public struct Scaffold: FederationMember, StatefulAlgorithm {
+    public static let facts = AlgorithmFacts.federated(
+        name: "scaffold", summary: "fedavg with a correction of each client's drift",
+        section: "Karimireddy et al. 2020",
+        settings: [Rounds.setting] + LocalTraining.settings + ServerStep.settings
+    ).with(rule: "fedavg along g_n - c_n + c; c_n = mean of the round's g_n; c = mean of all c_n")
+
+    private let rounds: Rounds
+    /// For each seat: the sum of the gradients of a round.
+    private let sums: [Vector]
+    var federation: Federation { rounds.federation }
+
+    public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+        rounds = try Rounds(&settings, for: run, parts: 2, takesProx: false)
+        sums = try (0..<rounds.federation.clientsPerRound).map { _ throws(InputError) in
+            try Vector(count: run.problem.parameterCount)
+        }
+    }
+
+    public func ranks(workers: Int) -> Int { workers + 1 }
+    public var serverEnds: Bool { true }
+    public var exchange: ExchangeShape { rounds.exchange }
+
+    public struct State {
+        /// c_n, or on the server c.
+        let control: Vector
+        /// What a biased codec has lost of a client's changes of y.
+        let residual: Vector?
+        /// On a server with a rule or with liars: the c_n of all clients, and what makes c from them. A rule on their
+        /// changes would leave an error in c that never fades.
+        let inspected: (controls: [Vector], mean: any ClientMean)?
+    }
+
+    public func makeState(for worker: RankWorker) throws(InputError) -> State {
+        let (plan, d) = (federation.plan, federation.plan.problem.parameterCount)
+        let inspects = worker.isServer && plan.options.exchange.robustSetting != nil
+        return try State(
+            control: worker.makeVector(count: d), residual: rounds.join(worker),
+            inspected: inspects ? (worker.makeVectors(plan.workers), plan.clientMean(of: plan.workers)) : nil)
+    }
+
+    public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
+        if worker.isServer { return try serve(worker, state, over: communicator) }
+        let (own, uplink) = (state.control, federation.uplink)
+        try rounds.answer(worker, over: communicator) { turn in
+            let (y, c, seat, round) = (turn.vectors[0], turn.vectors[1], turn.seat, turn.step.t)
+            let sum = sums[seat]
+            sum.fill(with: 0)
+            try federation.local.train(y, of: worker, seat: seat, stepSize: turn.step.size) { g in
+                sum.add(times: g)
+                g.add(1, times: c, minus: own)
+            }
+            // c becomes the change of c_n.
+            c.copy(from: sum)
+            c.scale(by: 1 / Float(federation.local.steps(of: worker.rowCount)))
+            c.add(-1, times: own)
+            try uplink.encode(y, residual: state.residual, seat: seat, round: round, over: communicator)
+            try uplink.encode(c, residual: nil, seat: seat, part: 1, round: round, over: communicator)
+            try uplink.decodeOwn(c, seat: seat, part: 1, over: communicator)
+            own.add(times: c)
+        }
+    }
+
+    private func serve(_ server: RankWorker, _ state: State, over communicator: Communicator) throws {
+        let (c, rows, all) = (state.control, rounds.rows, Float(federation.plan.rowCount))
+        try rounds.serve(server, sending: [c], over: communicator) { client, change in
+            guard let inspected = state.inspected else { return c.add(Float(rows[client]) / all, times: change) }
+            inspected.controls[client].add(times: change)
+        } finish: { round in
+            guard let (controls, mean) = state.inspected else { return }
+            for (client, control) in controls.enumerated() {
+                control.withSpan { mean.add($0, of: client, weight: Float(rows[client]), factor: 1) }
+            }
+            c.copy(from: mean.finish(round: round, by: server))
+        }
+    }
+}

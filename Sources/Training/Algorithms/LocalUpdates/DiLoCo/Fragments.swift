@@ -1,0 +1,131 @@
+// Averages the model of diloco in parts, while training continues (Douillard et al. 2025). The thread of each rank runs it.
+
+internal import Collectives
+internal import Messaging
+internal import Platform
+
+/// Streaming DiLoCo. The parameters are cut into F equal ranges. Each is averaged once in H steps, at evenly spaced
+/// times. `delay` steps later its outer step is made, and x = alpha x + (1 - alpha) (its result) in this range.
+///
+/// The overlap is in the modelled time. The processor completes an exchange at once, and the clock lets the next steps
+/// begin when the exchange did. Exchanges follow each other on the network.
+struct Fragments: Sendable {
+    static let settings = [
+        SettingFacts("fragments", default: nil, "F, parts of the model that are averaged in turn. Default: 1"),
+        SettingFacts("delay", default: nil, "steps that continue while a part travels, below H. Default: 0"),
+        SettingFacts(
+            "mix", default: nil,
+            "alpha, the share of its own part that a worker keeps. Default: 0.5 with a delay, otherwise 0"),
+    ]
+
+    private let ranges: [Range<Int>]
+    private let reducers: [any Reducer]
+    private let period, delay: UInt64
+    private let mix: Float
+    /// Whether this differs from plain diloco.
+    let isStreaming: Bool
+
+    /// Nil if none of the settings is given.
+    init?(_ settings: inout NamedSettings, _ average: PeriodicAverage, parameters d: Int) throws(InputError) {
+        let count = try settings.integer("fragments", default: 0, in: 1...min(average.period, d))
+        let delay = try settings.integer("delay", default: -1, in: 0...average.period - 1)
+        let mix = try settings.share("mix")
+        if count == 0 && delay < 0 && mix == nil { return nil }
+        let parts = max(1, count)
+        ranges = (0..<parts).map { d * $0 / parts..<d * ($0 + 1) / parts }
+        reducers = ranges.map { average.reducer.resized(to: $0.count) }
+        (period, self.delay) = (UInt64(average.period), UInt64(max(0, delay)))
+        self.mix = mix ?? (delay > 0 ? 0.5 : 0)
+        isStreaming = parts > 1 || delay > 0
+    }
+
+    /// One rank's state of a range.
+    final class Part {
+        fileprivate let range: Range<Int>
+        fileprivate let reducer: any Reducer
+        fileprivate let reduction: any Reduction
+        /// x_0, v, and the mean that travels.
+        fileprivate let start, velocity, mean: Vector
+        /// While the mean travels: the number of steps that it contains, and when it arrives.
+        fileprivate var travelling: (steps: UInt64, arrival: Double)?
+        /// The number of steps in the latest mean that x contains.
+        fileprivate var mergedSteps: UInt64 = 0
+
+        fileprivate init(_ range: Range<Int>, _ reducer: any Reducer, for worker: RankWorker) throws(InputError) {
+            (self.range, self.reducer) = (range, reducer)
+            worker.earlierCoded += [worker.coded].compactMap(\.self)
+            reduction = try reducer.makeReduction(for: worker)
+            let vectors = try worker.makeVectors(3, count: range.count)
+            (start, velocity, mean) = (vectors[0], vectors[1], vectors[2])
+        }
+    }
+
+    func makeParts(for worker: RankWorker) throws(InputError) -> [Part] {
+        // As with `MeanOfChanges`, the run evaluates only what a codec has compressed and a rule has checked.
+        if !reducers[0].isExact { worker.pauses.model = try worker.makeVector() }
+        return try zip(ranges, reducers).map { range, reducer throws(InputError) in
+            try Part(range, reducer, for: worker)
+        }
+    }
+
+    func run(_ worker: RankWorker, _ parts: [Part], _ outer: NesterovOuterStep, over communicator: Communicator) throws
+    {
+        let last = reducers[0].isExact ? nil : worker.schedule.stepCount - 1
+        for part in parts { part.start.copy(from: worker.x, at: part.range.lowerBound) }
+        // The seconds by which exchanges have moved the rank's clock ahead of its computation.
+        var lead = 0.0
+        func send(_ part: Part, _ step: RankWorker.Step) throws {
+            let begin = communicator.modelledSeconds
+            try average(part, worker, step, over: communicator)
+            let arrival = communicator.modelledSeconds
+            lead += arrival - begin
+            part.travelling = (step.t + 1, arrival)
+        }
+        func merge(_ part: Part) {
+            guard let (steps, arrival) = part.travelling else { return }
+            lead = min(lead, communicator.modelledSeconds - arrival)
+            (part.travelling, part.mergedSteps) = (nil, steps)
+            take(part, outer, into: worker)
+        }
+        while let step = try worker.nextStep() {
+            try worker.computeGradient(lead: &lead)
+            if !worker.isServer {
+                worker.descend(step.size)
+                let oldest = parts.reduce(step.t) { min($0, $1.mergedSteps) }
+                worker.recordStaleness(UInt64(worker.workers - 1) * (step.t - oldest))
+            }
+            let isLast = step.t == last
+            for (index, part) in parts.enumerated() {
+                if isLast { merge(part) }
+                if isLast || step.t % period + 1 == period * UInt64(index + 1) / UInt64(parts.count) {
+                    try send(part, step)
+                }
+                if let steps = part.travelling?.steps, isLast || steps + delay == step.t + 1 { merge(part) }
+            }
+        }
+    }
+
+    /// Sets `part.mean` to the mean of the workers' x in its range, weighted by their rows.
+    private func average(_ part: Part, _ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator)
+        throws
+    {
+        let (mean, isExact) = (part.mean, part.reducer.isExact)
+        mean.copy(from: worker.x, at: part.range.lowerBound)
+        if !isExact { mean.add(-1, times: part.start) }
+        worker.weigh(mean)
+        try part.reduction.reduce(mean, of: worker, step: step.t, stepSize: 1, over: communicator)
+        if part.reducer.share != 1 { mean.scale(by: part.reducer.share) }
+        if !isExact { mean.add(times: part.start) }
+    }
+
+    private func take(_ part: Part, _ outer: NesterovOuterStep, into worker: RankWorker) {
+        let (mean, place) = (part.mean, part.range.lowerBound)
+        outer.make(mean, start: part.start, velocity: part.velocity)
+        if worker.pauses.model !== worker.x { worker.pauses.model.copy(at: place, from: mean) }
+        if mix > 0 {
+            mean.scale(by: 1 - mix)
+            mean.add(mix, times: worker.x, from: place)
+        }
+        worker.x.copy(at: place, from: mean)
+    }
+}

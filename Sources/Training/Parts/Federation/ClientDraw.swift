@@ -1,0 +1,30 @@
+// Draws the clients of a round. Any thread may use these plain values.
+
+internal import Kernels
+internal import Platform
+
+/// m of N workers for each round. Each set of m workers is equally likely.
+struct ClientDraw: Sendable {
+    /// The share of the workers that the setting `participants` asks for.
+    let share: Double
+    /// m.
+    let count: Int
+    private let workers: Int
+    private let seed: UInt64
+
+    init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
+        share = try settings.positiveNumber("participants", upTo: 1) ?? 1
+        count = max(1, Int((share * Double(run.workers)).rounded()))
+        (workers, seed) = (run.workers, run.options.seed)
+    }
+
+    /// The ascending ranks of a round's workers (Floyd's algorithm).
+    func clients(inRound round: UInt64) -> [Int] {
+        var stream = RandomStream(seed: seed, for: .gossipPartner, step: round)
+        var chosen: Set<Int> = []
+        for last in workers - count..<workers {
+            if !chosen.insert(Int(stream.next(upperBound: UInt64(last + 1)))).inserted { chosen.insert(last) }
+        }
+        return chosen.sorted()
+    }
+}

@@ -1,0 +1,126 @@
+// Makes the local steps of clients. The thread of each client runs them.
+
+internal import Datasets
+internal import Messaging
+internal import Platform
+
+/// What a client does between its download and its upload: `period` steps, or `local-epochs` passes over its rows.
+///
+/// A client keeps no optimizer state: momentum and Adam's averages start from 0 in each round.
+struct LocalTraining: Sendable {
+    static let settings = [
+        SettingFacts("period", default: nil, "H, a client's steps in a round. Default: 8"),
+        SettingFacts("local-epochs", default: nil, "a client's passes over its rows in a round, instead of `period`"),
+    ]
+    static let proxSetting = SettingFacts(
+        "prox", default: "0", "mu: clients add (mu / 2) norm(y - x)^2 to their loss (FedProx)")
+
+    private enum Length {
+        /// Minibatches of exactly B rows, which continue where the client's last round ended.
+        case steps(Int)
+        /// Each row once in each pass. The last minibatch of a pass may be shorter.
+        case passes(Int)
+    }
+
+    /// The buffers for local steps. One client at a time uses them.
+    private final class Workspace: @unchecked Sendable {
+        // Sendable: it belongs to one seat, or to all of them if only one rank runs at a time.
+        let start, gradient: Vector
+        let optimizer: OptimizerStep
+        let honest: any MinibatchGradients
+        /// Computes gradients for wrong labels; nil if no client does.
+        let poisoned: (any MinibatchGradients)?
+
+        init(_ plan: RunPlan, batchSize: Int, poisoned: (any MinibatchProblem)?) throws(InputError) {
+            let d = plan.problem.parameterCount
+            (start, gradient) = try (Vector(count: d), Vector(count: d))
+            optimizer = try OptimizerStep(plan.options.stepRule, count: d, keepsLost: false)
+            honest = try plan.makeGradients(batchSize: batchSize)
+            self.poisoned = try poisoned?.makeGradients(batchSize: batchSize)
+        }
+    }
+
+    private let length: Length
+    private let prox: Float
+    private let plan: RunPlan
+    private let workspaces: [Workspace]
+    private let firstLiar: Int
+
+    /// Prepares for `seats` clients that train at the same time. With `takesProx`, reads the setting `prox`.
+    init(_ settings: inout NamedSettings, for run: RunPlan, seats: Int, takesProx: Bool) throws(InputError) {
+        let period = try settings.integer("period", default: 0, in: 1...1_000_000)
+        let passes = try settings.integer("local-epochs", default: 0, in: 1...1_000_000)
+        if period > 0 && passes > 0 {
+            throw InputError(at: settings.place, found: "period and local-epochs", expected: "only one of them")
+        }
+        length = passes > 0 ? .passes(passes) : .steps(period > 0 ? period : 8)
+        prox = !takesProx || settings.word("prox", "0") ? 0 : try settings.positiveFloat("prox") ?? 0
+        plan = run
+        let attack = run.options.exchange.attack
+        firstLiar = run.workers - (attack?.liars ?? 0)
+        let poisoned = try attack?.poisoned(run.problem)
+        let batchSize = passes > 0 ? min(run.options.batchSize, run.rowCount) : run.options.batchSize
+        workspaces = try (0..<(run.ranksTakeTurns ? 1 : seats)).map { _ throws(InputError) in
+            try Workspace(run, batchSize: batchSize, poisoned: poisoned)
+        }
+    }
+
+    /// The rows that a client with `rows` rows visits in a round.
+    func visited(of rows: Double) -> Double {
+        switch length {
+        case .steps(let count): Double(count) * Double(plan.options.batchSize)
+        case .passes(let count): Double(count) * rows
+        }
+    }
+
+    /// The steps that a client with `rows` rows makes in a round.
+    func steps(of rows: Int) -> Int {
+        switch length {
+        case .steps(let count): count
+        case .passes(let count): count * stepsPerPass(rows)
+        }
+    }
+
+    private func stepsPerPass(_ rows: Int) -> Int { (rows - 1) / plan.options.batchSize + 1 }
+
+    private func batchSize(ofStep step: Int, _ rows: Int) -> Int {
+        let full = plan.options.batchSize
+        guard case .passes = length else { return full }
+        return min(full, rows - step % stepsPerPass(rows) * full)
+    }
+
+    /// Trains from the model in `y`, and replaces it by the change of the model. `correct` may change each gradient.
+    ///
+    /// A modelled clock charges each minibatch by its rows. If a gradient is not finite, the change is 0, and the run
+    /// ends as diverged. After a stop request the change is incomplete, and must not be used.
+    func train(
+        _ y: Vector, of client: RankWorker, seat: Int, stepSize: Float, correct: (_ gradient: Vector) -> Void = { _ in }
+    ) throws {
+        let (space, rows) = (workspaces[seat % workspaces.count], client.rowCount)
+        let (g, count, stop) = (space.gradient, steps(of: rows), client.schedule.stop)
+        let source = client.rank >= firstLiar ? space.poisoned ?? space.honest : space.honest
+        try client.compute(steps: count) {
+            Double(batchSize(ofStep: $0, rows)) / Double(plan.options.batchSize)
+        } body: {
+            space.start.copy(from: y)
+            space.optimizer.reset()
+            for step in 0..<count where !stop.isRequested {
+                guard client.minibatches.nextGradient(rows: batchSize(ofStep: step, rows), by: source, at: y, into: g)
+                else {
+                    y.fill(with: 0)
+                    return false
+                }
+                correct(g)
+                if prox > 0 { g.add(prox, times: y, minus: space.start) }
+                space.optimizer.descend(y, along: g, stepSize, share: 1, in: 0..<y.count)
+            }
+            y.add(-1, times: space.start)
+            return true
+        }
+    }
+}
+
+extension RankWorker {
+    /// The number of this worker's own rows.
+    var rowCount: Int { sampler.partition.rowCount }
+}

@@ -1,0 +1,115 @@
+// Runs the rounds of a server that waits for all clients that it has drawn. The threads of the server and of the clients
+// run it.
+
+internal import Collectives
+internal import Messaging
+internal import Platform
+
+/// In each round the server, rank N, draws m clients and sends them its vectors. Each answers with as many vectors. The
+/// other clients do nothing, and have no buffers.
+///
+/// The server adds the answers in the order of the ranks, so the result does not depend on the clock.
+final class Rounds: @unchecked Sendable {
+    // Sendable: the server writes `step` and `seatOfClient` while all clients wait for it, and they read them after its
+    // message. A client stops using its seat before the server can have its whole answer. Only the coordinator writes
+    // `rows`, before the run.
+
+    static let setting = SettingFacts("participants", default: "1", "share of the clients that a round draws")
+
+    /// What a client works with in a round.
+    struct Turn {
+        let step: RankWorker.Step
+        let seat: Int
+        /// The server's vectors. The client replaces them by its answer, and encodes them.
+        let vectors: [Vector]
+    }
+
+    let federation: Federation
+    private let draw: ClientDraw
+    private let seats: [[Vector]]
+    /// The number of each client's rows.
+    private(set) var rows: [Int]
+    private var seatOfClient: [Int]
+    private var step = RankWorker.Step(t: 0, size: 0)
+
+    /// Rounds in which `parts` vectors travel each way.
+    init(_ settings: inout NamedSettings, for run: RunPlan, parts: Int, takesProx: Bool) throws(InputError) {
+        draw = try ClientDraw(&settings, for: run)
+        federation = try Federation(
+            &settings, for: run, clientsPerRound: draw.count, seats: draw.count, parts: parts, takesProx: takesProx)
+        seats = try (0..<draw.count).map { _ throws(InputError) in
+            try (0..<parts).map { _ throws(InputError) in try Vector(count: run.problem.parameterCount) }
+        }
+        rows = Array(repeating: 0, count: run.workers)
+        seatOfClient = rows
+    }
+
+    var exchange: ExchangeShape {
+        var shape = federation.exchange
+        (shape.pairs, shape.mostUnderWay) = (2 * rows.count, seats.count * seats[0].count)
+        return shape
+    }
+
+    /// Call this for each rank before the run. Returns the residual that the rank keeps; nil if it needs none.
+    func join(_ worker: RankWorker) throws(InputError) -> Vector? {
+        if !worker.isServer { rows[worker.rank] = worker.rowCount }
+        return try federation.uplink.join(worker)
+    }
+
+    /// The server's loop. It sends x and `more`, and moves x along the mean of the first vectors that come back, weighted
+    /// by rows. `take` gets the further vectors, and `finish` follows each round.
+    func serve(
+        _ server: RankWorker, sending more: [Vector] = [], over communicator: Communicator,
+        take: (_ client: Int, _ vector: Span<Float>) -> Void = { _, _ in }, finish: (_ round: UInt64) -> Void = { _ in }
+    ) throws {
+        let (uplink, vectors) = (federation.uplink, [server.x] + more)
+        while let step = try server.nextStep() {
+            let clients = draw.clients(inRound: step.t)
+            self.step = step
+            for (seat, client) in clients.enumerated() {
+                seatOfClient[client] = seat
+                for vector in vectors { _ = try communicator.post(vector, to: client) }
+            }
+            try communicator.completeAll()
+            for client in clients {
+                try uplink.receive(from: client, over: communicator) {
+                    federation.add($0, of: client, rows: rows[client], weight: Float(rows[client]))
+                }
+                for _ in more { try uplink.receive(from: client, over: communicator) { take(client, $0) } }
+            }
+            // The clients have cut their training short.
+            if server.schedule.stop.isRequested { return }
+            communicator.unpriced {
+                federation.step(server.x, round: step.t, by: server)
+                finish(step.t)
+            }
+            server.run.show(done: step.t + 1)
+        }
+    }
+
+    /// A client's loop, which ends with the run. `work` is called in each round for which the client is drawn.
+    func answer(_ client: RankWorker, over communicator: Communicator, work: (Turn) throws -> Void) throws {
+        try communicator.withoutPauses {
+            while true {
+                let turn = try download(client, over: communicator)
+                try work(turn)
+                for (part, vector) in turn.vectors.enumerated() {
+                    try federation.uplink.post(
+                        vector, seat: turn.seat, part: part, to: client.server, over: communicator)
+                }
+            }
+        }
+    }
+
+    private func download(_ client: RankWorker, over communicator: Communicator) throws -> Turn {
+        for part in seats[0].indices {
+            try unsafe communicator.receive(byteCount: 4 * seats[0][0].count, from: client.server) { bytes in
+                // Only a client that has a message has a seat.
+                let vector = seats[seatOfClient[client.rank]][part]
+                unsafe UnsafeMutableRawBufferPointer(vector.floats).copyMemory(from: bytes)
+            }
+        }
+        let seat = seatOfClient[client.rank]
+        return Turn(step: step, seat: seat, vectors: seats[seat])
+    }
+}

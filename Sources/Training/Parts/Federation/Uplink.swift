@@ -1,0 +1,86 @@
+// Carries the changes of clients to the server, through a codec if the run has one. The threads of both use it.
+
+internal import Collectives
+internal import Compression
+internal import Messaging
+internal import Platform
+
+/// The way of the clients' vectors to the server. Each client that trains has a seat, with buffers for its messages.
+///
+/// The codec is that of the run. Without one, changes of models on sparse rows are sent without their zeros.
+final class Uplink: @unchecked Sendable {
+    // Sendable: one client at a time has a seat, and only the server uses `serverEnd` and `received`.
+
+    private let codec: CodecConfiguration?
+    /// Whether the codec is biased, so that each client keeps what its messages have lost.
+    private let hasFeedback: Bool
+    private let seatEnds: [CompressedUpload]
+    private let serverEnd: CompressedUpload?
+    private let received: Vector
+    private let elements: Int
+    private let parts: Int
+
+    /// An uplink for `seats` clients at a time, each of which sends `parts` vectors.
+    init(for run: RunPlan, seats: Int, parts: Int = 1) throws(InputError) {
+        let (options, d) = (run.options, run.problem.parameterCount)
+        let skipsZeros = run.problem.hasSparseGradients && !options.exchange.sendsZeros
+        let codec = skipsZeros ? try run.codec(default: "nonzeros") : options.exchange.codec
+        let hasFeedback = try options.exchange.codec?.makeCodec(count: d).isUnbiased == false
+        (self.codec, self.hasFeedback, self.parts, elements) = (codec, hasFeedback, parts, d)
+        func end(_ number: Int, slots: Int) throws(InputError) -> CompressedUpload? {
+            guard let codec else { return nil }
+            return try CompressedUpload(
+                codec: codec, hasFeedback: hasFeedback, elements: d, slots: slots, number: number, seed: options.seed,
+                codecTime: options.clock.codecTime)
+        }
+        seatEnds = try (0..<seats).map { seat throws(InputError) in try end(seat, slots: parts) }.compactMap(\.self)
+        serverEnd = try end(seats, slots: 0)
+        received = try Vector(count: codec == nil ? 0 : d)
+    }
+
+    /// Describes the messages, which the switch model has no program for.
+    var exchange: ExchangeShape {
+        var shape = ExchangeShape(name: "server", bytes: 4 * elements)
+        shape.codec = codec?.description
+        return shape
+    }
+
+    /// Lets the run count what is encoded, and returns the residual that `worker` keeps; nil if it needs none.
+    func join(_ worker: RankWorker) throws(InputError) -> Vector? {
+        worker.coded = worker.isServer ? serverEnd : worker.rank < seatEnds.count ? seatEnds[worker.rank] : nil
+        return hasFeedback && !worker.isServer ? try Vector(count: elements) : nil
+    }
+
+    /// Makes the message for `vector`, and returns its size. `round` must differ between the rounds of a seat.
+    @discardableResult
+    func encode(
+        _ vector: Vector, residual: Vector?, seat: Int, part: Int = 0, round: UInt64, over communicator: Communicator
+    ) throws -> Int {
+        guard codec != nil else { return 4 * elements }
+        let draw = round * UInt64(parts) + UInt64(part)
+        try seatEnds[seat].encode(vector, residual: residual, into: part, draw: draw, over: communicator)
+        return seatEnds[seat].byteCount(of: part)
+    }
+
+    /// Replaces `vector`, which was just encoded, by what the server will get.
+    func decodeOwn(_ vector: Vector, seat: Int, part: Int = 0, over communicator: Communicator) throws {
+        if codec != nil { try seatEnds[seat].decode(part, into: vector, over: communicator) }
+    }
+
+    /// Posts the message that was made for `vector`. Neither may change until the server has read it.
+    func post(_ vector: Vector, seat: Int, part: Int, to server: Int, over communicator: Communicator) throws {
+        if codec != nil { return try seatEnds[seat].post(part, to: server, over: communicator) }
+        _ = try communicator.post(vector, to: server)
+    }
+
+    /// Waits for the next vector of `client`, and passes it to `body`.
+    func receive(from client: Int, over communicator: Communicator, _ body: (Span<Float>) -> Void) throws {
+        guard let serverEnd else {
+            return try unsafe communicator.receive(byteCount: 4 * elements, from: client) { bytes in
+                unsafe body(Span(_unsafeElements: bytes.assumingMemoryBound(to: Float.self)))
+            }
+        }
+        try serverEnd.receive(into: received, from: client, over: communicator)
+        communicator.unpriced { received.withSpan(body) }
+    }
+}

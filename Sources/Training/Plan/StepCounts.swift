@@ -1,0 +1,56 @@
+// Says what a step of a run of ranks is, and how many there are. Any thread may use these plain values.
+
+internal import Platform
+
+/// The steps of a run.
+struct StepCounts: Sendable {
+    /// Whether a step is one update of a window; otherwise it is an iteration of all workers, or a round of clients.
+    let areUpdates: Bool
+    /// The number of minibatch gradients or clients' changes in a step, and of their rows.
+    let gradients: Int
+    let rows: Double
+    /// The whole number of steps that comes closest to an epoch. Evaluations and step sizes follow it.
+    let perEpoch: Int
+    let total: Int
+
+    /// The epochs of `perEpoch` steps that the run begins.
+    var epochs: Int { (total - 1) / perEpoch + 1 }
+
+    /// The number of segments that the run begins, if an epoch has `segments`, at most `perEpoch`.
+    func segmentCount(perEpoch segments: Int) -> Int {
+        let rest = total - (epochs - 1) * perEpoch
+        return (epochs - 1) * segments + (rest * segments - 1) / perEpoch + 1
+    }
+}
+
+extension RunPlan {
+    func steps(of algorithm: any MessageAlgorithm) -> StepCounts {
+        let (facts, federation) = (options.algorithm.facts, algorithm as? any FederatedAlgorithm)
+        let areUpdates = facts.evaluates.countsUpdates
+        let gradients = federation?.clientsPerRound ?? (areUpdates ? algorithm.gradientsPerUpdate : workers)
+        let rows = federation?.rowsPerRound ?? Double(gradients) * Double(options.batchSize)
+        func steps(epochs: Int) -> Int {
+            max(1, Int(min(0x1p60, (Double(epochs) * Double(rowCount) / rows).rounded())))
+        }
+        let total =
+            if let rounds = options.rounds, facts.takesRounds {
+                rounds * algorithm.exchange.period
+            } else if federation != nil {
+                // A round can be longer than an epoch.
+                steps(epochs: options.epochs)
+            } else {
+                steps(epochs: 1).multiplied(by: options.epochs)
+            }
+        return StepCounts(
+            areUpdates: areUpdates, gradients: gradients, rows: rows, perEpoch: steps(epochs: 1), total: total)
+    }
+
+    /// The epochs that the rounds of the options begin; without rounds, the epochs of the options.
+    func epochsOfRounds() throws(InputError) -> Int {
+        guard options.rounds != nil, options.algorithm.facts.takesRounds,
+            case .byMessages(let algorithm) = meeting(of: try makeAlgorithm().made)
+        else { return options.epochs }
+        let steps = steps(of: algorithm)
+        return max(1, Int(min(1e9, (Double(steps.total) * steps.rows / Double(rowCount) - 1e-9).rounded(.up))))
+    }
+}

@@ -1,0 +1,14 @@
+// Finds the model of a server that runs a program of its own. The coordinator's thread uses it.
+
+internal import Messaging
+
+/// The model is the x of the server, which leads the run: all other ranks wait for its messages.
+final class ActiveServerHome: ModelHome {
+    static let pauser = PauseRule.Pauser.server
+    private let server: RankWorker
+
+    init(_ ranks: LocalRanks) { server = ranks.workers[ranks.plan.run.workers] }
+
+    var steps: UInt64 { server.ended }
+    func parameters(_ own: OwnModels?) -> [Float] { server.x.elements }
+}
