@@ -69,10 +69,12 @@ public final class ClockSection: OptionSection {
         .network,
         """
         Latency and bandwidth within and between groups of workers, or of single pairs. The file has lines such as \
-        `group 0-7`, `within 50us 10Gbps`, `between 1ms 1Gbps` and `link 0 9 20ms 100Mbps`. Or `measured`: the \
-        network that `bench collectives --clock mpi --fit` measured last.
+        `group 0-7`, `within 50us 10Gbps`, `between 1ms 1Gbps`, `link 0 9 20ms 100Mbps`, `access 0-7 1Mbps 20Mbps` (up \
+        and down) and `site 1Gbps` (shared by a group). Or `measured`: the network that \
+        `bench collectives --clock mpi --fit` measured last.
         """, [.train, .staleness, .theory, .advise, .simulate],
-        OptionTraits(rareVerbs: [.train, .staleness, .theory, .advise], soughtAs: ["links", "groups"]))
+        OptionTraits(
+            rareVerbs: [.train, .staleness, .theory, .advise], soughtAs: ["links", "groups", "uplink", "sites"]))
 
     public let overlap = flag(
         .overlap, "Exchange each layer's gradient while the layers below it are still being computed.",

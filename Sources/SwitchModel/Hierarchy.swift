@@ -91,8 +91,9 @@ public struct Hierarchy: Sendable {
     }
 
     /// The makespan for equal chunks of a vector of `megabytes`. Nil unless the rings within groups all use one kind of
-    /// link, and so do the rings between groups.
+    /// link, and so do the rings between groups. Also nil with `access` or `site` lines.
     public func closedForm(megabytes: Double, over cost: NetworkCost) -> ClosedForm? {
+        if cost.hasCapacities { return nil }
         let (g, k) = (groups.count, groups[0].count)
         var seconds = 0.0
         for (length, first, parts) in [(k, 0, k), (g, k - 1, workers)] where length > 1 {

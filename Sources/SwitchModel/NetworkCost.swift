@@ -57,10 +57,22 @@ public struct NetworkCost: Sendable, Hashable {
         self.init(links.between, ports: ports, links: links)
     }
 
-    /// The constants of a message from one rank to another, as a uniform network.
+    /// The constants of a message from one rank to another, as a uniform network. With `access` or `site` lines, the
+    /// rate is that of the slowest port or link on the way.
     public func between(_ from: Int, _ to: Int) -> NetworkCost {
         guard let box else { return self }
-        return NetworkCost(box.links.link(from: from, to: to), ports: ports)
+        var link = box.links.link(from: from, to: to)
+        if box.links.hasCapacities { link.secondsPerMegabyte = box.links.route(from: from, to: to).slowest }
+        return NetworkCost(link, ports: ports)
+    }
+
+    /// Whether ports have rates of their own or groups share links. A message can then overtake one of another pair.
+    package var hasCapacities: Bool { box?.links.hasCapacities ?? false }
+
+    /// Seconds for which a message from one rank to another occupies the send port.
+    package func sendSeconds(from: Int, to: Int, megabytes: Double) -> Double {
+        guard let box, box.links.hasCapacities else { return between(from, to).holdSeconds(megabytes: megabytes) }
+        return box.links.route(from: from, to: to).holds(megabytes: megabytes, ports).send.seconds
     }
 
     /// The network of a run with N `workers`, in which servers that `links` does not name are linked like the workers.
@@ -139,7 +151,8 @@ public struct Bandwidth: Sendable, Hashable {
 ///
 /// If two messages need the same port, the one that was reserved later never starts first. This holds even while the
 /// port is idle because the other port of the earlier message is busy. If pairs of ranks have different latencies and
-/// ports are `.pipelined`, the order at a receive port is that of the arrivals.
+/// ports are `.pipelined`, the order at a receive port is that of the arrivals. With `access` or `site` lines, a
+/// message keeps this order only at the slowest port or link on its way.
 @_documentation(visibility: internal)
 public struct Switch: Sendable {
     public let cost: NetworkCost
@@ -148,6 +161,8 @@ public struct Switch: Sendable {
     private var sendPorts: [Double]
     private var receivePorts: [Double]
     private let hasLinks: Bool
+    /// Reserves the ports if the network has `access` or `site` lines.
+    private var shared: SharedSwitch?
 
     /// The times when a message starts and when all of it has arrived.
     public struct Reservation: Sendable, Equatable {
@@ -166,6 +181,9 @@ public struct Switch: Sendable {
         hasLinks = cost.links != nil
         sendPorts = Array(repeating: -.infinity, count: ranks)
         receivePorts = sendPorts
+        if let links = cost.links, links.hasCapacities {
+            shared = SharedSwitch(ranks: ranks, links: links, ports: cost.ports)
+        }
     }
 
     public var ranks: Int { sendPorts.count }
@@ -185,6 +203,10 @@ public struct Switch: Sendable {
     }
 
     @inline(never) private mutating func reserveLink(at: Double, from: Int, to: Int, megabytes: Double) -> Reservation {
+        if let (reservation, sent) = shared?.reserve(at: at, from: from, to: to, megabytes: megabytes) {
+            sendPorts[from] = sent
+            return reservation
+        }
         let link = cost.between(from, to)
         // A pipelined receive port must be free only when the first bit reaches it.
         let lead = link.ports == .pipelined ? link.latencySeconds : 0

@@ -9,16 +9,24 @@ public import Platform
 /// between 1ms 1Gbps            # all other pairs
 /// link 0-3 12 20ms 100Mbps     # each of 0-3 with 12, in both directions
 /// one-way 12 0 20ms 10Mbps     # from 12 to 0
+/// access 0-7 1Mbps 20Mbps      # the send ports of 0-7, and their receive ports
+/// site 1Gbps                   # one link out of each group, and one into it
 /// ```
 ///
 /// `within` and `between` default to 50us and 10Gbps. `link` and `one-way` override them, and later lines override
-/// earlier ones. Each rank still has one send port and one receive port, but pairs do not share any other capacity.
+/// earlier ones. Each rank has one send port and one receive port. They have the rate of a message's link, unless
+/// `access` gives them their own. The links of `site` are the only other capacity that pairs share.
 public struct NetworkLinks: Sendable, Hashable {
     /// The constants of one direction of one pair.
     public struct Link: Sendable, Hashable {
         public var latencySeconds = 50e-6
         /// Seconds per megabyte of 10^6 bytes.
         public var secondsPerMegabyte = 8e-4
+    }
+
+    /// Seconds per megabyte at a rank's send port and at its receive port.
+    package struct Access: Sendable, Hashable {
+        package let up, down: Double
     }
 
     /// Ranks must be below this.
@@ -38,8 +46,14 @@ public struct NetworkLinks: Sendable, Hashable {
     private var groupOfRank: [Int] = []
     /// Links by `from * maximumRanks + to`.
     private var pairs: [Int: Link] = [:]
-    /// The ranks that the file names.
-    package private(set) var namedRanks: Set<Int> = []
+    /// The ranks that the lines `group`, `link` and `one-way` name.
+    package private(set) var linkedRanks: Set<Int> = []
+    /// By rank: the rates of its ports, if `access` names it.
+    private var access: [Access?] = []
+    /// Seconds per megabyte on the links of each group; nil without `site`.
+    package private(set) var site: Double?
+    /// Whether the file has `access` or `site` lines.
+    package private(set) var hasCapacities = false
     /// The link of servers that the file does not name; nil if that is `between`.
     package private(set) var serverLink: Link?
     private var firstServer = Int.max
@@ -50,21 +64,24 @@ public struct NetworkLinks: Sendable, Hashable {
     }
 
     private static let forms =
-        "lines such as \"group 0-7\", \"within 50us 10Gbps\", \"between 1ms 1Gbps\" or \"link 0 9 20ms 100Mbps\""
+        "lines such as \"group 0-7\", \"within 50us 10Gbps\", \"between 1ms 1Gbps\", \"link 0 9 20ms 100Mbps\", "
+        + "\"access 0-7 1Mbps 20Mbps\" or \"site 1Gbps\""
 
     /// Parses the lines of a file. Errors name the line.
     public init(_ text: TextLines) throws(InputError) {
         name = text.name
-        var named = 0
+        var (named, accessed) = (0, 0)
         var firstPlaces: [String: String] = [:]
         for (index, line) in text.lines.enumerated() {
             let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace).map(String.init)
             guard let keyword = words.first else { continue }
             let place = text.place(index)
+            if ["within", "between", "site"].contains(keyword), let first = firstPlaces[keyword] {
+                throw InputError(at: place, "repeats \(keyword) of \(first)")
+            }
             switch (keyword, words.count) {
             case ("group", 2): try addGroup(Self.ranks(words[1], at: place), at: place)
             case ("within", 3), ("between", 3):
-                if let first = firstPlaces[keyword] { throw InputError(at: place, "repeats \(keyword) of \(first)") }
                 let link = try Self.link(words[1], words[2], at: place)
                 if keyword == "within" { within = link } else { between = link }
             case ("link", 5), ("one-way", 5):
@@ -78,18 +95,29 @@ public struct NetworkLinks: Sendable, Hashable {
                 let link = try Self.link(words[3], words[4], at: place)
                 add(link, from: senders, to: receivers)
                 if keyword == "link" { add(link, from: receivers, to: senders) }
+            case ("access", 4):
+                let ranks = try Self.ranks(words[1], at: place)
+                accessed += ranks.count
+                guard accessed <= Self.maximumPairs else {
+                    throw InputError(
+                        at: place, found: TextLines.shown(line),
+                        expected: "at most \(Self.maximumPairs) ranks in all access lines together")
+                }
+                add(try Access(up: Self.rate(words[2], at: place), down: Self.rate(words[3], at: place)), to: ranks)
+            case ("site", 2): site = try Self.rate(words[1], at: place)
             default: throw InputError(at: place, found: TextLines.shown(line), expected: Self.forms)
             }
             firstPlaces[keyword] = firstPlaces[keyword] ?? place
             lines.append(words.joined(separator: " "))
         }
         if lines.isEmpty { throw InputError(at: name, found: "no lines", expected: Self.forms) }
-        if groups.isEmpty, let place = firstPlaces["within"] {
+        if groups.isEmpty, let place = firstPlaces["within"] ?? firstPlaces["site"] {
             throw InputError(at: place, "needs a line such as \"group 0-7\"")
         }
+        hasCapacities = site != nil || !access.isEmpty
     }
 
-    /// The constants of messages from one rank to another.
+    /// The constants of messages from one rank to another, without `access` and `site`.
     public func link(from: Int, to: Int) -> Link {
         if !pairs.isEmpty, to < Self.maximumRanks, let link = pairs[from * Self.maximumRanks + to] { return link }
         let isWithin =
@@ -99,7 +127,25 @@ public struct NetworkLinks: Sendable, Hashable {
         return isUnnamedServer(from) || isUnnamedServer(to) ? serverLink : between
     }
 
-    private func isUnnamedServer(_ rank: Int) -> Bool { rank >= firstServer && !namedRanks.contains(rank) }
+    /// The ports and links that messages from one rank to another occupy.
+    package func route(from: Int, to: Int) -> Route {
+        func group(_ rank: Int) -> Int? { rank < groupOfRank.count && groupOfRank[rank] >= 0 ? groupOfRank[rank] : nil }
+        func ports(_ rank: Int) -> Access? { rank < access.count ? access[rank] : nil }
+        let link = link(from: from, to: to)
+        let shared = group(from) == group(to) ? nil : site
+        return Route(
+            latencySeconds: link.latencySeconds, send: ports(from)?.up ?? link.secondsPerMegabyte,
+            receive: ports(to)?.down ?? link.secondsPerMegabyte, site: shared ?? 0,
+            exit: shared == nil ? nil : group(from), entry: shared == nil ? nil : group(to))
+    }
+
+    /// The rates of the ranks that `access` names, in the order of the ranks.
+    package var accesses: [Access] { access.compactMap(\.self) }
+
+    /// The ranks that any line names.
+    package var namedRanks: Set<Int> { linkedRanks.union(access.indices.filter { access[$0] != nil }) }
+
+    private func isUnnamedServer(_ rank: Int) -> Bool { rank >= firstServer && !linkedRanks.contains(rank) }
 
     /// The links of a run whose servers follow N `workers`. Unless the file has a line `between`, servers that it does
     /// not name get the link that most pairs of workers have, or the slowest of several such links.
@@ -134,7 +180,9 @@ public struct NetworkLinks: Sendable, Hashable {
     }
 
     var slowest: Link {
-        pairs.values.reduce(groups.isEmpty ? between : Self.slower(within, between), Self.slower)
+        var link = pairs.values.reduce(groups.isEmpty ? between : Self.slower(within, between), Self.slower)
+        link.secondsPerMegabyte = accesses.reduce(max(link.secondsPerMegabyte, site ?? 0)) { max($0, $1.up, $1.down) }
+        return link
     }
 
     private static func slower(_ a: Link, _ b: Link) -> Link {
@@ -150,6 +198,8 @@ public struct NetworkLinks: Sendable, Hashable {
         var copy = self
         (copy.within, copy.between, copy.pairs) = (scaled(within), scaled(between), pairs.mapValues(scaled))
         copy.serverLink = serverLink.map(scaled)
+        copy.access = access.map { $0.map { Access(up: $0.up * factor, down: $0.down * factor) } }
+        copy.site = site.map { $0 * factor }
         return copy
     }
 
@@ -164,11 +214,16 @@ public struct NetworkLinks: Sendable, Hashable {
             groupOfRank[rank] = groups.count
         }
         groups.append(ranks)
-        namedRanks.formUnion(ranks)
+        linkedRanks.formUnion(ranks)
+    }
+
+    private mutating func add(_ rates: Access, to ranks: [Int]) {
+        access += repeatElement(nil, count: max(0, ranks[ranks.count - 1] + 1 - access.count))
+        for rank in ranks { access[rank] = rates }
     }
 
     private mutating func add(_ link: Link, from senders: [Int], to receivers: [Int]) {
-        namedRanks.formUnion(senders + receivers)
+        linkedRanks.formUnion(senders + receivers)
         for from in senders {
             for to in receivers where to != from { pairs[from * Self.maximumRanks + to] = link }
         }
@@ -188,6 +243,15 @@ public struct NetworkLinks: Sendable, Hashable {
             ranks += first...last
         }
         return ranks.sorted()
+    }
+
+    /// The seconds per megabyte of a rate such as `1Mbps`.
+    private static func rate(_ text: String, at place: String) throws(InputError) -> Double {
+        let seconds = try Bandwidth(parsing: text, option: place).secondsPerMegabyte
+        guard seconds <= 1e9 else {
+            throw InputError(at: place, found: TextLines.shown(text), expected: "at most 1e9 seconds per megabyte")
+        }
+        return seconds
     }
 
     private static func link(_ latency: String, _ rate: String, at place: String) throws(InputError) -> Link {

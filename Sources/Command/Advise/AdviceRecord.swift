@@ -28,6 +28,8 @@ struct AdviceHeader: Encodable {
     let targetLoss: Double?
     /// The network in words, if it is not uniform.
     var network: String?
+    /// The lines of the network file.
+    var links: [String]?
 
     var isWithData: Bool { targetLoss != nil }
 

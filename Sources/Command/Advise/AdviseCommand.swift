@@ -81,7 +81,8 @@ struct AdviseCommand: VerbCommand {
             data: rows?.rows.name, parameters: size, batchSize: batchSize,
             computeSeconds: computeSeconds, computeWasMeasured: given.compute == nil, straggler: given.straggler,
             latencySeconds: sweep.networks[0].latencySeconds, targetLoss: runs?.targetLoss,
-            network: sweep.networks[0].links == nil ? nil : sweep.networks[0].summary)
+            network: sweep.networks[0].links == nil ? nil : sweep.networks[0].summary,
+            links: sweep.networks[0].links?.lines)
         if sweep.isRange {
             let places = try advisor.sweep(workers: sweep.workers, networks: sweep.networks) { line.update(.init($0)) }
             line.clear()

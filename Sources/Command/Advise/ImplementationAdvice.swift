@@ -23,7 +23,7 @@ struct ImplementationAdvice: AdviceText, JSONRecord {
         costs.json.merging([
             "workers": workers, "computeSeconds": computeSeconds, "latencySeconds": network.latencySeconds,
             "secondsPerMegabyte": network.secondsPerMegabyte, "network": network.links?.name,
-            "secondsPerIteration": secondsPerIteration,
+            "links": network.links?.lines, "secondsPerIteration": secondsPerIteration,
         ])
     }
 

@@ -104,7 +104,7 @@ struct TheoryRecord: JSONRecord {
             "latencySeconds": cost.latencySeconds, "secondsPerMegabyte": cost.secondsPerMegabyte,
             "computeSeconds": computeSeconds, "computeWasMeasured": computeWasMeasured, "accuracy": accuracy,
             "constants": constants, "algorithms": algorithms, "network": cost.links?.name,
-            "operationsPerRow": data.problem.operationsPerRow,
+            "links": cost.links?.lines, "operationsPerRow": data.problem.operationsPerRow,
         ]
         return own.merging(implementations?.json ?? [:])
     }

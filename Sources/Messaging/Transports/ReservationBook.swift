@@ -107,15 +107,19 @@ package final class ReservationBook: Sendable {
     private let cost: NetworkCost
     private let sendPorts: [LockedPort]
     private let receivePorts: [LockedPort]
+    /// Replaces the ports above if the network has `access` or `site` lines.
+    private let shared: SharedBook?
 
     package init(ranks: Int, cost: NetworkCost) {
         self.cost = cost
+        shared = cost.hasCapacities ? SharedBook(ranks: ranks, cost: cost) : nil
         sendPorts = (0..<ranks).map { _ in LockedPort(sends: true) }
         receivePorts = (0..<ranks).map { _ in LockedPort(sends: false) }
     }
 
     /// Reserves the ports for a message that should have been posted at `at` seconds. Returns when it arrives, as far as is known.
     package func reserve(at: Double, from: Int, to: Int, bytes: Int) -> Double {
+        if let shared { return shared.reserve(at: at, from: from, to: to, bytes: bytes) }
         let (link, ranks) = (cost.between(from, to), sendPorts.count)
         let message = sendPorts[from].port.withLock { port in
             let message = Message((at, from, port.count), to: to, bytes: bytes, over: link)
@@ -138,7 +142,8 @@ package final class ReservationBook: Sendable {
 
     /// Accepts the oldest message from `from` to `to`, unless it arrives after `time`. Returns when it arrives.
     package func settle(from: Int, to: Int, at time: Double) -> Double {
-        receivePorts[to].port.withLock { port in
+        if let shared { return shared.settle(from: from, to: to, at: time) }
+        return receivePorts[to].port.withLock { port in
             guard let message = port.inFlight[from]?.first else {
                 preconditionFailure("no message from rank \(from) to rank \(to) is in flight")
             }
@@ -156,6 +161,6 @@ package final class ReservationBook: Sendable {
 
     /// When the send port of `rank` becomes free for its next message; minus infinity if it has sent nothing.
     package func sendPortFree(of rank: Int) -> Double {
-        sendPorts[rank].port.withLock { $0.free(before: $0.messages.count) }
+        shared?.sendPortFree(of: rank) ?? sendPorts[rank].port.withLock { $0.free(before: $0.messages.count) }
     }
 }

@@ -29,6 +29,8 @@ public import SwitchModel
     private var runnable: ReadyQueue
     private var actions = ActionQueue()
     private(set) var ports: Switch
+    /// Whether a message can arrive before one that another rank has posted earlier to the same receiver.
+    private let overtakes: Bool
     private let states: UnsafeMutablePointer<State>
     private var inBarrier: [Int] = []
     /// For each rank that waits for a message from any of several peers, those peers.
@@ -49,6 +51,7 @@ public import SwitchModel
         self.count = count
         active = count
         ports = Switch(ranks: count, cost: cost)
+        overtakes = cost.hasCapacities
         self.failure = failure
         mail = VirtualMail(count: count)
         turns = relaxed_is_sanitized() != 0 ? try ThreadRanks(count: count) : try LightRanks(count: count)
@@ -136,7 +139,7 @@ public import SwitchModel
         unsafe states[rank].seconds = time
         let turn = ReadyQueue.Entry(time: time, rank: rank)
         let isFirst = runnable.first.map { !($0 < turn) } ?? true
-        // There are only actions if ranks post pushes, which most runs do not.
+        // Most runs have no actions.
         if isFirst && (actions.first.map { turn < $0.turn } ?? true) { return }
         runnable.push(turn)
         leave(rank)
@@ -169,7 +172,11 @@ public import SwitchModel
         unsafe fill(message.bytes)
         unsafe mail.append(message, from: rank, to: peer)
         let awaited = unsafe states[peer].awaited
-        if awaited == rank || awaited == State.anybody && peers[peer]!.contains(rank) { wake(peer, at: end) }
+        if awaited == rank {
+            wake(peer, at: end)
+        } else if awaited == State.anybody && peers[peer]!.contains(rank) {
+            if overtakes { remind(peer, at: end) } else { wake(peer, at: end) }
+        }
         if unsafe states[peer].interrupter == rank && end < states[peer].seconds {
             unsafe states[peer].seconds = end
             runnable.hasten(peer, to: end)
@@ -182,6 +189,13 @@ public import SwitchModel
         unsafe state.pointee.awaited = State.nobody
         unsafe state.pointee.seconds = max(state.pointee.seconds, time)
         unsafe runnable.push(ReadyQueue.Entry(time: state.pointee.seconds, rank: rank))
+    }
+
+    /// Wakes a rank at `time` if it still waits for a message from any of several peers then.
+    private func remind(_ rank: Int, at time: Double) {
+        actions.push(ReadyQueue.Entry(time: time, rank: rank)) { [unowned self] in
+            if unsafe states[rank].awaited == State.anybody { wake(rank, at: time) }
+        }
     }
 
     /// Waits until the next message from `peer` has arrived and returns it. It is valid until `finish`. Returns nil if the run is over.
@@ -224,8 +238,11 @@ public import SwitchModel
                 let found = (arrival: unsafe message.pointee.arrivalSeconds, peer: peer)
                 if first.map({ found < $0 }) ?? true { first = found }
             }
-            // A message that is posted later cannot arrive earlier: messages take the rank's receive port in the order in which they are posted.
-            if let first { return first.peer }
+            if let first {
+                // If messages take the receive port in the order in which they are posted, no later one can arrive earlier.
+                if unsafe !overtakes || first.arrival <= states[rank].seconds { return first.peer }
+                remind(rank, at: first.arrival)
+            }
             unsafe states[rank].awaited = State.anybody
             self.peers[rank] = peers
             leave(rank)

@@ -307,7 +307,7 @@ final class WallTransport: Transport {
         try wait(until: start)
         for (place, window) in stream.windows.enumerated() { self.read(window, at: start) { read(place) } }
         pulling.append(stream.owner)
-        leave(at: start + link.holdSeconds(megabytes: megabytes))
+        leave(at: start + wall.cost.sendSeconds(from: stream.owner, to: rank, megabytes: megabytes))
     }
 
     func awaitPulled() throws(FabricError) {

@@ -61,6 +61,10 @@ struct TimelineLanes {
             lanes[lane(work.rank, .processor)].append(
                 work.isCoding ? .coding : .computing, from: work.start, to: work.end, index: index)
         }
+        if let links = cost.links, links.hasCapacities {
+            addHolds(of: timeline, over: links)
+            return
+        }
         for (index, passage) in timeline.passages.enumerated() {
             let (send, link) = (lane(passage.from, .send), cost.between(passage.from, passage.to))
             let arrival = passage.start + link.latencySeconds
@@ -83,6 +87,29 @@ struct TimelineLanes {
             let arrival = passage.start + cost.between(passage.from, passage.to).latencySeconds
             lanes[receive].append(.latency, from: passage.start, to: arrival, index: index)
             lanes[receive].append(.transfer, from: arrival, to: passage.end, index: index)
+        }
+    }
+
+    /// Adds the messages of a network with `access` or `site` lines. A lane shows when its own port is busy, which may
+    /// end long before the message arrives.
+    private mutating func addHolds(of timeline: Timeline, over links: NetworkLinks) {
+        let passages = timeline.passages
+        let holds = passages.map {
+            links.route(from: $0.from, to: $0.to).holds(megabytes: $0.megabytes, timeline.cost.ports)
+        }
+        func add(_ hold: Route.Hold, of index: Int, to lane: Int) {
+            let begin = passages[index].start + hold.lead + hold.latency
+            lanes[lane].append(.latency, from: passages[index].start, to: begin, index: index)
+            lanes[lane].append(.transfer, from: begin, to: begin + hold.transfer, index: index)
+        }
+        for (index, passage) in passages.enumerated() {
+            let lane = 4 * passage.from + Place.send.rawValue
+            lanes[lane].append(.waiting, from: passage.at, to: passage.start, index: index)
+            add(holds[index].send, of: index, to: lane)
+        }
+        func reaches(_ index: Int) -> Double { passages[index].start + holds[index].receive.lead }
+        for index in passages.indices.sorted(by: { reaches($0) < reaches($1) }) {
+            add(holds[index].receive, of: index, to: 4 * passages[index].to + Place.receive.rawValue)
         }
     }
 }

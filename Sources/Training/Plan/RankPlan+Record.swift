@@ -25,6 +25,7 @@ extension RankPlan {
             computeSeconds: clock.straggler.isTrace ? nil : compute.seconds, computeWasMeasured: compute.wasMeasured)
         if cost != nil && !coding.isEmpty { figures.codecTime = clock.codecTime.description }
         figures.figures["network"] = cost?.links?.name
+        figures.figures["links"] = cost?.links?.lines
         if case .wall = clock.kind { figures.figures["modelledSeconds"] = modelledSeconds }
         figures.pricedParameters = clock.pricedParameters
         if let seconds = compute.seconds, !clock.straggler.isDrawn {

@@ -1,0 +1,41 @@
+/// When a port or a link is idle: after its last message, and in the gaps between earlier ones.
+struct PortCalendar: Sendable {
+    /// Beyond this many gaps, the shortest is forgotten and stays unused. This bounds the cost of a message.
+    private static let mostGaps = 64
+
+    /// When the last message ends.
+    private(set) var free = -Double.infinity
+    /// The idle times before `free`, in order.
+    private var gaps: [(begin: Double, end: Double)] = []
+
+    /// The earliest time from `time` on at which the port is idle for `seconds`.
+    func firstIdleTime(from time: Double, lasting seconds: Double) -> Double {
+        if time >= free || seconds == 0 { return time }
+        for gap in gaps where Self.fits(max(time, gap.begin) + seconds, before: gap.end) { return max(time, gap.begin) }
+        return free
+    }
+
+    /// Marks the port as busy during a time in which it is idle. No later message is posted before `now`.
+    mutating func book(from begin: Double, lasting seconds: Double, now: Double) {
+        gaps.removeFirst(gaps.firstIndex { $0.end > now } ?? gaps.count)
+        let (middle, end) = (begin + seconds / 2, begin + seconds)
+        if middle >= free {
+            add(max(free, now), begin, at: gaps.count)
+            free = end
+        } else if seconds > 0, let index = gaps.firstIndex(where: { $0.end > middle }), gaps[index].begin <= middle {
+            let gap = gaps.remove(at: index)
+            add(end, gap.end, at: index)
+            add(max(gap.begin, now), begin, at: index)
+        }
+        if gaps.count > Self.mostGaps {
+            gaps.remove(at: gaps.indices.min { gaps[$0].end - gaps[$0].begin < gaps[$1].end - gaps[$1].begin } ?? 0)
+        }
+    }
+
+    private mutating func add(_ begin: Double, _ end: Double, at index: Int) {
+        if !Self.fits(end, before: begin) { gaps.insert((begin, end), at: index) }
+    }
+
+    /// Tolerates rounding, so that a message fits into the gap that another one of its size has left.
+    private static func fits(_ end: Double, before limit: Double) -> Bool { end <= limit + 1e-13 * abs(limit) }
+}

@@ -1,0 +1,33 @@
+/// What a message between two ranks occupies on a network with `access` or `site` lines, and at which rates.
+package struct Route {
+    let latencySeconds: Double
+    /// Seconds per megabyte at the send port, at the receive port, and on the link of a site. The last is zero if the
+    /// message uses no such link.
+    let send, receive, site: Double
+    /// The groups whose links the message leaves and enters by.
+    let exit, entry: Int?
+
+    /// Seconds per megabyte of the slowest part, which decides when the message arrives.
+    var slowest: Double { max(send, receive, site) }
+
+    /// When a message occupies a port or a link, relative to the message's start.
+    package struct Hold {
+        /// Seconds until the hold begins.
+        package let lead: Double
+        /// Seconds of latency for which the port is held before the transfer.
+        package let latency: Double
+        package let transfer: Double
+
+        package var seconds: Double { latency + transfer }
+    }
+
+    /// The holds of the two ports. With `.occupied`, the latency holds the slower port, or both if they are equally
+    /// fast. A faster port serves other messages meanwhile.
+    package func holds(megabytes: Double, _ ports: PortSemantics) -> (send: Hold, receive: Hold) {
+        let (lead, held) = ports == .pipelined ? (latencySeconds, 0) : (0, latencySeconds)
+        return (
+            Hold(lead: 0, latency: send >= receive ? held : 0, transfer: megabytes * send),
+            Hold(lead: lead, latency: receive >= send ? held : 0, transfer: megabytes * receive)
+        )
+    }
+}
