@@ -187,6 +187,10 @@ struct TrainingPlan {
             let usual = Self.usualEpochs(on: format)
             options.epochs = given.epochs ?? epochs(usual, options.batchSize)
             if given.stepSize == nil { options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs) }
+            // Local steps visit many rows in an update, so the usual epochs would give each client only a few uploads.
+            if isSweep && given.epochs == nil && algorithm.facts.evaluates.countsUpdates {
+                options.rounds = options.rounds ?? max(200, 2 * workers)
+            }
             options.replay = replay
             if given.order == nil, let order = replay?.rowOrder { options.order = order }
             if given.stepSize == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }

@@ -59,7 +59,15 @@ public struct FedBuff: FederationMember, ServerAlgorithm, StatefulAlgorithm {
 
     public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
         let size = Double(federation.serverStep.size)
-        return [AlgorithmFigure("serverStep", size, text: "the server's step size is \(.number(size, digits: 3))")]
+        let uploads = Double(federation.rounds) * Double(clientsPerRound) / Double(plan.workers)
+        // The first change of every client was computed from x_0, and met fewer steps than later ones.
+        let warning: FigureText = """
+            \(.number(uploads, digits: 2)) uploads for each client are too few for tau to settle; use more rounds
+            """
+        return [
+            AlgorithmFigure("serverStep", size, text: "the server's step size is \(.number(size, digits: 3))"),
+            AlgorithmFigure("uploadsPerClient", uploads, text: uploads < 5 ? warning : nil, isRemark: true),
+        ]
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
