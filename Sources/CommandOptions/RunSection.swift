@@ -168,8 +168,9 @@ public final class RunSection: OptionSection {
     public let partition = text(
         .partition, "kind",
         """
-        Which rows each worker has: iid (random), consecutive, sorted (by label), column:NAME (sorted by a column) or \
-        dirichlet:ALPHA (a small ALPHA gives each worker few classes). Default: chunks spread evenly over the data.
+        Which rows each worker has: iid (random), consecutive, sorted (by label), column:NAME (sorted by a column), \
+        by:COLUMN (one worker for each value, with all its rows) or dirichlet:ALPHA (a small ALPHA gives each worker few \
+        classes; add ,sizes=unequal for unequal numbers of rows). Default: chunks spread evenly over the data.
         """, .training.union([.theory]), OptionTraits(rare: true), example: "iid")
 
     public let optimizer = choice(

@@ -251,6 +251,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var name: String
         /// The number of rows of each worker.
         public var rows: [Int]
+        /// With `by:COLUMN`: the value of each worker, or nil for the worker with the rows that have none.
+        public var values: [String?]?
         /// varsigma^2 = (1/N) sum_n norm(f_n' - f')^2 at the initial model. Each f_n is weighted by the worker's number
         /// of rows, so that f is the mean of the f_n.
         public var varsigmaSquaredAtStart: Double

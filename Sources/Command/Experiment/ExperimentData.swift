@@ -1,6 +1,7 @@
 // Reads the data of an experiment, and shares them among its variants. The main thread uses it.
 
 import CommandOptions
+import Datasets
 import Platform
 
 /// The rows that were read so far. Variants that differ in an option about the data, or in the loss, which decides how
@@ -19,7 +20,9 @@ struct ExperimentData {
         func texts(_ options: [OptionFacts]) -> [String: String] {
             options.reduce(into: [:]) { $0[$1.name] = plan.given.text(of: $1) }
         }
-        let data = texts(Options.data.options.map(\.facts) + [Options.model.objective.facts])
+        var data = texts(Options.data.options.map(\.facts) + [Options.model.objective.facts])
+        // The reader groups the rows by this column.
+        data[Setting.partition.name] = plan.data.partition?.groupColumn
         let model = data.merging(texts(Options.model.options.map(\.facts))) { $1 }
         let session: TrainingSession
         if let other = byModel[model] ?? byData[data] {

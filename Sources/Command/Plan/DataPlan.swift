@@ -17,6 +17,8 @@ struct DataPlan {
     private let hidden: [Int]?
     /// The training rows to hold out for testing.
     let holdOut: HoldOut?
+    /// How the rows are divided among the workers; nil without --partition.
+    let partition: PartitionRule?
     private let separator: UInt8?
 
     enum HoldOut {
@@ -31,6 +33,7 @@ struct DataPlan {
         self.given = given
         self.path = path
         positive = try given.positive.map { text throws(InputError) in try PositiveRule(parsing: text) }
+        partition = try given.partition.map { text throws(InputError) in try PartitionRule(parsing: text) }
         hidden = try given.hidden.map { text throws(InputError) in try Self.widths(text) }
         holdOut = try given.holdOut.map { text throws(InputError) in
             if text.last == "%" {
@@ -54,7 +57,17 @@ struct DataPlan {
             throw InputError(
                 at: "\(Options.data.positive)", "cannot be combined with \(Options.model.objective) \(objective)")
         }
+        if let partition, partition.hasUnequalSizes, given.stepSize == "theory" {
+            throw Self.lacksTheorem(for: partition)
+        }
         try checkForProcesses()
+    }
+
+    /// The error for a partition with unequal sizes where a theorem is needed.
+    static func lacksTheorem(for partition: PartitionRule) -> InputError {
+        InputError(
+            at: .partition, found: "\(partition)",
+            expected: "workers with about equally many rows, which the theorems assume")
     }
 
     private static func widths(_ text: String) throws(InputError) -> [Int] {
@@ -70,7 +83,9 @@ struct DataPlan {
     var hasTestRows: Bool { path == nil || given.test != nil || given.holdOut != nil }
 
     /// The files that the verb reads.
-    var inputs: [String?] { [path.map(ofThisProcess), given.test] }
+    var inputs: [String?] {
+        [path.map(ofThisProcess), given.test] + DenseReader.labelFiles(named: [partition?.groupColumn], images: [])
+    }
 
     func trainPath() throws(InputError) -> String {
         if let path { return ofThisProcess(path) }

@@ -223,7 +223,8 @@ struct TrainingPlan {
         let measures =
             given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil
             || given.measureCost != nil
-        return given.workers == nil && given.clockKind == .native && !measures && !stepsByTheory
+        return given.workers == nil && data.partition?.groupColumn == nil && given.clockKind == .native && !measures
+            && !stepsByTheory
     }
 
     /// Whether the step sizes come from the theorems.
@@ -254,7 +255,7 @@ struct TrainingPlan {
             } else {
                 algorithm.facts.stepSize(on: format)
             }
-        options.partitioning = try given.partition.map { text throws(InputError) in try Partitioning(parsing: text) }
+        options.partition = data.partition
         options.evaluationsPerEpoch = given.evaluationsPerEpoch ?? 1
         options.trainLoss = given.trainLoss.flatMap(EvaluationTimes.init) ?? options.trainLoss
         options.gradientNorm = given.gradientNorm.flatMap(EvaluationTimes.init) ?? .never

@@ -10,14 +10,16 @@ import Training
 
 extension TrainingSession {
     /// Throws on all processes unless their rows fit together. Returns each process's rows if it has a file of its own.
-    static func compare(_ rows: any TrainingRows, _ plan: DataPlan) throws(InputError) -> [ProblemSummary.Rows]? {
+    static func compare(_ rows: any TrainingRows, _ groups: RowGroups?, _ plan: DataPlan) throws(InputError)
+        -> [ProblemSummary.Rows]?
+    {
         guard let group = plan.given.processes?.group else { return nil }
         let (problem, train) = (rows.problem, rows.problem.summary.train)
         let model = (
             "model", "a model of \(Quantity.plural(problem.parameterCount, "parameter")) (\(problem.summary.objective))"
         )
         guard plan.hasOwnFile else {
-            let checksum = String(problem.dataChecksum, radix: 16)
+            let checksum = String(problem.dataChecksum &+ (groups?.checksum ?? 0), radix: 16)
             let data = "data with \(Quantity.plural(train.rows, "row")) and the checksum \(checksum)"
             try Processes.requireSame([("data", data), model])
             return nil

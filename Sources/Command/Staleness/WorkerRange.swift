@@ -1,6 +1,7 @@
 // Plans the runs of `staleness` for all its numbers of workers. The main thread uses it.
 
 import CommandOptions
+import Datasets
 import Platform
 import Training
 
@@ -12,7 +13,8 @@ struct WorkerRange {
     private var places: [(placement: Placement, notices: [String])]
     private let given: GivenOptions
 
-    init(_ plan: TrainingPlan) throws(InputError) {
+    /// `needed` is the default number of workers if the data determine it.
+    init(_ plan: TrainingPlan, needed: Int? = nil) throws(InputError) {
         let given = plan.given
         if given.staleness == "off" {
             throw InputError(at: "\(Options.run.staleness)", found: "off", expected: "sampled or exact")
@@ -23,7 +25,9 @@ struct WorkerRange {
                 "needs one number of \(Options.run.workers): fewer workers would read fewer files")
         }
         let all = try given.place(workers: nil)
-        let counts = try given.workerCounts() ?? StalenessCommand.usualCounts(of: all.placement.workers.count)
+        let counts =
+            try given.workerCounts() ?? needed.map { [$0] }
+            ?? StalenessCommand.usualCounts(of: all.placement.workers.count)
         places = try counts.map { count throws(InputError) in
             given.workersRunElsewhere ? all : try given.place(workers: count)
         }
@@ -38,7 +42,9 @@ struct WorkerRange {
         of variant: Experiment.Variant, in session: TrainingSession, _ notes: inout Notes
     ) throws -> [PlannedRun] {
         var session = session
-        if let layout = given.processes, given.workers == nil {
+        if let groups = session.groups {
+            self = try WorkerRange(session.plan, needed: groups.count)
+        } else if let layout = given.processes, given.workers == nil {
             let most = try session.mostWorkers(in: layout)
             counts = StalenessCommand.usualCounts(of: most).filter { $0 <= most }
             places = Array(repeating: places[0], count: counts.count)

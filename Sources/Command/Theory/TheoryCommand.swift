@@ -35,9 +35,9 @@ struct TheoryCommand: VerbCommand {
         let algorithms = try Algorithm.list(parsing: given.algorithm ?? standard)
         try check(algorithms)
         let workers = try given.workerCount(in: 1...4_096) ?? 8
-        let partitioning = try given.partition.map { text throws(InputError) in try Partitioning(parsing: text) }
         let (epochs, seed) = (given.epochs ?? 5, given.seed ?? 1)
         let plan = try DataPlan(given, path: data)
+        if let partition = plan.partition, partition.hasUnequalSizes { throw DataPlan.lacksTheorem(for: partition) }
         let output = try OutputPlan(given, inputs: plan.inputs)
         let figure = try given.file(ofFigure: "descent").map { path throws(InputError) in try FigureFile(path) }
         let cost = try given.networkCost().placingServers(after: workers)
@@ -59,7 +59,7 @@ struct TheoryCommand: VerbCommand {
             var options = TrainingOptions(algorithm)
             (options.epochs, options.batchSize, options.seed) = (epochs, batchSize, seed)
             options.order = .shuffled
-            options.partitioning = partitioning
+            options.partition = plan.partition
             options.exchange = try given.exchangeOptions(of: algorithm, among: algorithms)
             if algorithm.facts.options.contains(.clock) { options.clock.kind = .virtual(cost) }
             options.clock.computeSeconds = computeSeconds

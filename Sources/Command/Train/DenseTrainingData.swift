@@ -46,6 +46,7 @@ struct DenseTrainingData: TrainingRows {
         var options = plan.denseOptions
         options.like = model?.columns
         options.usualLabel = model?.labelName
+        options.groups = plan.partition?.groupColumn
         var train = try DenseReader(team: team, options: options).read(input).noted(plan.given, isOwn: plan.hasOwnFile)
         let loss = objective ?? (train.hasClassLabels ? .softmax : .squared)
         train = loss == .softmax ? try train.classified(as: model?.classNames) : try train.measured()
@@ -109,6 +110,9 @@ struct DenseTrainingData: TrainingRows {
     }
 
     var checksum: UInt64 { train.checksum &* 3 &+ (test?.checksum ?? 0) }
+
+    /// The reader has grouped the rows, because the problem has neither ignored columns nor the original values.
+    var groups: RowGroups? { train.groups }
 
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
         let layers = try plan.layers(like: start?.dense?.network)

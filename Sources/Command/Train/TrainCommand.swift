@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandOptions
+import Datasets
 import Measurement
 import Messaging
 import Platform
@@ -83,8 +84,9 @@ private struct Workers {
     private let notices: [String]
     private(set) var count: Int
 
-    init(_ given: GivenOptions) throws {
-        let asked = try given.workerCount()
+    /// `needed` is the default number of workers if the data determine it.
+    init(_ given: GivenOptions, needed: Int? = nil) throws {
+        let asked = try given.workerCount() ?? needed
         let (placement, notices) = try given.place(workers: given.workersRunElsewhere ? nil : asked)
         (self.asked, self.placement, self.notices) = (asked, placement, notices)
         count = asked ?? given.processes?.capacity ?? placement.workers.count
@@ -95,6 +97,7 @@ private struct Workers {
         of variant: Experiment.Variant, in session: TrainingSession, _ notes: inout Notes
     ) throws -> [PlannedRun] {
         let given = variant.given
+        if let groups = session.groups { self = try Workers(given, needed: groups.count) }
         if asked == nil, let layout = given.processes { count = try session.mostWorkers(in: layout) }
         let fitting = asked == nil && given.processes == nil ? try session.workersThatFit(cores: count) : count
         let jobs = try session.jobs(

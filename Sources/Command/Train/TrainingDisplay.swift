@@ -125,6 +125,12 @@ final class TrainingDisplay {
         }
         running.show(evaluationTable?.rest ?? comparison?.rest ?? seedsTable?.rest ?? "")
         running.show(!swept.isEmpty ? sweepNote : isDetailed ? details(first) : outline(first))
+        if isDetailed {
+            var shown: Set<[String?]> = []
+            for record in records where record.partition?.values.map({ shown.insert($0).inserted }) == true {
+                running.show(TrainingTables.workerValues(of: record))
+            }
+        }
         running.end()
     }
 

@@ -24,6 +24,8 @@ protocol TrainingRows {
     var networkRecord: RunRecord.Network? { get }
     /// A checksum of the training and test rows.
     var checksum: UInt64 { get }
+    /// The groups of `--partition by:COLUMN` if they were read with the rows. Default: nil, for those of the problem.
+    var groups: RowGroups? { get }
     /// The same rows with the model that `plan` or `start` describes. The loss stays the same.
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
     /// Saves the model with these parameters.
@@ -36,6 +38,14 @@ extension TrainingRows {
     var rowCount: Int { problem.rowCount }
     var hasTest: Bool { problem.summary.test != nil }
     var networkRecord: RunRecord.Network? { nil }
+    var groups: RowGroups? { nil }
+
+    /// The groups that get a worker each; nil unless the plan has `--partition by:COLUMN`.
+    func groups(of plan: DataPlan) throws(InputError) -> RowGroups? {
+        guard let column = plan.partition?.groupColumn else { return nil }
+        if let groups { return groups }
+        return try RowGroups(column: column, floats: problem.values(ofColumn: column))
+    }
 
     /// Returns the lines to print before the run: the data, the model, and how the data were read.
     func description(placement: Placement, reader: String = "worker") -> String {

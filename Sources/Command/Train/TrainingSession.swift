@@ -18,6 +18,8 @@ struct TrainingSession {
     let algorithms: [Algorithm]
     /// The rows of each process, if each has a file of its own.
     let files: [ProblemSummary.Rows]?
+    /// With `--partition by:COLUMN`: the rows of each worker. They determine the number of workers.
+    let groups: RowGroups?
     private let start: StartingModel?
     let format: DataFormat
     private let survey: ProblemSurvey?
@@ -35,11 +37,14 @@ struct TrainingSession {
         algorithms = plan.algorithms(for: format)
         start = try plan.given.modelIn.map { path throws(InputError) in try StartingModel(path, for: input) }
         try start?.check(plan.data)
-        _ = try plan.jobs(on: format, workers: workers)
+        if plan.given.workers != nil || plan.data.partition?.groupColumn == nil {
+            _ = try plan.jobs(on: format, workers: workers)
+        }
         rows = try plan.data.read(input, like: start, team: team, output: plan.output)
         try start?.check(rows)
-        files = try Self.compare(rows, plan.data)
-        checksum = plan.given.json == nil ? nil : rows.checksum
+        groups = try rows.groups(of: plan.data)
+        files = try Self.compare(rows, groups, plan.data)
+        checksum = plan.given.json == nil ? nil : rows.checksum &+ (groups?.checksum ?? 0)
         survey = plan.stepsByTheory ? try Self.survey(rows, plan, start, team) : nil
     }
 
@@ -47,6 +52,7 @@ struct TrainingSession {
     init(_ plan: TrainingPlan, sharing other: TrainingSession, isSameModel: Bool, team: WorkerTeam) throws {
         self.plan = plan
         (format, start, files, checksum) = (other.format, other.start, other.files, other.checksum)
+        groups = other.groups
         algorithms = plan.algorithms(for: format)
         // The options about the data are those of `other`, which has checked them.
         try plan.data.check(format, of: other.rows.name, except: Options.data.options.map(\.facts.name))
@@ -72,12 +78,13 @@ struct TrainingSession {
         self.rows = rows
         format = rows.format
         algorithms = plan.algorithms(for: format)
-        (start, survey, files, checksum) = (nil, nil, nil, nil)
+        (start, survey, files, checksum, groups) = (nil, nil, nil, nil, nil)
     }
 
     /// Returns the runs with `workers` workers, after checking each against the data. `evaluators` is the number of
     /// threads that evaluate. With `choosesWorkers`, a trial may give an algorithm in shared memory fewer workers.
     func jobs(workers: Int, evaluators: Int, choosesWorkers: Bool = false) throws -> [TrainingJob] {
+        try groups?.require(workers: workers)
         let (problem, priced) = (rows.problem, plan.given.asParameters)
         if let priced { try plan.given.checkNetwork(scale: Double(priced) / Double(problem.parameterCount)) }
         let all = try plan.jobs(on: format, workers: workers, rowsPerWorker: rowsPerWorker(workers: workers)) {
@@ -96,6 +103,7 @@ struct TrainingSession {
         return try all.map { job in
             var job = job
             job.options.files = files
+            job.options.rowGroups = groups
             job.options.epochs = try TrainingRun.epochs(problem: problem, workers: job.workers, options: job.options)
             job.options.mostComparedWorkers = sweep?.workers ?? 1
             job.options.isOnlyRun = all.count == 1 && !plan.isSweep && !plan.isPart
@@ -133,6 +141,7 @@ struct TrainingSession {
             let servers = jobs.compactMap { try? $0.servers(on: rows.problem) }.max() ?? 0
             notes += cost.notes(workers: job.workers, servers: servers)
         }
+        notes += partitionNotes(on: jobs)
         if let note = batchSizeNote(jobs) { notes.append(note) }
         if jobs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
             notes.append(

@@ -53,6 +53,9 @@ public struct DenseReader: Sendable {
         /// Whether every row of a CSV file is needed, as for predictions. If a label is missing, the file is then read
         /// without any labels. By default, rows without a label are left out.
         public var needsEveryRow = false
+        /// What groups the rows: a column by name or number, even an ignored one. For arrays it can also be a place like
+        /// those of `label`, with one number for each row.
+        package var groups: String?
 
         public init() {}
     }
@@ -115,8 +118,11 @@ public struct DenseReader: Sendable {
     private func readArray(_ input: DataInput) throws(InputError) -> Result {
         let bytes = try ByteReader(input.decoder)
         let rows = try Self.array(input.name, input.format, bytes)
-        guard let path = labelPath(input) else { return (try dataset(rows, labels: nil), bytes.count, []) }
-        return (try dataset(rows, labels: Self.labels(at: path)), bytes.count, [])
+        let labels = try labelPath(input).map(Self.labels(at:))
+        let groups = try options.groups.flatMap { path throws(InputError) in
+            Int(path) == nil ? try Self.labels(at: path) : nil
+        }
+        return (try dataset(rows, labels: labels, groups: groups), bytes.count, [])
     }
 
     /// The labels in an IDX or NPY file.
@@ -159,6 +165,7 @@ public struct DenseReader: Sendable {
         var names: [String] = []
         var rows: NumberArray?
         var labels: NumberArray?
+        var groups: NumberArray?
         var textBytes = 0
         while let name = try archive.nextArray() {
             if names.contains(name) {
@@ -167,11 +174,13 @@ public struct DenseReader: Sendable {
             names.append(name)
             let isRows = options.array.map { $0 == name } ?? (name == "x" || name == "X")
             let isLabels = options.label.map { $0 == name } ?? (name == "y" || name == "Y")
-            if !isRows && !isLabels { continue }
+            let isGroups = !isRows && options.groups == name
+            if !isRows && !isLabels && !isGroups { continue }
             let bytes = try ByteReader(archive)
             let array = try Self.array("\(input.name): \(name)", .npy, bytes, asLabels: !isRows)
             textBytes += bytes.count
-            if isRows { rows = array } else { labels = array }
+            if isRows { rows = array } else if isLabels { labels = array }
+            if isGroups { groups = array }
         }
         func absent(_ wanted: String, option: String) -> InputError {
             let known = names.isEmpty ? "none" : names.joined(separator: ", ")
@@ -182,7 +191,10 @@ public struct DenseReader: Sendable {
         if let wanted = options.label, labels == nil {
             throw absent(wanted, option: "\(Setting.label)")
         }
-        return (try dataset(rows, labels: labels), textBytes, [])
+        if let wanted = options.groups, groups == nil, Int(wanted) == nil {
+            throw absent(wanted, option: "\(Setting.partition)")
+        }
+        return (try dataset(rows, labels: labels, groups: groups), textBytes, [])
     }
 
     private static func array(
@@ -199,7 +211,9 @@ public struct DenseReader: Sendable {
     }
 
     /// Combines rows and labels. Each element of the first dimension is a row, and a label is a single number.
-    private func dataset(_ rows: NumberArray, labels: NumberArray?) throws(InputError) -> DenseDataset {
+    private func dataset(_ rows: NumberArray, labels: NumberArray?, groups: NumberArray?) throws(InputError)
+        -> DenseDataset
+    {
         let (name, rowCount) = (rows.name, rows.rowCount)
         let columns = DenseColumn.numbered(rows.columnCount, kind: rows.type.columnKind)
         guard let labels else {
@@ -209,6 +223,28 @@ public struct DenseReader: Sendable {
         }
         return DenseDataset(
             name: name, columns: columns, labelName: labels.name, classNames: nil, values: rows.values,
-            labels: try labels.labels(ofRows: rowCount, in: name))
+            labels: try labels.labels(ofRows: rowCount, in: name),
+            groups: try options.groups.map { wanted throws(InputError) in try Self.groups(of: rows, by: wanted, groups)
+            })
+    }
+
+    /// Groups rows by the numbers of `array`, or without one by the column with the number `wanted`.
+    private static func groups(of rows: NumberArray, by wanted: String, _ array: NumberArray?) throws(InputError)
+        -> RowGroups
+    {
+        let (rowCount, width) = (rows.rowCount, rows.columnCount)
+        if let array {
+            guard array.rowCount == rowCount, array.columnCount == 1 else {
+                throw InputError(
+                    at: array.name, found: "\(array.rowCount) x \(array.columnCount) numbers",
+                    expected: "one for each of the \(rowCount) rows of \(rows.name)")
+            }
+            let numbers = try array.labels(ofRows: rowCount, in: rows.name)
+            return try RowGroups(column: wanted, rowCount: rowCount) { numbers[$0] }
+        }
+        guard let column = Int(wanted), column >= 1, column <= width else {
+            throw InputError(at: .partition, found: "column \(wanted)", expected: "1 to \(width)")
+        }
+        return try RowGroups(column: wanted, rowCount: rowCount) { Label(rows.values[$0 * width + column - 1]) }
     }
 }

@@ -61,7 +61,7 @@ extension DenseDataset {
         return DenseDataset(
             name: name, columns: columns, labelName: labelName, classNames: classNames,
             values: try values.copy(count, width: storedWidth, row: row), packing: packing,
-            labels: try labels.copy(count, row: row), fileColumns: fileColumns)
+            labels: try labels.copy(count, row: row), fileColumns: fileColumns, groups: groups?.copy(count, row: row))
     }
 }
 

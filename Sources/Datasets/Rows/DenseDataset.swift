@@ -67,6 +67,8 @@ public final class DenseDataset: Sendable {
 
     /// The names of all columns of the file, in order; nil unless the data are a table.
     public let fileColumns: [String]?
+    /// The groups of the rows, if `DenseReader.Options.groups` has asked for them.
+    package let groups: RowGroups?
 
     /// The stored numbers of each row: one for each column, or for each field of `packing`.
     let values: DenseValues
@@ -77,7 +79,7 @@ public final class DenseDataset: Sendable {
 
     init(
         name: String, columns: [DenseColumn], labelName: String?, classNames: [String]?, values: DenseValues,
-        packing: PackedColumns? = nil, labels: LabelPages, fileColumns: [String]? = nil
+        packing: PackedColumns? = nil, labels: LabelPages, fileColumns: [String]? = nil, groups: RowGroups? = nil
     ) {
         self.name = name
         self.columns = columns
@@ -87,6 +89,7 @@ public final class DenseDataset: Sendable {
         self.packing = packing
         self.labels = labels
         self.fileColumns = fileColumns
+        self.groups = groups
         rowCount = labels.count
         precondition(
             values.count == rowCount * (packing?.fields.count ?? columns.count)
@@ -119,7 +122,7 @@ public final class DenseDataset: Sendable {
         DenseDataset(
             name: name, columns: columns, labelName: labelName, classNames: classNames, values: values,
             packing: packing,
-            labels: labels, fileColumns: fileColumns)
+            labels: labels, fileColumns: fileColumns, groups: groups)
     }
 
     /// The same rows with other labels, one for each row. They index `classNames`, unless it is nil.
@@ -127,7 +130,7 @@ public final class DenseDataset: Sendable {
         DenseDataset(
             name: name, columns: columns, labelName: labelName, classNames: classNames, values: values,
             packing: packing,
-            labels: labels, fileColumns: fileColumns)
+            labels: labels, fileColumns: fileColumns, groups: groups)
     }
 
     /// The number of values that are stored for a row.

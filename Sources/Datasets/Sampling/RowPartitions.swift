@@ -22,6 +22,11 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
 
     /// Throws if the text has none of the `forms`, or if alpha is not from 1e-6 to 1e6.
     public init(parsing text: String, at place: String = "\(Setting.partition)") throws(InputError) {
+        try self.init(parsing: text, at: place, forms: Self.forms)
+    }
+
+    /// The same, with the list of forms that an error shows.
+    init(parsing text: String, at place: String, forms: String) throws(InputError) {
         let words = text.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
         switch (words[0], words.count) {
         case ("iid", 1): self = .iid
@@ -36,7 +41,7 @@ public enum Partitioning: Sendable, Equatable, CustomStringConvertible {
         default:
             let nearest = ["iid", "consecutive", "sorted", "dirichlet", "column"].nearest(to: words[0])
             let hint = nearest.flatMap { $0 == words[0] ? nil : "; did you mean \($0)?" } ?? ""
-            throw InputError(at: place, found: "\"\(text)\"", expected: Self.forms + hint)
+            throw InputError(at: place, found: "\"\(text)\"", expected: forms + hint)
         }
     }
 
@@ -61,6 +66,10 @@ public final class RowPartitions: Sendable {
     private let rows: [UInt32]
     /// Where the rows of each worker begin in `rows`, and the end.
     private let starts: [Int]
+    /// Whether workers count by their numbers of rows. Otherwise each has the weight 1.
+    private let weighsByRows: Bool
+    /// With `by:COLUMN`: the value of each worker.
+    package let values: [String?]?
 
     /// Divides `rowCount` rows among `workers`. `name` is their source, for errors.
     ///
@@ -68,9 +77,36 @@ public final class RowPartitions: Sendable {
     /// row. However, rows with equal values stay together if that changes the size of a partition by less than half.
     ///
     /// Throws if a worker would have no rows, and for `dirichlet` if the labels are not classes.
-    public init(
+    public convenience init(
         _ partitioning: Partitioning, rowCount: Int, values: [Float], workers: Int, seed: UInt64, name: String
     ) throws(InputError) {
+        try self.init(
+            PartitionRule(partitioning), rowCount: rowCount, values: values, workers: workers, seed: seed, name: name)
+    }
+
+    /// Gives each group its own worker.
+    package init(_ groups: RowGroups, weighsByRows: Bool = true) {
+        var counts = [Int](repeating: 0, count: groups.count)
+        for group in groups.ofRow { counts[Int(group)] += 1 }
+        starts = counts.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1) }
+        var (rows, next) = ([UInt32](repeating: 0, count: groups.ofRow.count), starts)
+        for (row, group) in groups.ofRow.enumerated() {
+            rows[next[Int(group)]] = UInt32(row)
+            next[Int(group)] += 1
+        }
+        (self.rows, self.weighsByRows, values) = (rows, weighsByRows, groups.values)
+    }
+
+    /// Like the public initializer, and `dirichlet` may leave the sizes unequal.
+    ///
+    /// - Precondition: the rule is not `by:COLUMN`.
+    package init(
+        _ rule: PartitionRule, rowCount: Int, values: [Float], workers: Int, seed: UInt64, name: String,
+        weighsByRows: Bool = true
+    ) throws(InputError) {
+        precondition(rule.groupColumn == nil, "\(rule) needs groups")
+        (self.weighsByRows, self.values) = (weighsByRows, nil)
+        let partitioning = rule.base
         let looksAtValues = partitioning.looksAtValues
         precondition(!looksAtValues || values.count == rowCount, "\(values.count) values of \(rowCount) rows")
         guard workers <= rowCount else {
@@ -99,7 +135,7 @@ public final class RowPartitions: Sendable {
                     at: .partition, found: "\(partitioning) of labels such as \(target)",
                     expected: "class labels")
             }
-            shares = Self.dealt(order, to: workers, alpha: alpha, &stream)
+            shares = Self.dealt(order, to: workers, alpha: alpha, isEven: !rule.hasUnequalSizes, &stream)
         }
         rows = shares.flatMap { $0.map { UInt32(truncatingIfNeeded: $0) }.sorted() }
         starts = shares.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.count) }
@@ -109,7 +145,10 @@ public final class RowPartitions: Sendable {
     public func rows(of worker: Int) -> ArraySlice<UInt32> { rows[starts[worker]..<starts[worker + 1]] }
 
     /// The weight of a worker's mean gradient. With these weights, the mean over the workers is the mean over all rows.
-    public func weight(of worker: Int) -> Double {
+    public func weight(of worker: Int) -> Double { weighsByRows ? relativeSize(of: worker) : 1 }
+
+    /// The number of a worker's rows, divided by the mean over the workers.
+    package func relativeSize(of worker: Int) -> Double {
         Double(rows(of: worker).count) * Double(starts.count - 1) / Double(rows.count)
     }
 
@@ -147,12 +186,14 @@ public final class RowPartitions: Sendable {
         return low
     }
 
-    /// Divides each class into random shares. A worker that has 1/N of all rows gets no more.
+    /// Divides each class into random shares. With `isEven`, a worker that has 1/N of all rows gets no more.
     private static func dealt(
-        _ order: [UInt64], to workers: Int, alpha: Double, _ stream: inout RandomStream
+        _ order: [UInt64], to workers: Int, alpha: Double, isEven: Bool, _ stream: inout RandomStream
     ) -> [[UInt64]] {
         var shares = [[UInt64]](repeating: [], count: workers)
-        var room = (0..<workers).map { ($0 + 1) * order.count / workers - $0 * order.count / workers }
+        var room = (0..<workers).map {
+            isEven ? ($0 + 1) * order.count / workers - $0 * order.count / workers : order.count
+        }
         var begin = 0
         while begin < order.count {
             let end = place(of: (order[begin] >> 32 + 1) << 32, in: order)
@@ -168,7 +209,20 @@ public final class RowPartitions: Sendable {
             }
             begin = end
         }
+        fillEmpty(&shares, mean: order.count / workers, &stream)
         return shares
+    }
+
+    /// Gives each worker without rows one random row. The workers with more than `mean` rows take turns to give one.
+    private static func fillEmpty(_ shares: inout [[UInt64]], mean: Int, _ stream: inout RandomStream) {
+        var donors: [Int] = []
+        for worker in shares.indices where shares[worker].isEmpty {
+            if donors.isEmpty { donors = shares.indices.filter { shares[$0].count > mean } }
+            let donor = donors.removeLast()
+            let count = shares[donor].count
+            shares[donor].swapAt(Int(stream.next(upperBound: UInt64(count))), count - 1)
+            shares[worker] = [shares[donor].removeLast()]
+        }
     }
 
     /// Divides `count` rows in proportion to weights, given by their logarithms. No worker gets more than it has room for; the rest goes to the

@@ -88,6 +88,25 @@ extension TrainingTables {
             + "\(Quantity.number(partition.varsigmaSquaredAtKept, digits: 3)) at the model that was kept\n"
     }
 
+    /// A table of each worker's value and rows; empty unless the partition is `by:COLUMN`. Of more than 200 workers, it
+    /// has the 20 largest and the 5 smallest.
+    package static func workerValues(of record: RunRecord) -> String {
+        guard let partition = record.partition, let values = partition.values, values.count == partition.rows.count
+        else { return "" }
+        let rows = partition.rows
+        var (shown, rest) = (Array(rows.indices), "")
+        if rows.count > 200 {
+            shown.sort { (rows[$1], $0) < (rows[$0], $1) }
+            shown.removeSubrange(20..<rows.count - 5)
+            rest = "the 20 largest and 5 smallest of \(Quantity.grouped(rows.count)) workers; the record has all\n"
+        }
+        var table = TextTable([.number("worker"), .number("rows"), .text(partition.name.printable)])
+        for worker in shown {
+            table.append(["\(worker)", Quantity.grouped(rows[worker]), values[worker] ?? "(missing)"])
+        }
+        return "\n" + table.rendered() + rest
+    }
+
     /// Whether seconds are real or simulated, and the times that the modelled clock charges.
     private static func clock(_ figures: RunRecord.Exchange) -> String {
         guard let latency = figures.latencySeconds, let transfer = figures.secondsPerMegabyte else {

@@ -39,7 +39,8 @@ extension RunPlan {
         func resolved(_ value: Double) throws(InputError) -> StepSize {
             try options.stepSize.resolved(automatic: value, for: problem.summary.train.name)
         }
-        let (alone, decay) = (try automaticStepSize(of: algorithm), options.stepRule.weightDecay)
+        let alone = try automaticStepSize(of: algorithm) / largestWeightOfStep(of: algorithm)
+        let decay = options.stepRule.weightDecay
         let automatic = decay > 0 ? 1 / (1 / alone + decay) : alone
         let size = try resolved(automatic)
         let tau = staleness ?? (algorithm as? any StaleAlgorithm)?.expectedStaleness(workers: workers) ?? 0

@@ -58,7 +58,9 @@ public struct RunPlan: Sendable {
     }
 
     /// A checksum of the training rows, which a replay compares with the recorded one.
-    var dataChecksum: UInt64 { contents.originalChecksum ?? problem.dataChecksum }
+    var dataChecksum: UInt64 {
+        (contents.originalChecksum ?? problem.dataChecksum) &+ (options.rowGroups?.checksum ?? 0)
+    }
 
     /// The size in bytes of the copy of the rows that `movingRows` makes; 0 if it leaves the rows in place.
     ///
@@ -83,19 +85,6 @@ public struct RunPlan: Sendable {
         return RunPlan(
             try problem.shuffled(seed: options.seed, team: team), workers, options, order: order,
             originalChecksum: needsChecksum ? problem.dataChecksum : nil)
-    }
-
-    /// The rows of each worker if `--partition` is given and the algorithm supports it; otherwise nil.
-    func partitions() throws(InputError) -> RowPartitions? {
-        guard let partitioning = options.partitioning, options.algorithm.facts.options.contains(.partition) else {
-            return nil
-        }
-        let column: String? = if case .column(let name) = partitioning { name } else { nil }
-        return try RowPartitions(
-            partitioning, rowCount: problem.rowCount,
-            values: partitioning.looksAtValues ? problem.values(ofColumn: column) : [], workers: workers,
-            seed: options.seed,
-            name: problem.summary.train.name)
     }
 
     /// x_0: `startParameters` of the options if given, otherwise the problem's initial parameters.

@@ -48,7 +48,7 @@ extension RecordedOrder {
             Fact(key: "seed", value: "\(options.seed)"),
             Fact(key: "batchSize", value: "\(options.batchSize)"),
             Fact(key: "order", value: plan.order.rawValue),
-            Fact(key: "partition", value: options.partitioning?.description ?? "none"),
+            Fact(key: "partition", value: options.partition?.description ?? "none"),
             Fact(key: "objective", value: summary.objective),
             Fact(key: "l2", value: "\(summary.l2)"),
             Fact(key: "intercept", value: "\(summary.intercept)"),

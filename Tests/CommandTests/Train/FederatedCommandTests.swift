@@ -48,7 +48,8 @@ import Testing
 
     @Test func `rounds need local steps, and replace the epochs`() throws {
         try expectRefusal("train data --algorithm fedavg,asgd --rounds 3", in: workspace, ["--rounds", "asgd"])
-        try expectRefusal("train data --algorithm fedavg --rounds 3 --epochs 2", in: workspace, ["--rounds", "--epochs"])
+        try expectRefusal(
+            "train data --algorithm fedavg --rounds 3 --epochs 2", in: workspace, ["--rounds", "--epochs"])
         try expectRefusal("bench mailboxes --rounds 1001", in: workspace, ["1 to 1000"])
     }
 }

@@ -12,6 +12,8 @@ struct CSVLayout {
     let dataStart: Int
     /// The column with the label, if there is one.
     private(set) var label: Int?
+    /// The column that groups the rows, if there is one.
+    let group: Int?
     /// The columns that become features, in their order.
     private(set) var features: [Int]
     /// The categories of each feature, if `DenseReader.Options.like` determines them.
@@ -75,6 +77,8 @@ struct CSVLayout {
             try options.label.map { wanted throws(InputError) in try index(of: wanted, by: "\(Setting.label)") }
             ?? options.usualLabel.flatMap(named)
         self.label = label
+        group = try options.groups.map { wanted throws(InputError) in try index(of: wanted, by: "\(Setting.partition)")
+        }
         let categoryColumns = try options.categories.map { wanted throws(InputError) in
             try index(of: wanted, by: "\(Setting.category)")
         }

@@ -104,12 +104,15 @@ struct CSVReader {
                 ?? [DenseColumn(name: name)]
         }
         let counts = layout.features.map { categories[$0]?.count }
+        let groups = try layout.group.map { column throws(InputError) in
+            unsafe try CSVGroups(layout: layout, column: column).read(text, chunks, name: name, team: team)
+        }
         let dataset = DenseDataset(
             name: name, columns: columns, labelName: layout.label.map { layout.names[$0] }, classNames: classNames,
             values: .doubles(ValuePages(values)),
             packing: counts.contains { $0 != nil } ? try PackedColumns(categories: counts) : nil,
             labels: try LabelPages(labels, remainders: classNames == nil ? chunks.flatMap(\.remainders) : []),
-            fileColumns: layout.names)
+            fileColumns: layout.names, groups: groups)
         return (dataset, notes)
     }
 

@@ -20,7 +20,7 @@ public struct GradientTracking: StatefulAlgorithm {
         section: "Pu, Nedic 2021", theorem: .decentralization, settings: GraphSettings.facts,
         options: Set<AlgorithmOption>.steps.union([.clock]), evaluates: .mean,
         underFaults: "whose estimates would stay wrong after a lost message"
-    ).with(rule: "Y_t = Y_(t-1) W + G_t - G_(t-1); X_(t+1) = (X_t - gamma Y_t) W")
+    ).optimizingOwnGradient(false).with(rule: "Y_t = Y_(t-1) W + G_t - G_(t-1); X_(t+1) = (X_t - gamma Y_t) W")
 
     private let plan: RunPlan
     private let graph: GraphSettings

@@ -20,7 +20,7 @@ public struct ModelAggregation: StatefulAlgorithm {
         section: "2.1.2, second", theorem: .stochasticGradient,
         options: Set<AlgorithmOption>.steps.union([.collective, .codec, .clock]),
         ownSettings: [.byzantine, .aggregate, .fetchTime, .updateTime]
-    ).with(rule: "x = (1/N) sum_n (x - gamma g_n(x))")
+    ).optimizingOwnGradient(true).with(rule: "x = (1/N) sum_n (x - gamma g_n(x))")
 
     private let reducer: any Reducer
     private let plan: RunPlan

@@ -55,6 +55,17 @@ public struct AlgorithmFacts: Sendable {
         return facts
     }
 
+    /// Whether a worker's optimizer gets the worker's own gradient, instead of a mean or an estimate of it. Default:
+    /// whether the workers' models can differ.
+    private(set) var optimizesOwnGradient: Bool
+
+    /// The same facts with another `optimizesOwnGradient`.
+    func optimizingOwnGradient(_ isOwn: Bool) -> Self {
+        var facts = self
+        facts.optimizesOwnGradient = isOwn
+        return facts
+    }
+
     /// The same facts with `needsAllRows`.
     func needingAllRows() -> Self {
         var facts = self
@@ -85,6 +96,7 @@ public struct AlgorithmFacts: Sendable {
         self.options = options
         self.ownSettings = ownSettings
         self.evaluates = evaluates
+        optimizesOwnGradient = evaluates != .rank0
         self.isSerial = isSerial
         self.isRacing = isRacing
         self.automaticStep = automaticStep

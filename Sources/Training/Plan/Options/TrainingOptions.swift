@@ -55,7 +55,14 @@ public struct TrainingOptions: Sendable {
     /// A variant of the row order. If it is not nil, its base takes the place of `order`.
     public var orderVariant: OrderVariant?
     /// How the rows are divided among workers that exchange messages; nil for chunks spread evenly over the data, so that workers have similar rows.
-    public var partitioning: Partitioning?
+    public var partition: PartitionRule?
+    /// `partition` with workers of about equal size.
+    public var partitioning: Partitioning? {
+        get { partition?.base }
+        set { partition = newValue.map { PartitionRule($0) } }
+    }
+    /// The groups of `by:COLUMN`, if a front end has read them. By default they come from the problem's column.
+    package var rowGroups: RowGroups?
     public var stepSize = StepSize(nil)
     /// The initial parameters, with the intercept of a linear model last; nil for the problem's own.
     public var startParameters: [Float]?

@@ -17,7 +17,7 @@ struct PartitionSpread {
     /// Nil if `--partition` does not assign the rows.
     init?(_ ranks: LocalRanks) throws(InputError) {
         let run = ranks.plan.run
-        guard let partitions = ranks.partitions, let name = run.options.partitioning?.description else { return nil }
+        guard let partitions = ranks.partitions, let name = run.options.partition?.description else { return nil }
         (self.name, self.partitions, evaluators) = (name, partitions, ranks.evaluators)
         let most = partitions.counts.max() ?? 1
         try MemoryCount.add(RowPartitions.memoryBytes(rowCount: run.problem.rowCount))
@@ -29,9 +29,11 @@ struct PartitionSpread {
     }
 
     func record(start: [Float], kept: [Float], in group: any RankGroup) throws(InputError) -> RunRecord.Partition {
-        RunRecord.Partition(
+        var record = RunRecord.Partition(
             name: name, rows: partitions.counts, varsigmaSquaredAtStart: try varsigmaSquared(at: start, group),
             varsigmaSquaredAtKept: try varsigmaSquared(at: kept, group))
+        record.values = partitions.values
+        return record
     }
 
     /// (1/N) sum_n norm(f_n'(x) - f'(x))^2. This takes a pass over all rows for the f_n' and another one for f'.
@@ -45,7 +47,7 @@ struct PartitionSpread {
                 let rows = partitions.rows(of: worker).map { Int($0) }
                 var gradient = own.mutableSpan
                 _ = sources[thread].gradient(at: x.span, chosen: rows.span, into: &gradient)
-                let weight = partitions.weight(of: worker)
+                let weight = partitions.relativeSize(of: worker)
                 var sum = 0.0
                 for i in mean.indices {
                     let difference = weight * Double(gradient[i]) - mean[i]

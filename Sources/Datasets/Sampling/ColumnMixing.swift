@@ -1,0 +1,27 @@
+// Counts how `--partition column:NAME` mixes the values of its column. One thread does this before a run.
+
+package import Platform
+
+/// How far partitions of about equal size are from one worker for each value.
+package struct ColumnMixing: Equatable {
+    /// The number of distinct values.
+    package private(set) var values = 0
+    /// The number of workers that have several values.
+    package private(set) var mixedWorkers = 0
+    /// The number of values that several workers have.
+    package private(set) var splitValues = 0
+
+    /// `column` has the value of each row. Throws if there are fewer rows than workers.
+    package init(_ column: [Float], workers: Int) throws(InputError) {
+        let partitions = try RowPartitions(
+            .sorted, rowCount: column.count, values: column, workers: workers, seed: 0, name: "the column")
+        var holders: [Float: Int] = [:]
+        for worker in 0..<workers {
+            let own = Set(partitions.rows(of: worker).lazy.map { column[Int($0)] })
+            if own.count > 1 { mixedWorkers += 1 }
+            for value in own { holders[value, default: 0] += 1 }
+        }
+        values = holders.count
+        splitValues = holders.values.count { $0 > 1 }
+    }
+}

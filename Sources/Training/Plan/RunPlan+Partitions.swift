@@ -1,0 +1,65 @@
+// Divides the rows as `--partition` says, and decides how much each worker counts. The coordinator's thread uses it.
+
+internal import Datasets
+internal import Measurement
+package import Platform
+
+extension RunPlan {
+    /// The rows of each worker if `--partition` is given and the algorithm supports it; otherwise nil.
+    func partitions() throws(InputError) -> RowPartitions? {
+        guard let rule = options.partition, options.algorithm.facts.options.contains(.partition) else { return nil }
+        if let groups = try rowGroups() {
+            try groups.require(workers: workers)
+            return RowPartitions(groups, weighsByRows: !hasEqualVotes)
+        }
+        let column: String? = if case .column(let name) = rule.base { name } else { nil }
+        return try RowPartitions(
+            rule, rowCount: problem.rowCount, values: rule.base.looksAtValues ? problem.values(ofColumn: column) : [],
+            workers: workers, seed: options.seed, name: problem.summary.train.name, weighsByRows: !hasEqualVotes)
+    }
+
+    /// The groups of `by:COLUMN`; nil for other partitions.
+    private func rowGroups() throws(InputError) -> RowGroups? {
+        guard let column = options.partition?.groupColumn else { return nil }
+        if let known = options.rowGroups { return known }
+        return try RowGroups(column: column, floats: problem.values(ofColumn: column))
+    }
+
+    /// The largest factor by which a worker's weight lengthens a step of a model. It is 1 if the sizes are about equal,
+    /// if steps follow the mean gradient, or if the weights apply to the average of the models.
+    func largestWeightOfStep(of algorithm: (any TrainingAlgorithm)?) throws(InputError) -> Double {
+        guard options.partition?.hasUnequalSizes == true, options.algorithm.facts.evaluates != .rank0,
+            !options.stepRule.usesAdam, (algorithm as? any MessageAlgorithm)?.exchange.weighsModels == false,
+            let partitions = try partitions()
+        else { return 1 }
+        return (0..<workers).map(partitions.weight(of:)).max() ?? 1
+    }
+
+    /// Whether workers of very different sizes count the same, because a robust rule compares their vectors. Scaled by
+    /// their rows, the vectors of the largest workers would look like lies.
+    fileprivate var hasEqualVotes: Bool {
+        options.partition?.hasUnequalSizes == true && options.algorithm.facts.canUse(.aggregate)
+            && options.exchange.aggregate ?? .mean != .mean
+    }
+}
+
+extension TrainingRun {
+    /// A note for the user if the workers have very different numbers of rows, but the run cannot weight them by their
+    /// rows; otherwise nil. Such a run minimises the mean loss of the workers, not that of the rows.
+    package static func whyWorkersCountEqually(
+        problem: any MinibatchProblem, workers: Int, options: TrainingOptions
+    ) throws(InputError) -> String? {
+        guard options.partition?.hasUnequalSizes == true else { return nil }
+        let plan = try RunPlan.checked(problem, workers: workers, options)
+        let effect = "each worker counts the same, however many rows it has"
+        if plan.hasEqualVotes, let rule = options.exchange.aggregate {
+            return "with \(Setting.aggregate) \(rule) \(effect)"
+        }
+        // Adam divides a worker's own gradient by its size, and so removes the weight.
+        guard options.stepRule.usesAdam, options.algorithm.facts.optimizesOwnGradient,
+            case .byMessages(let algorithm) = plan.meeting(of: try options.algorithm.make(for: plan)),
+            !algorithm.exchange.weighsModels
+        else { return nil }
+        return "in \(options.algorithm.name) with \(Setting.optimizer) adam \(effect)"
+    }
+}
