@@ -55,6 +55,9 @@ extension TrainingRun {
         if plan.hasEqualVotes, let rule = options.exchange.aggregate {
             return "with \(Setting.aggregate) \(rule) \(effect)"
         }
+        if options.algorithm.type is any FederatedAlgorithm.Type, options.algorithm.facts.evaluates.countsUpdates {
+            return "in \(options.algorithm.name) each upload counts the same, however many rows its client has"
+        }
         // Adam divides a worker's own gradient by its size, and so removes the weight.
         guard options.stepRule.usesAdam, options.algorithm.facts.optimizesOwnGradient,
             case .byMessages(let algorithm) = plan.meeting(of: try options.algorithm.make(for: plan)),

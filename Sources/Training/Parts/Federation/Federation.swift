@@ -35,7 +35,7 @@ final class Federation: Sendable {
 
     var exchange: ExchangeShape {
         var shape = uplink.exchange
-        shape.note = plan.options.exchange.robustNote
+        (shape.note, shape.weighsModels) = (plan.options.exchange.robustNote, true)
         return shape
     }
 

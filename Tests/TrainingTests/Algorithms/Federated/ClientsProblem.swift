@@ -87,7 +87,7 @@ final class ClientsProblem: MinibatchProblem {
     func options(_ name: String, rounds: Int?) throws -> TrainingOptions {
         var options = TrainingOptions(try Algorithm(parsing: name))
         (options.rounds, options.batchSize, options.stepSize) = (rounds, 2, StepSize(Self.gamma))
-        options.partitioning = .column("client")
+        options.partition = try PartitionRule(parsing: "by:client")
         options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         options.clock.computeSeconds = 1
         return options
