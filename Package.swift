@@ -80,6 +80,8 @@ let package = Package(
         .systemLibrary(name: "COpenBLAS", pkgConfig: "openblas", providers: [.apt(["libopenblas-pthread-dev"])]),
         .systemLibrary(name: "CMPI", pkgConfig: mpi, providers: [.apt(["libopenmpi-dev"])]),
         .target(name: "CPlatformShims"),
+        .target(name: "CChecksum", cSettings: [.unsafeFlags(["-O2"])]),
+        .target(name: "CRelaxed", exclude: ["Example"]),
         .target(name: "CBundledData", resources: [.copy("Resources")]),
         .target(name: "Platform", dependencies: ["CNUMA", "CPlatformShims"], swiftSettings: strict),
         .target(name: "CommandOptions", dependencies: ["Platform"], swiftSettings: cold),
@@ -107,7 +109,7 @@ let package = Package(
             dependencies: ["Compression", "Messaging", "SwitchModel", "Kernels", "Platform"],
             swiftSettings: hot),
         .target(
-            name: "Compression", dependencies: ["Kernels", "Platform", "CPlatformShims", "CZlib"],
+            name: "Compression", dependencies: ["Kernels", "Platform", "CPlatformShims", "CZlib", "CChecksum"],
             swiftSettings: hot),
         .target(
             name: "Objectives", dependencies: ["Datasets", "Kernels", "Platform", "COpenBLAS"],
@@ -167,6 +169,10 @@ let package = Package(
                 "CommandOptions", "MPILink", .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: cold),
+        // Not `hot`: it checks the processor. `Scripts/link-library` makes the shared library.
+        .target(
+            name: "CInterface", dependencies: ["CRelaxed", "Command", "Training", "Compression", "Platform"],
+            swiftSettings: strict),
         .executableTarget(name: "relaxed", dependencies: ["Command", "Platform"], swiftSettings: strict),
         .target(
             name: "TestSupport", dependencies: ["Messaging", "Platform"], path: "Tests/Support", swiftSettings: tests),
@@ -233,6 +239,9 @@ let package = Package(
                 "Benchmarks", "CommandOptions", "Compression", "Reporting", "SwitchModel",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: tests),
+        .testTarget(
+            name: "CInterfaceTests", dependencies: ["TestSupport", "CInterface", "CRelaxed", "Training"],
+            swiftSettings: tests),
         .testTarget(
             name: "DocumentationTests",
             dependencies: [

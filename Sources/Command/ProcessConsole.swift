@@ -7,7 +7,7 @@ import Training
 
 /// The console of a command that has the process to itself.
 struct ProcessConsole: Console {
-    var commandLine: [String] { Program.arguments }
+    var commandLine = Program.arguments
 
     func file(_ path: String) -> String { path }
 

@@ -9,12 +9,18 @@ import Platform
 import Reporting
 
 /// Runs the command line of this process, and ends the process. The caller must have checked the processor.
-package func runCommandLine() -> Never {
+package func runCommandLine() -> Never { exit(runCommandLine(Program.arguments)) }
+
+/// Runs a command line, which begins with the program's name, with the streams and signals of this process. Returns the
+/// exit code.
+package func runCommandLine(_ words: [String]) -> Int32 {
     // If a file exceeds the size limit, the write then fails with an error message, and the signal does not kill the
     // process.
     signal(SIGXFSZ, SIG_IGN)
     Interruption.endAtOnce()
-    exit(Relaxed.run(on: ProcessConsole()))
+    let console = ProcessConsole(commandLine: words)
+    defer { _ = console.flush() }
+    return Relaxed.run(on: console)
 }
 
 struct Relaxed: ParsableCommand {

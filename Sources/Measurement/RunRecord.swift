@@ -28,6 +28,8 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
     public var consensusDistance: Double?
     /// Bytes that all workers and servers have sent so far; nil if they do not exchange messages.
     public var bytesSent: Int?
+    /// Further figures of a model in C or Python, by name, on the same rows as `loss`; nil if there are none.
+    public var figures: [String: Double]?
 
     public init(
         epoch: Double, updates: UInt64, seconds: Double, loss: Double, accuracy: Double?, auc: Double?, r2: Double?,
@@ -48,7 +50,7 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
 }
 
 extension TrainingPoint {
-    /// Writes null for figures that do not apply or were not requested. Only the last three keys are left out instead.
+    /// Writes null for figures that do not apply or were not requested. Only the last four keys are left out instead.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(epoch, forKey: .epoch)
@@ -63,6 +65,7 @@ extension TrainingPoint {
         try container.encode(gradientNormSquared, forKey: .gradientNormSquared)
         try container.encodeIfPresent(consensusDistance, forKey: .consensusDistance)
         try container.encodeIfPresent(bytesSent, forKey: .bytesSent)
+        try container.encodeIfPresent(figures, forKey: .figures)
         try container.encodeIfPresent(rmse, forKey: .rmse)
     }
 }

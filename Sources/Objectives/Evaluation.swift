@@ -14,6 +14,8 @@ public struct Evaluation: Sendable, Codable, Equatable {
     public var rmse: Double?
     /// The number of rows in the sample; nil if all rows were evaluated.
     public var sampledRows: Int?
+    /// Further figures by name, which a host program has computed.
+    package var figures: [String: Double]?
 
     public init(loss: Double, accuracy: Double? = nil, auc: Double? = nil, r2: Double? = nil) {
         self.loss = loss

@@ -16,6 +16,9 @@ public struct LayerSizes: Sendable, Equatable {
         parameters = zip(widths, widths.dropFirst()).map { ($0 + 1) * $1 }
     }
 
+    /// Layers of any kind with these numbers of parameters, all above 0.
+    package init(parameters: [Int]) { self.parameters = parameters }
+
     /// Parses widths such as `784-1024-10`.
     public init(parsing text: String, at place: String) throws(InputError) {
         let widths = text.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? 0 }

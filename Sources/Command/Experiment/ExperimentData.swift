@@ -3,6 +3,7 @@
 import CommandOptions
 import Datasets
 import Platform
+import Training
 
 /// The rows that were read so far. Variants that differ in an option about the data, or in the loss, which decides how
 /// labels are read, have rows of their own. All others share them.
@@ -17,6 +18,7 @@ struct ExperimentData {
 
     /// The plan with its rows, for runs of N `workers`.
     mutating func session(_ plan: TrainingPlan, workers: Int) throws -> TrainingSession {
+        if let problem = console.host?.problem { return TrainingSession(plan, rows: HostedRows(problem)) }
         func texts(_ options: [OptionFacts]) -> [String: String] {
             options.reduce(into: [:]) { $0[$1.name] = plan.given.text(of: $1) }
         }

@@ -12,6 +12,7 @@ final class ExperimentRun {
     let stop: StopRequest
     private let experiment: Experiment
     private let output: OutputPlan
+    private let host = console.host
     private let scheduler: RunScheduler
     private let environment: RunEnvironment
     /// Arranges the groups of seeds as the file of --json has them.
@@ -53,9 +54,12 @@ final class ExperimentRun {
         }
         if kept > 0 { output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))") }
         let stop = console.stopRequest()
-        scheduler = RunScheduler(
-            runs, records: records, team: team, mostAtOnce: given.jobs ?? team.count, stop: stop)
-        line = ProgressLine(isQuiet: output.isQuiet)
+        // A host's model may have state, such as that of batch normalisation, so its runs never overlap.
+        let mostAtOnce = host?.problem == nil ? given.jobs ?? team.count : 1
+        scheduler = RunScheduler(runs, records: records, team: team, mostAtOnce: mostAtOnce, stop: stop)
+        line = ProgressLine(isQuiet: output.isQuiet || host != nil)
+        host?.begin(runs)
+        if let host { scheduler.kept = host.keep }
         (self.experiment, self.output, self.environment) = (experiment, output, environment)
         (self.file, self.stop, self.kept) = (file, stop, kept)
     }
@@ -102,6 +106,7 @@ final class ExperimentRun {
             }
             let state = state(alone)
             line.update(state)
+            host?.show(state)
             saveSoFar()
         }
         scheduler.finished = { [unowned self] _, model in
@@ -122,6 +127,7 @@ final class ExperimentRun {
         do { try scheduler.run() } catch {
             line.clear()
             if !isSaved && output.recordFile != nil && experiment.given.processes == nil { try? save() }
+            try? handOver(self.records)
             throw error
         }
         showNext(skipsMissing: true)
@@ -141,6 +147,13 @@ final class ExperimentRun {
         return ProgressLine.State(
             label: label, fraction: (Double(made) + share) / Double(count - kept), loss: progress?.loss,
             updatesPerSecond: progress.flatMap { $0.seconds > 0 ? Double($0.updates) / $0.seconds : nil })
+    }
+
+    /// Gives the results to the host program, if there is one. `completed` are `records`, with what the verb has added.
+    func handOver(_ completed: [RunRecord]) throws {
+        guard let host, !completed.isEmpty else { return }
+        let indices = scheduler.records.indices.filter { scheduler.records[$0] != nil }
+        try host.finish(Array(zip(indices, completed)), file: file(groups.map(\.records)), environment)
     }
 
     /// Writes the record to --json.

@@ -25,6 +25,8 @@ final class RunScheduler {
     var progress: (_ alone: (run: PlannedRun, progress: TrainingProgress)?) -> Void = { _ in }
     /// Called after each run. Only runs that were made alone have a model.
     var finished: (_ index: Int, _ model: TrainedModel?) -> Void = { _, _ in }
+    /// Called before `finished`, with the parameters of the kept model.
+    var kept: (_ index: Int, _ parameters: [Float]) -> Void = { _, _ in }
     /// Returns the function that saves the record of a run across processes while it is made.
     var checkpoint: (PlannedRun) -> ((RunRecord) -> Void)? = { _ in nil }
 
@@ -118,16 +120,19 @@ final class RunScheduler {
         let result = try job(index).run(
             on: run.session.rows.problem, team: own, stop: stop, checkpoint: checkpoint(run),
             searching: { progress(nil) }, progress: { progress((run, $0)) })
+        kept(index, result.parameters)
         end(index, result.record, TrainedModel(result, rows: run.session.rows, team: own))
     }
 
     private func makeTogether(_ indices: [Int], width: Int) throws {
         let tasks = indices.map { (index: $0, job: job($0), problem: runs[$0].session.rows.problem) }
-        let queue = Locked((next: 0, ended: [(index: Int, record: RunRecord)](), failure: (any Error)?.none))
+        let queue = Locked((next: 0, ended: [(index: Int, result: TrainingResult)](), failure: (any Error)?.none))
         func collect() {
-            var ended: [(index: Int, record: RunRecord)] = []
+            var ended: [(index: Int, result: TrainingResult)] = []
             queue.withLock { swap(&ended, &$0.ended) }
-            for (index, var record) in ended {
+            for (index, result) in ended {
+                kept(index, result.parameters)
+                var record = result.record
                 // The record names the placement that was asked for, as that of a single run does.
                 record.settings.placement = runs[index].placement.policy.description
                 end(index, record)
@@ -146,8 +151,8 @@ final class RunScheduler {
                         }
                         guard next < tasks.count else { return }
                         let (index, job, problem) = tasks[next]
-                        let record = try job.run(on: problem, team: evaluator, stop: stop).record
-                        queue.withLock { $0.ended.append((index, record)) }
+                        let result = try job.run(on: problem, team: evaluator, stop: stop)
+                        queue.withLock { $0.ended.append((index, result)) }
                     }
                 } catch { queue.withLock { $0.failure = $0.failure ?? error } }
             }, whileWaiting: collect, every: 0.02)

@@ -6,6 +6,7 @@ import Datasets
 import Objectives
 import Platform
 import Reporting
+import Training
 
 /// The data of a verb, with all options about data and model.
 struct DataPlan {
@@ -80,7 +81,10 @@ struct DataPlan {
     }
 
     /// Whether there are test rows: given, held out or bundled.
-    var hasTestRows: Bool { path == nil || given.test != nil || given.holdOut != nil }
+    var hasTestRows: Bool {
+        if let problem = console.host?.problem { return problem.summary.test != nil }
+        return path == nil || given.test != nil || given.holdOut != nil
+    }
 
     /// The files that the verb reads.
     var inputs: [String?] {

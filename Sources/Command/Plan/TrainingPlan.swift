@@ -55,10 +55,8 @@ struct TrainingPlan {
     {
         self.given = given
         (self.isSweep, self.isPart, self.focus) = (isSweep, isPart, focus)
-        let all =
-            isSweep
-            ? [Algorithm(ASGD.self), Algorithm(Hogwild.self)]
-            : [Algorithm(Hogwild.self), Algorithm(GradientAggregation.self)]
+        let inPlace = console.host?.problem == nil ? [Algorithm(Hogwild.self)] : []
+        let all = isSweep ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
         standard = all.filter { SettingUse.missing([$0], given) == nil }
         leftOut = (isSweep && given.algorithm == nil ? all : []).compactMap { algorithm in
             SettingUse.missing([algorithm], given).map {
@@ -78,7 +76,7 @@ struct TrainingPlan {
                     [named[focus.index]], given, among: SettingUse.all.filter { own.contains($0.setting) })
             }
             try Self.checkOrder(named, given)
-        } else if standard.isEmpty, let use = SettingUse.missing([all[1]], given) {
+        } else if standard.isEmpty, let use = SettingUse.missing(all.suffix(1), given) {
             throw InputError(at: use.setting, "needs \(Options.run.algorithm) \(use.algorithmNames)")
         }
         if !isSweep { try Self.checkFiles(named ?? Array(standard.prefix(1)), given, seeds) }

@@ -48,6 +48,7 @@ struct StalenessCommand: VerbCommand {
 
         let records = StalenessSpeedUps(making.records).runs
         let sorted = Self.byWorkers(records)
+        try making.handOver(records)
         try making.save()
         try output.writeCSV(StalenessRow.all(of: sorted))
         if let path = given.stalenessOut { try StalenessFile.write(sorted, to: path) }
@@ -84,9 +85,9 @@ struct StalenessCommand: VerbCommand {
             if output.isDetailed { output.show("\n" + TrainingTables.staleness(of: record)) }
         }
         try output.writeCSV(StalenessRow.all(of: [record]))
-        if let json = given.json {
-            try RunRecords([record], isList: true).write(console.environment(seed: nil), to: console.file(json))
-        }
+        let (file, environment) = (RunRecords([record], isList: true), console.environment(seed: nil))
+        try console.host?.finish([(0, record)], file: file, environment)
+        if let json = given.json { try file.write(environment, to: console.file(json)) }
     }
 }
 

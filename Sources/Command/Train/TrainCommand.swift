@@ -62,6 +62,7 @@ struct TrainCommand: VerbCommand {
                 notes.show()
                 display.show(run, record)
             })
+        try making.handOver(making.records)
         do { try making.save() } catch { failures.append(error) }
         do { try output.writeCSV(PointRow.all(of: making.records)) } catch { failures.append(error) }
         // This comes after the files are written, because it ends the process if the reader of the tables has closed

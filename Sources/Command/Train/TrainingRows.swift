@@ -14,7 +14,11 @@ protocol TrainingRows {
     var format: DataFormat { get }
     /// The name of the loss; nil for ratings, which have only one.
     var lossName: String? { get }
+    /// Whether the model may have an accuracy.
+    var mayPredictClasses: Bool { get }
     var readSeconds: Double { get }
+    /// Returns the lines to print before the run: the data, the model, and how the data were read.
+    func description(placement: Placement, reader: String) -> String
     /// Returns a line for each data set. The model gets a line too if it has more parameters than the data have
     /// features. Each line ends with a newline.
     func describe() -> String
@@ -39,6 +43,7 @@ extension TrainingRows {
     var hasTest: Bool { problem.summary.test != nil }
     var networkRecord: RunRecord.Network? { nil }
     var groups: RowGroups? { nil }
+    var mayPredictClasses: Bool { lossName ?? "squared" != "squared" }
 
     /// The groups that get a worker each; nil unless the plan has `--partition by:COLUMN`.
     func groups(of plan: DataPlan) throws(InputError) -> RowGroups? {
@@ -47,7 +52,6 @@ extension TrainingRows {
         return try RowGroups(column: column, floats: problem.values(ofColumn: column))
     }
 
-    /// Returns the lines to print before the run: the data, the model, and how the data were read.
     func description(placement: Placement, reader: String = "worker") -> String {
         // Each CPU is listed once, in the order of the ranks, even if several workers share it.
         var seen: Set<Int> = []

@@ -93,7 +93,7 @@ struct TrainingSession {
                 problem.epochsForStaleness(workers: min($0.workers, $0.cores), batchSize: batchSize, usual: usual)
             } ?? usual
         }
-        if plan.given.targetAccuracy != nil && rows.lossName ?? "squared" == "squared" {
+        if plan.given.targetAccuracy != nil && !rows.mayPredictClasses {
             throw InputError(
                 at: "\(Options.run.targetAccuracy)",
                 "needs a model that predicts classes; use \(Options.run.targetLoss)")
@@ -142,7 +142,7 @@ struct TrainingSession {
             notes += cost.notes(workers: job.workers, servers: servers)
         }
         notes += partitionNotes(on: jobs)
-        if let note = batchSizeNote(jobs) { notes.append(note) }
+        notes += [batchSizeNote(jobs), console.host?.stepSizeNote(jobs)].compactMap(\.self)
         if jobs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
             notes.append(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; "

@@ -1,5 +1,6 @@
 // Computes the checksum of containers with zlib. These are plain values, which any thread may use.
 
+internal import CChecksum
 internal import CZlib
 
 /// The CRC-32 of gzip and PNG, which every language has a library for.
@@ -7,6 +8,22 @@ struct CRC32 {
     private(set) var value: UInt32 = 0
 
     mutating func add(_ bytes: RawSpan) {
+        // zlib alone would take longer than most codecs, so long inputs are first folded into a short one.
+        var folded = InlineArray<256, UInt8>(repeating: 0)
+        let start = value
+        let count = unsafe withUnsafeMutableBytes(of: &folded) { folded in
+            unsafe bytes.withUnsafeBytes {
+                unsafe relaxed_fold_crc32(start, $0.baseAddress, $0.count, folded.baseAddress)
+            }
+        }
+        if count > 0 {
+            value = .max
+            unsafe addByTable(folded.span.bytes)
+        }
+        addByTable(bytes.extracting(droppingFirst: count))
+    }
+
+    private mutating func addByTable(_ bytes: RawSpan) {
         // zlib starts again if it gets a null pointer.
         guard !bytes.isEmpty else { return }
         value = unsafe bytes.withUnsafeBytes {

@@ -28,7 +28,7 @@ package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
     package init(tensorCount: Int, to sink: consuming Sink) throws {
         self.sink = sink
         self.tensorCount = tensorCount
-        try write(TensorContainer.magic + Self.integer(TensorContainer.version) + Self.integer(tensorCount))
+        try write(TensorContainer.start(tensorCount: tensorCount))
     }
 
     /// Encodes a row-major tensor. `type` names the type from which the floats were converted.
@@ -59,13 +59,12 @@ package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
     /// Writes the checksum, and returns the sink.
     package consuming func finish() throws -> Sink {
         precondition(entries.count == tensorCount, "\(entries.count) of \(tensorCount) tensors")
-        try write(Self.integer(Int(checksum.value), bytes: 4))
+        try write(TensorContainer.end(checksum))
         return sink
     }
 
     private mutating func append(_ payload: RawSpan, name: String, type: String, shape: [Int], codec: String?) throws {
-        let texts = [name, type, codec ?? ""].flatMap { Self.integer($0.utf8.count) + $0.utf8 }
-        try write(texts + ([shape.count] + shape + [payload.byteCount]).flatMap { Self.integer($0) })
+        try write(TensorContainer.head(name: name, type: type, codec: codec, shape: shape, bytes: payload.byteCount))
         entries.append(
             TensorContainer.Entry(
                 name: name, type: type, codec: codec, shape: shape, payload: byteCount..<byteCount + payload.byteCount))
@@ -79,6 +78,18 @@ package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
         byteCount += bytes.byteCount
         try sink.write(bytes)
     }
+}
+
+extension TensorContainer {
+    static func start(tensorCount: Int) -> [UInt8] { magic + integer(version) + integer(tensorCount) }
+
+    /// The part of a tensor before its payload of `bytes` bytes.
+    static func head(name: String, type: String, codec: String?, shape: [Int], bytes: Int) -> [UInt8] {
+        [name, type, codec ?? ""].flatMap { integer($0.utf8.count) + $0.utf8 }
+            + ([shape.count] + shape + [bytes]).flatMap { integer($0) }
+    }
+
+    static func end(_ checksum: CRC32) -> [UInt8] { integer(Int(checksum.value), bytes: 4) }
 
     private static func integer(_ value: Int, bytes: Int = 8) -> [UInt8] {
         (0..<bytes).map { UInt8(truncatingIfNeeded: value >> (8 * $0)) }

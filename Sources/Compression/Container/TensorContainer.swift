@@ -37,7 +37,8 @@ package struct TensorContainer: Sendable {
     package static let expectedFile = "a file that relaxed codecs \(Setting("encode-file")) wrote"
 
     /// Lists the tensors of `bytes`. Throws if the bytes are not a container, or if they are cut off or damaged.
-    package init(parsing bytes: RawSpan, name: String) throws(InputError) {
+    /// Without `comparesChecksum`, some damage is not noticed.
+    package init(parsing bytes: RawSpan, name: String, comparesChecksum: Bool = true) throws(InputError) {
         let head = (0..<min(8, bytes.byteCount)).map { bytes.littleEndian(at: $0, as: UInt8.self) }
         guard !head.isEmpty, Self.magic.starts(with: head) else {
             throw InputError(
@@ -61,8 +62,8 @@ package struct TensorContainer: Sendable {
             throw fields.damage("\(bytes.byteCount - end.upperBound) bytes after the end")
         }
         var checksum = CRC32()
-        checksum.add(bytes.extracting(first: end.lowerBound))
-        guard checksum.value == bytes.littleEndian(at: end.lowerBound, as: UInt32.self) else {
+        if comparesChecksum { checksum.add(bytes.extracting(first: end.lowerBound)) }
+        guard !comparesChecksum || checksum.value == bytes.littleEndian(at: end.lowerBound, as: UInt32.self) else {
             throw fields.damage("a wrong checksum")
         }
         (self.entries, self.name) = (entries, name)
@@ -119,13 +120,8 @@ extension TensorContainer {
         throws(InputError) -> (shape: [Int], values: [Float])
     {
         let container = try TensorContainer(parsing: bytes, name: name)
-        guard container.entries.count == 1, let entry = container.entries.first else {
-            throw InputError(at: name, found: "\(container.entries.count) tensors", expected: "one")
-        }
+        let entry = try container.onlyEntry()
         if entry.count == 0 { return (entry.shape, []) }
-        guard entry.codec != nil else {
-            throw InputError(at: name, found: "a tensor of \(entry.type) without a codec", expected: "encoded floats")
-        }
         var estimate = MemoryEstimate()
         estimate.add(4, times: entry.count)
         try estimate.requireFit(at: name, "a tensor in the shape \(entry.shape)")
@@ -133,6 +129,17 @@ extension TensorContainer {
         var span = values.mutableSpan
         try container.decode(entry, from: bytes, into: &span, of: kinds)
         return (entry.shape, values)
+    }
+
+    /// Throws unless there is exactly one tensor, which is empty or has a codec.
+    func onlyEntry() throws(InputError) -> Entry {
+        guard entries.count == 1, let entry = entries.first else {
+            throw InputError(at: name, found: "\(entries.count) tensors", expected: "one")
+        }
+        guard entry.codec != nil || entry.count == 0 else {
+            throw InputError(at: name, found: "a tensor of \(entry.type) without a codec", expected: "encoded floats")
+        }
+        return entry
     }
 }
 

@@ -11,6 +11,10 @@ internal import Synchronization
 ///
 /// Any other SIGBUS goes to the previous handler. At most 64 mappings are guarded at a time; further ones are not.
 package struct MappingGuard: ~Copyable {
+    /// Whether this thread maps data files. Inside a host program it reads them instead, because the guard installs a
+    /// signal handler and can end the process.
+    package static let allowsMapping = TaskLocal(wrappedValue: true)
+
     private let slot: Int?
 
     /// Guards the bytes of a mapping, which must not be read after the guard is gone. `name` is the name of the file in the error.

@@ -70,7 +70,7 @@ public final class DataInput {
     /// The text in rounds of whole lines.
     func source(roundBytes: Int) throws(InputError) -> any TextSource {
         try file.refuseIfEmpty()
-        return isPlainFile
+        return isPlainFile && MappingGuard.allowsMapping.get()
             ? try file.mapped(roundBytes: roundBytes) : try StreamText(decoder, roundBytes: roundBytes)
     }
 

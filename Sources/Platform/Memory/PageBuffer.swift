@@ -59,7 +59,7 @@ internal import Glibc
     }
 
     deinit {
-        unsafe munmap(UnsafeMutableRawPointer(base), mappedBytes)
+        unsafe HeldPages.unmap(UInt(bitPattern: base), byteCount: mappedBytes)
         MemoryCount.give(back: countedBytes)
     }
 

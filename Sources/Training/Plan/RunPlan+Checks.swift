@@ -23,7 +23,8 @@ extension RunPlan {
             let work = max(1, Double(problem.parameterCount) / Double(max(1, summary.train.features)))
             let budget = EvaluationBudget(
                 epochs: options.epochs, rows: problem.rowCount, heldOutRows: summary.test?.rows,
-                rowWork: Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
+                rowWork: problem.capabilities.isHosted
+                    ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
                 startsAtZero: options.startParameters == nil && problem.startsAtZero)
             options.epochsPerEvaluation = budget.epochsPerEvaluation
             options.trainLoss = budget.trainLoss
@@ -65,6 +66,12 @@ extension RunPlan {
         for facts: AlgorithmFacts, isLinear: Bool = false, stepsAlongRows: Bool = true
     ) throws(InputError) {
         if isLinear { try refuseImportance() }
+        if capabilities.isHosted {
+            let serial = facts.isSerial ? ", or gradient-aggregation with one worker" : ""
+            throw InputError(
+                at: .algorithm, found: "\(facts.name), which steps in place on the rows of a built-in model",
+                expected: "an algorithm that sends messages, such as asgd:atomic=no" + serial)
+        }
         let others = Algorithm.builtIn.filter { $0 is any MessageAlgorithm.Type }.map { $0.facts.name }
         guard let problem = capabilities.inPlace, problem.canStepInPlace || !stepsAlongRows else {
             throw InputError(

@@ -59,3 +59,8 @@ extension RunPlan {
         return max(1, min(workers, (problem.rowCount + length - 1) / length))
     }
 }
+
+extension MinibatchGradients {
+    /// These buffers, if a host program computes the gradients. It has to be told which minibatch comes next.
+    var hosted: HostedGradients? { self as? HostedGradients }
+}

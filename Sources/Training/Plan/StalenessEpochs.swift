@@ -8,7 +8,8 @@ extension MinibatchProblem {
     /// Enough is 200,000 values of rows, and at least 1,000 updates. With few rows it stops at 40 epochs: workers overlap
     /// so little in such short epochs that more of them would not help.
     package func epochsForStaleness(workers: Int, batchSize: Int, usual: Int) -> Int {
-        let valuesPerRow = max(1, Double(summary.train.nonzeros) / Double(rowCount))
+        let valuesPerRow =
+            capabilities.isHosted ? Double(parameterCount) : max(1, Double(summary.train.nonzeros) / Double(rowCount))
         let rows = Double(workers) * max(200_000 / valuesPerRow, 1_000 * Double(batchSize))
         return max(usual, Int(min(40, (rows / Double(rowCount)).rounded(.up))))
     }

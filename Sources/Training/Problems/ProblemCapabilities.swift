@@ -24,6 +24,8 @@ internal import SwitchModel
     var releaseRows: (@Sendable (Range<Int>) -> Void)?
     /// The probabilities with which rows are drawn, if they are not equal.
     var rowDistribution: AliasTable?
+    /// Whether a host program computes the gradients. The work for a row is then unknown, and is taken to be d.
+    var isHosted = false
     /// Figures for the record of a run.
     var figures: [AlgorithmFigure] = []
 }

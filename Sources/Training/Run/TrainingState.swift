@@ -188,7 +188,7 @@ struct TrainingState {
             objective: figures.train.map { $0.loss + figures.penalty },
             gradientNormSquared: figures.gradientNormSquared, consensusDistance: figures.consensusDistance)
         point.bytesSent = figures.bytesSent
-        point.rmse = shown.rmse
+        (point.rmse, point.figures) = (shown.rmse, shown.figures)
         return point
     }
 }

@@ -16,6 +16,8 @@ final class Minibatches {
     private(set) var seconds: [Double] = []
     /// Computes gradients; nil for a server and for a client. An algorithm may replace it before the run.
     var source: (any MinibatchGradients)?
+    /// `source`, if a host program computes the gradients.
+    private let hosted: HostedGradients?
     /// The sum of the gradients, if there are several samplers.
     private let sum: Vector
     private let clipNorm: Double?
@@ -27,6 +29,7 @@ final class Minibatches {
         self.samplers = samplers
         source =
             samplers.isEmpty || plan.federation != nil ? nil : try run.makeGradients(batchSize: run.options.batchSize)
+        hosted = source?.hosted
         sum = try Vector(count: samplers.count > 1 ? run.problem.parameterCount : 0)
         clipNorm = run.options.stepRule.clipNorm
         mostTimed = plan.recording.timedComputations
@@ -64,6 +67,7 @@ final class Minibatches {
     /// Computes the mean gradient over the next rows of `sampler`. Returns whether it is finite.
     func nextGradient(of sampler: RowSampler, at x: Vector, into g: Vector) -> Bool {
         sampler.advance()
+        hosted?.announce(sampler.minibatch)
         let chosen = sampler.chosen
         return x.withSpan { x in
             g.withMutableSpan { source!.gradient(at: x, chosen: chosen.span, into: &$0) }
@@ -74,6 +78,7 @@ final class Minibatches {
     /// Returns whether it is finite.
     func nextGradient(rows: Int, by source: any MinibatchGradients, at x: Vector, into g: Vector) -> Bool {
         samplers[0].advance(rows: rows)
+        source.hosted?.announce(samplers[0].minibatch)
         let chosen = samplers[0].chosen
         let isFinite = x.withSpan { x in g.withMutableSpan { source.gradient(at: x, chosen: chosen.span, into: &$0) } }
         clip(g)

@@ -22,6 +22,8 @@ public final class RowSampler: @unchecked Sendable {
     private var rest = 0..<0
     /// The B rows chosen by `advance`, as indices in 0 ..< M; empty before the first call.
     public private(set) var chosen: [Int] = []
+    /// The minibatch in `chosen`. Its step is -1 before the first call.
+    private(set) var minibatch: MinibatchName
     private let batchSize: Int
     /// Whether an order begins at a random row, which the schedule chooses. Every row is then equally likely to be the
     /// first. Otherwise an order begins with its first block.
@@ -45,6 +47,7 @@ public final class RowSampler: @unchecked Sendable {
         }
         own = nil
         self.batchSize = batchSize
+        minibatch = MinibatchName(seed: seed, worker: rank, step: -1)
         try MemoryCount.add(MemoryLayout<Int>.stride, times: batchSize)
     }
 
@@ -59,6 +62,7 @@ public final class RowSampler: @unchecked Sendable {
             order, ownRows: own.count, weight: partitions.weight(of: rank), rank: rank, seed: seed)
         self.own = own
         self.batchSize = batchSize
+        minibatch = MinibatchName(seed: seed, worker: rank, step: -1)
         try MemoryCount.add(MemoryLayout<Int>.stride, times: batchSize)
     }
 
@@ -91,10 +95,12 @@ public final class RowSampler: @unchecked Sendable {
     public func advance() {
         if chosen.isEmpty { chosen = [Int](repeating: 0, count: batchSize) }
         for i in chosen.indices { chosen[i] = nextRow() }
+        minibatch.step += 1
     }
 
     /// Chooses the next `rows` rows.
     func advance(rows: Int) {
+        minibatch.step += 1
         chosen.removeAll(keepingCapacity: true)
         for _ in 0..<rows { chosen.append(nextRow()) }
     }

@@ -87,6 +87,7 @@ private final class Snapshot: @unchecked Sendable {
 
     private let sampler: RowSampler
     private let source: any MinibatchGradients
+    private let hosted: HostedGradients?
     /// The number of rows of f'(s) that are summed in single precision.
     private let block: Int
     /// N / M, the weight of a row in this worker's part.
@@ -103,6 +104,7 @@ private final class Snapshot: @unchecked Sendable {
         self.sampler = sampler
         self.block = block
         source = try plan.makeGradients(batchSize: block)
+        hosted = source.hosted
         rowWeight = Double(plan.workers) / Double(plan.problem.rowCount)
         model = try Vector(count: count)
         part = try Vector(count: count)
@@ -127,12 +129,16 @@ private final class Snapshot: @unchecked Sendable {
     /// Writes g(x) - g(s) for the next rows, plus this worker's part of f'(s). Returns whether both are finite.
     func correctedGradient(at x: Vector, into g: Vector) -> Bool {
         sampler.advance()
-        guard gradient(of: sampler.chosen, at: x, into: g), gradient(of: sampler.chosen, at: model, into: scratch)
-        else { return false }
+        guard minibatchGradient(at: x, into: g), minibatchGradient(at: model, into: scratch) else { return false }
         g.add(-1, times: scratch)
         g.scale(by: Float(sampler.weight))
         g.add(times: part)
         return true
+    }
+
+    private func minibatchGradient(at x: Vector, into g: Vector) -> Bool {
+        hosted?.announce(sampler.minibatch)
+        return gradient(of: sampler.chosen, at: x, into: g)
     }
 
     private func gradient(of rows: [Int], at x: Vector, into g: Vector) -> Bool {

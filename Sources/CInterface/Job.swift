@@ -1,0 +1,92 @@
+// Runs one command on a thread of its own. Any thread may use a job.
+
+import CRelaxed
+import Command
+import Glibc
+import Platform
+import Training
+
+final class Job: Sendable {
+    static let open = Handles<Job>("job")
+
+    let host: Host
+    let queue = RequestQueue()
+    /// How the job has ended; nil until then.
+    private let ending = Locked<(outcome: Host.Outcome, wasCancelled: Bool)?>(nil)
+    private let ended = Doorbell()
+    /// Nil once it is joined.
+    private let thread = Locked<pthread_t?>(nil)
+
+    /// Starts the job.
+    init(_ words: [String], problem: HostedProblem.Facts?) throws(CallError) {
+        host = Host(words, problem: problem.map { [queue] in HostedProblem($0, queue: queue) })
+        try start()
+    }
+
+    private func start() throws(CallError) {
+        // Threads inherit the signal mask. So the host's signals reach only its own threads, and a write to a closed
+        // pipe fails instead of ending the process. Faults must stay deliverable.
+        var (blocked, before) = (sigset_t(), sigset_t())
+        unsafe sigfillset(&blocked)
+        for fault in [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGABRT] { unsafe sigdelset(&blocked, fault) }
+        unsafe pthread_sigmask(SIG_BLOCK, &blocked, &before)
+        defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
+
+        // The job counts as work until its thread has freed everything.
+        _ = relaxed_begin_work()
+        var started = pthread_t()
+        let job = unsafe Unmanaged.passRetained(self)
+        let failure = unsafe pthread_create(
+            &started, nil,
+            { job in
+                unsafe Unmanaged<Job>.fromOpaque(job!).takeRetainedValue().run()
+                relaxed_end_work()
+                return nil
+            }, job.toOpaque())
+        guard failure == 0 else {
+            unsafe job.release()
+            relaxed_end_work()
+            throw CallError(
+                RELAXED_FAILED, "a thread could not be started: \(unsafe String(cString: strerror(failure)))")
+        }
+        thread.withLock { $0 = started }
+    }
+
+    private func run() {
+        let outcome = host.run()
+        ending.withLock { $0 = (outcome, host.stop.isRequested) }
+        ended.ring()
+        queue.cancel()
+    }
+
+    /// Returns the number of requests that other threads than `thread` still have.
+    @discardableResult
+    func cancel(releasing thread: UInt? = nil) -> Int {
+        host.stop.request()
+        return queue.cancel(releasing: thread)
+    }
+
+    /// Waits until the job has no thread any more. Returns false if `deadline` comes first.
+    func join(deadline: UInt64) -> Bool {
+        guard ended.wait(after: 0, deadline: deadline) else { return false }
+        thread.withLock { if let thread = $0.take() { pthread_join(thread, nil) } }
+        return true
+    }
+
+    /// Throws unless the job, which must have ended, has done its work.
+    func checkOutcome() throws(CallError) {
+        guard let (outcome, wasCancelled) = ending.withLock({ $0 }) else { return }
+        if wasCancelled { throw CallError(RELAXED_CANCELLED, "the job was cancelled") }
+        switch outcome {
+        case .done: return
+        case .invalid(let line): throw CallError(RELAXED_INVALID, line)
+        case .failed(let line): throw CallError(RELAXED_FAILED, line)
+        }
+    }
+
+    func run(_ index: Int64) throws(InputError) -> Host.Run {
+        let runs = host.report.runs
+        if runs.isEmpty { throw InputError(at: "the job", "has no finished runs") }
+        return runs[try checked(index, in: 0...runs.count - 1, "run")]
+    }
+}

@@ -1,0 +1,53 @@
+// Checks and copies the description of a caller's problem. Any thread may use it.
+
+import CRelaxed
+import Platform
+import Training
+
+extension HostedProblem.Facts {
+    /// Row orders and message headers count in 32 bits.
+    private static let most = Int(Int32.max)
+
+    init(_ pointer: UnsafePointer<relaxed_problem>) throws(InputError) {
+        let size = unsafe UnsafeRawPointer(try checked(pointer, "problem")).load(as: UInt.self)
+        guard unsafe size == MemoryLayout<relaxed_problem>.size else {
+            throw InputError(at: "size", found: "\(size)", expected: "sizeof(relaxed_problem)")
+        }
+        let given = unsafe pointer.pointee
+        let d = unsafe try checked(given.parameter_count, in: 1...Self.most, "parameter_count")
+        let rows = unsafe try checked(given.row_count, in: 1...Self.most, "row_count")
+        unsafe self.init(
+            name: given.name == nil ? "own model" : try text(given.name, "name"),
+            start: try Self.finiteFloats(given.x0, count: d, "x0"), rowCount: rows)
+        let testRows = unsafe try checked(given.test_row_count, in: 0...Self.most, "test_row_count")
+        testRowCount = testRows == 0 ? nil : testRows
+        if unsafe given.labels != nil { labels = unsafe try Self.finiteFloats(given.labels, count: rows, "labels") }
+
+        let layerCount = unsafe try checked(given.layer_count, in: 0...d, "layer_count")
+        let sizes = unsafe Array(try buffer(given.layer_sizes, count: layerCount, "layer_sizes"))
+        if !sizes.isEmpty {
+            layers = try sizes.map { size throws(InputError) in try checked(size, in: 1...d, "layer_sizes") }
+            let sum = sizes.reduce(0, +)
+            if sum != d { throw InputError(at: "layer_sizes", found: "a sum of \(sum)", expected: "\(d) parameters") }
+        }
+        if unsafe given.max_rows != 0 { mostRows = unsafe try checked(given.max_rows, in: 1...Int.max, "max_rows") }
+        let step = unsafe given.step_size
+        guard step == 0 || Float(step).isNormal && step > 0 else {
+            throw InputError(at: "step_size", found: "\(step)", expected: "a positive number that a float can hold")
+        }
+        stepSize = step == 0 ? nil : step
+    }
+
+    private static func finiteFloats(
+        _ pointer: UnsafePointer<Float>?, count: Int, _ name: String
+    ) throws(InputError) -> [Float] {
+        if count >= 1 << 20 {
+            var estimate = MemoryEstimate()
+            estimate.add(4, times: count)
+            try estimate.requireFit(at: name, "\(count) floats")
+        }
+        let floats = unsafe Array(try buffer(pointer, count: count, name))
+        guard let index = floats.firstIndex(where: { !$0.isFinite }) else { return floats }
+        throw InputError(at: "\(name)[\(index)]", found: "\(floats[index])", expected: "a finite number")
+    }
+}

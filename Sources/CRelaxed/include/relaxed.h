@@ -1,0 +1,250 @@
+// The C interface of RelaxedSGD, for C and C++. Any thread may call any function.
+//
+// Every function that returns `int` returns a `relaxed_result`, except `relaxed_command`. Texts are UTF-8. The library keeps
+// no pointer of the caller after a call has returned, and never calls the caller's code.
+//
+// After a fork, the handles of the parent are invalid in the child. The child can make new ones, unless a job or a call
+// was in progress during the fork. In that case every function returns RELAXED_UNAVAILABLE.
+#ifndef RELAXED_H
+#define RELAXED_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+// MARK: Results
+
+enum relaxed_result {
+    RELAXED_OK = 0,
+    /// No request came, or the job did not end, in the given time. Not an error.
+    RELAXED_TIMEOUT = 1,
+    /// The job has ended or is cancelled, so no request will come. Not an error.
+    RELAXED_ENDED = 2,
+    /// An argument, an option or a file is unusable. The command would exit with code 2.
+    RELAXED_INVALID = -1,
+    /// The work has failed, for example because a file could not be written.
+    RELAXED_FAILED = -2,
+    RELAXED_CANCELLED = -3,
+    /// The handle is closed, was never opened, or belongs to the parent process.
+    RELAXED_BAD_HANDLE = -4,
+    /// Another thread holds a request of the job.
+    RELAXED_BUSY = -5,
+    /// The processor lacks x86-64-v3 or AES, or the process was forked while the library was working.
+    RELAXED_UNAVAILABLE = -6
+};
+
+/// The reason for the calling thread's last negative result, in one line. Valid until its next call. Never null.
+/// Options are spelled as on the command line, such as --step-size. Text in double quotes is the user's own.
+const char *relaxed_last_error(void);
+
+// MARK: The command
+
+/// Runs the command `relaxed` with the arguments of `main`, and returns its exit code. Unlike all other functions, it
+/// prints, installs signal handlers and may end the process. Call it once, as the last thing that the process does.
+int relaxed_command(int argc, const char *const *argv);
+
+/// Describes the library as JSON: `version`, and the `options` of train, staleness and report. Each option has `name`,
+/// `otherNames`, `soughtAs` (its names in other programs), `section`, `value` (a placeholder such as "file"; null for a
+/// flag), `choices`, `repeats` (whether it may be given several times), `forOwnProblem` (whether a `relaxed_problem` can
+/// use it) and `help` (a text for each verb that accepts it).
+///
+/// Like `snprintf`, it writes at most `capacity` bytes, including a final 0, and stores the whole text's length without
+/// that 0 in `length`. `text` may be null if `capacity` is 0.
+int relaxed_describe(char *text, size_t capacity, size_t *length);
+
+// MARK: Jobs
+
+/// One command line of train, staleness or report, which runs on threads of its own. 0 is never a handle.
+typedef uint64_t relaxed_job;
+
+/// A model whose gradients and losses the caller computes. Fields that are 0 or null have their defaults.
+typedef struct relaxed_problem {
+    /// sizeof(relaxed_problem).
+    size_t size;
+    /// The name in tables and records. Default: "own model".
+    const char *name;
+    /// The initial parameters: `parameter_count` finite floats.
+    const float *x0;
+    int64_t parameter_count;
+    /// The number of training rows.
+    int64_t row_count;
+    /// The number of test rows. Default: none, so there is no RELAXED_TEST request.
+    int64_t test_row_count;
+    /// `row_count` finite labels, for --partition. Default: none.
+    const float *labels;
+    /// The parameters of each of `layer_count` layers, in the order of x, for lars, --layerwise and --overlap. Their sum is
+    /// `parameter_count`. Default: one layer.
+    const int64_t *layer_sizes;
+    int64_t layer_count;
+    /// The most rows in one request. A larger minibatch becomes several requests. Default: no limit.
+    int64_t max_rows;
+    /// The value of --step-size auto, ideally 1/L. Default: 0.1, with a note that this is a guess.
+    double step_size;
+} relaxed_problem;
+
+/// Starts a job and returns at once. `words` follow `relaxed` on a command line, such as {"train", "--workers=4"}.
+/// `problem` takes the place of DATA; if it is null, the job trains a built-in model. `relaxed_job_wait` reports errors in
+/// the words.
+int relaxed_job_start(int count, const char *const *words, const relaxed_problem *problem, relaxed_job *job);
+
+/// Waits at most `seconds` for the end of the job, which needs the replies to its requests. Returns RELAXED_TIMEOUT, or
+/// how the job has ended: RELAXED_OK (also if runs have diverged), RELAXED_INVALID, RELAXED_FAILED or RELAXED_CANCELLED.
+int relaxed_job_wait(relaxed_job job, double seconds);
+
+/// Asks the job to end, and returns at once. No further request is handed out. Requests that were taken stay valid, and
+/// the job ends when they have their replies. A data file that is being read is read to its end first.
+int relaxed_job_cancel(relaxed_job job);
+
+/// Cancels the job, waits for its threads and frees it. Requests that the calling thread has taken need no reply. If
+/// another thread holds one, this only cancels and returns RELAXED_BUSY: call it again after that reply.
+int relaxed_job_close(relaxed_job job);
+
+typedef struct relaxed_progress {
+    /// The share of the work that is done, from 0 to 1.
+    double fraction;
+    /// The loss at the last evaluation; NaN if there is none.
+    double loss;
+    /// The largest number of workers of a run in real time; 0 if all runs are in virtual time. To measure real staleness,
+    /// serve each of these ranks with a thread. Known before the first request.
+    int64_t threads;
+    /// The number of finished runs, whose results can be read. It is 0 until the job has ended, in whatever way.
+    int64_t runs;
+} relaxed_progress;
+
+int relaxed_job_progress(relaxed_job job, relaxed_progress *progress);
+
+enum relaxed_text {
+    /// What the command would have printed to standard output so far: the tables.
+    RELAXED_OUTPUT = 0,
+    /// What it would have printed to standard error so far: lines that begin with "note: " or "error: ".
+    RELAXED_NOTES = 1,
+    /// What is running, such as "1 of 3 runs done, diloco".
+    RELAXED_ACTIVITY = 2,
+    /// The records of all runs, as --json writes them and report reads them. Empty until the job has ended.
+    RELAXED_RECORDS = 3
+};
+
+/// Copies a `relaxed_text` of the job, in the same way as `relaxed_describe`.
+int relaxed_job_text(relaxed_job job, int which, char *text, size_t capacity, size_t *length);
+
+/// Copies the record of one run as JSON, in the same way. Runs count from 0, in the order of the table.
+int relaxed_run_record(relaxed_job job, int64_t run, char *text, size_t capacity, size_t *length);
+
+typedef struct relaxed_run_facts {
+    int64_t parameter_count;
+    /// The `serial` of the run's requests; 0 for a built-in model.
+    uint64_t serial;
+} relaxed_run_facts;
+
+int relaxed_run_describe(relaxed_job job, int64_t run, relaxed_run_facts *facts);
+
+/// Copies the parameters of the model that the run has kept. `count` must be its `parameter_count`.
+int relaxed_run_parameters(relaxed_job job, int64_t run, float *parameters, int64_t count);
+
+// MARK: Requests
+
+enum relaxed_request_kind {
+    /// Write the mean gradient over `rows` at x to `gradient`, then call `relaxed_reply_gradient`.
+    RELAXED_GRADIENT = 1,
+    /// Compute the mean loss over all training rows at x, then call `relaxed_reply_figures`.
+    RELAXED_LOSS = 2,
+    /// The same for the test rows.
+    RELAXED_TEST = 3
+};
+
+enum {
+    /// The rank of requests that belong to no worker's minibatch: losses, and gradients that measure something.
+    RELAXED_NO_RANK = -1,
+    /// For `relaxed_next_request`: requests of all ranks, and those without a rank.
+    RELAXED_ANY_RANK = -2
+};
+
+/// A question of a run, which waits for the reply. The pointers lead into the run's own memory and are valid only until
+/// the reply. Within a run, the minibatches of a worker usually have the same `x` and `gradient`.
+typedef struct relaxed_request {
+    uint64_t id;
+    /// A `relaxed_request_kind`.
+    int32_t kind;
+    /// The worker whose minibatch this is, or RELAXED_NO_RANK.
+    int32_t rank;
+    /// Grows whenever a new run, or a trial of --tune, begins. The runs of a job never overlap.
+    uint64_t serial;
+    /// For random numbers such as dropout: the run's seed, and the number of the worker's minibatch from 0. An algorithm
+    /// that needs the same minibatch at two points asks twice with the same step. Both are 0 without a rank.
+    uint64_t seed;
+    uint64_t step;
+    /// `parameter_count` floats.
+    const float *x;
+    /// For RELAXED_GRADIENT: `row_count` rows, counted from 0, and room for `parameter_count` floats. Otherwise null.
+    const int64_t *rows;
+    int64_t row_count;
+    float *gradient;
+} relaxed_request;
+
+/// Takes the oldest request of `rank`, and waits at most `seconds` for one. Returns RELAXED_OK, RELAXED_TIMEOUT or
+/// RELAXED_ENDED. After RELAXED_ENDED, `relaxed_job_wait` tells how the job has ended.
+int relaxed_next_request(relaxed_job job, int32_t rank, double seconds, relaxed_request *request);
+
+/// Says that the gradient is written. If it is not finite, the run ends with the status "diverged". After
+/// `relaxed_job_cancel`, this releases a request of any kind without reading its answer.
+int relaxed_reply_gradient(relaxed_job job, uint64_t id);
+
+/// `relaxed_reply_gradient` for `request->id`, then `relaxed_next_request`. It saves a call where calls are slow.
+int relaxed_reply_and_next(relaxed_job job, int32_t rank, double seconds, relaxed_request *request);
+
+/// Replies with at most 64 named figures, of which one must be "loss". Tables also show "accuracy" and "auc" (both from
+/// 0 to 1) and "r2". Other names appear under `figures` in the record's points. Figures that are not finite are left out,
+/// but such a loss ends the run as "diverged". After an error, the request still needs its reply.
+int relaxed_reply_figures(relaxed_job job, uint64_t id, int count, const char *const *names, const double *values);
+
+/// Keeps `x` and `gradient` of a taken request mapped until `relaxed_release`, even after the job is closed. This is for
+/// languages whose arrays may outlive the reply. The run still changes the floats, so do not write to them after the
+/// reply. Stores 0 in `hold` if the request has no rank: such memory cannot be held.
+int relaxed_hold(relaxed_job job, uint64_t id, uint64_t *hold);
+int relaxed_release(uint64_t hold);
+
+// MARK: Codecs
+
+/// A codec with its workspace for the latest shape. Calls with the same handle take turns.
+typedef uint64_t relaxed_codec;
+
+/// Opens a codec of `relaxed codecs`, such as "eden:bits=2". With `has_feedback`, each encoding adds what the earlier ones
+/// have lost (error feedback), and all arrays must have the same shape until `relaxed_codec_reset`.
+int relaxed_codec_open(const char *name, int has_feedback, relaxed_codec *codec);
+int relaxed_codec_close(relaxed_codec codec);
+
+/// The most extents of an array.
+enum { RELAXED_MAX_DIMENSIONS = 64 };
+
+/// Stores the `capacity` that `relaxed_encode` needs for an array of this shape.
+int relaxed_encoded_bound(relaxed_codec codec, const int64_t *shape, int dimensions, size_t *capacity);
+
+/// Encodes a row-major array of finite floats to a container, as `relaxed codecs --encode-file` writes it, and stores its
+/// `length`. `seed` and `step` determine the random numbers: use a new step for each array. Error feedback rescales its
+/// residual when `step_size` changes; pass 1 if it never does. If the codec refuses the values, the residual becomes 0.
+/// `values` and `bytes` must not overlap.
+int relaxed_encode(relaxed_codec codec, const float *values, const int64_t *shape, int dimensions, uint64_t seed,
+                   uint64_t step, double step_size, void *bytes, size_t capacity, size_t *length);
+
+/// Stores the shape of the array in a container. `shape` has room for RELAXED_MAX_DIMENSIONS extents. To be fast, this
+/// compares the checksum only if the array has more than 256 floats for each byte.
+int relaxed_encoded_shape(const void *bytes, size_t length, int64_t *shape, int *dimensions);
+
+/// Checks a container of one array and decodes it to exactly `count` floats. The container names its own codec, so any
+/// handle can decode it; the handle only keeps the workspace. `bytes` and `values` must not overlap.
+int relaxed_decode(relaxed_codec codec, const void *bytes, size_t length, float *values, int64_t count);
+
+/// Copies the residual of error feedback. `count` is the number of floats in the encoded arrays.
+int relaxed_codec_residual(relaxed_codec codec, float *residual, int64_t count);
+
+/// Forgets the residual, the shape and all else that the codec has kept from earlier arrays.
+int relaxed_codec_reset(relaxed_codec codec);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif

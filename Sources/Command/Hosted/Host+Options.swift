@@ -1,0 +1,96 @@
+// Describes the options that a host program can use, and refuses the others. Any thread may use it.
+
+import ArgumentParser
+import CommandOptions
+import Measurement
+import Platform
+import Reporting
+import Training
+
+extension Host {
+    private static let verbs: [Verb] = [.train, .staleness, .report]
+
+    /// The options that describe data or a built-in model, or that need runs side by side.
+    private static let forBuiltInModels: Set<String> = Set(
+        (Options.data.options + Options.model.options).map(\.facts.name)
+            + [Options.files.modelIn.facts, Options.files.modelOut.facts, Options.run.jobs.facts].map(\.name))
+
+    /// The options that no host can use. A resumed run would have no parameters.
+    private static let forCommand = [Options.output.resume.facts, Options.clock.ranksPerProcess.facts]
+
+    /// The version and the options as JSON; `relaxed.h` explains the keys.
+    package static func description() throws -> String {
+        let options = Options.sections.flatMap { section in
+            section.options.map(\.facts).compactMap { option -> JSONObject? in
+                let help = verbs.filter(option.verbs.contains).map { ($0.rawValue, option.help(for: $0)) }
+                if help.isEmpty || forCommand.contains(where: { $0.name == option.name }) { return nil }
+                return [
+                    "name": option.name, "otherNames": option.otherNames, "soughtAs": option.soughtAs,
+                    "section": section.title,
+                    "value": .some(option.valueName), "choices": option.choices, "repeats": option.separator != nil,
+                    "forOwnProblem": !forBuiltInModels.contains(option.name),
+                    "help": Dictionary(uniqueKeysWithValues: help),
+                ]
+            }
+        }
+        return try JSONOutput.text(of: ["version": RunEnvironment.version, "options": options] as JSONObject)
+    }
+
+    func checkVerb(_ word: String?) throws(InputError) {
+        let names = (problem == nil ? Self.verbs : Self.verbs.filter(Experiment.verbs.contains)).map(\.rawValue)
+        guard names.contains(word ?? "") else { throw InputError(at: "the verb", unknown: word ?? "", expected: names) }
+    }
+
+    /// Throws if the command needs the process for itself, or has options that the host's problem cannot use.
+    func check(_ command: any ParsableCommand) throws(InputError) {
+        switch command {
+        case let train as TrainCommand: try check(train.arguments.experiment(), data: train.data)
+        case let staleness as StalenessCommand: try check(staleness.arguments.experiment(), data: staleness.data)
+        case let report as ReportCommand:
+            try check(report.given)
+            if report.records.contains("-") { throw Self.streamRefusal(at: "the record") }
+            if report.given.figure != nil && report.given.out == nil {
+                throw InputError(at: "\(Options.tools.figure)", "needs \(Options.output.out)")
+            }
+        default: break
+        }
+    }
+
+    private func check(_ experiment: Experiment, data: String?) throws(InputError) {
+        if let data, problem != nil {
+            throw InputError(at: "the data", found: "\"\(data)\"", expected: "either a file or your own problem")
+        }
+        if data == "-" { throw Self.streamRefusal(at: "the data") }
+        for variant in experiment.variants {
+            try check(variant.given)
+            if let problem { try Self.check(variant.given, for: problem) }
+        }
+    }
+
+    private func check(_ given: GivenOptions) throws(InputError) {
+        let isForCommand = "is only for the command relaxed"
+        if given.clockKind == .mpi { throw InputError(at: "\(Options.clock.clock) mpi", isForCommand) }
+        if let option = Self.forCommand.first(where: given.has) { throw InputError(at: "\(option)", isForCommand) }
+        for (option, text) in given.all where option.valueName == "file" && text == "-" {
+            throw Self.streamRefusal(at: "\(option)")
+        }
+    }
+
+    private static func streamRefusal(at place: String) -> InputError {
+        InputError(at: place, found: "\"-\"", expected: "a file, because the standard streams belong to your program")
+    }
+
+    private static func check(_ given: GivenOptions, for problem: HostedProblem) throws(InputError) {
+        let isForBuiltIn = "is for the built-in models, not for your own problem"
+        if let option = given.all.first(where: { forBuiltInModels.contains($0.option.name) })?.option {
+            throw InputError(at: "\(option)", isForBuiltIn)
+        }
+        if given.stepSize == "theory" { throw InputError(at: "\(Options.run.stepSize) theory", isForBuiltIn) }
+        if given.earlyStop != nil && problem.facts.testRowCount == nil {
+            throw InputError(at: "\(Options.run.earlyStop)", "needs a problem with test rows")
+        }
+        if let setting = [Setting.overlap, .layerwise].first(where: given.has), problem.facts.layers?.count ?? 1 < 2 {
+            throw InputError(at: setting, "needs a problem with several layers")
+        }
+    }
+}

@@ -1,0 +1,143 @@
+// Runs one command inside another program, and keeps what it would have printed. One thread runs the command, and any
+// thread may read the results.
+
+import ArgumentParser
+import CommandOptions
+import Datasets
+import Measurement
+import Platform
+import Reporting
+package import Training
+
+/// The console of a command inside a host program. It leaves the streams, the signals and the BLAS of the process alone.
+package final class Host: Console {
+    package enum Outcome: Sendable, Equatable {
+        /// Runs may have diverged: their records say so.
+        case done
+        case invalid(String)
+        case failed(String)
+    }
+
+    /// The result of one run.
+    package struct Run: Sendable {
+        /// As JSON.
+        package var record = ""
+        package var parameters: [Float] = []
+        /// See `HostRequest.serial`; 0 for a built-in model.
+        package var serial: UInt64 = 0
+    }
+
+    /// What the command has reported so far.
+    package struct Report: Sendable {
+        package var output = ""
+        package var notes = ""
+        package var activity = ""
+        package var fraction = 0.0
+        package var loss: Double?
+        /// The largest number of workers of a run in real time.
+        package var threads = 0
+        /// The finished runs, and their file as JSON. Both are empty until no more runs follow.
+        package var runs: [Run] = []
+        package var records = ""
+    }
+
+    let commandLine: [String]
+    /// The problem that takes the place of the data; nil for a built-in model.
+    let problem: HostedProblem?
+    package let stop = StopRequest()
+    private let reported = Locked(Report())
+    /// The models of the finished runs, by the index of the run.
+    private let models = Locked<[Int: Run]>([:])
+
+    /// `words` begin with the verb.
+    package init(_ words: [String], problem: HostedProblem?) {
+        (commandLine, self.problem) = (["relaxed"] + words, problem)
+    }
+
+    package var report: Report { reported.withLock { $0 } }
+
+    /// Runs the command on the calling thread.
+    package func run() -> Outcome {
+        MappingGuard.allowsMapping.withValue(false) { boundConsole.withValue(self) { runCommand() } }
+    }
+
+    private func runCommand() -> Outcome {
+        var words = Array(commandLine.dropFirst())
+        var hasStarted = false
+        do {
+            try checkVerb(words.first)
+            words = try ArgumentFile.expanding(words)
+            var command = try Relaxed.command(words)
+            try check(command)
+            hasStarted = true
+            try command.run()
+        } catch is ExitCode {
+            // The runs have diverged or were stopped.
+        } catch  where Relaxed.exitCode(for: error) == .success {
+            show(Relaxed.fullMessage(for: error) + "\n")
+        } catch {
+            let line = Relaxed.line(of: error, in: words).printable
+            return hasStarted && Relaxed.code(of: error) == 1 ? .failed(line) : .invalid(line)
+        }
+        if !stop.isRequested { reported.withLock { $0.fraction = 1 } }
+        return .done
+    }
+
+    // MARK: Console
+
+    func file(_ path: String) -> String { path }
+    func show(_ text: String) { reported.withLock { $0.output += text } }
+    func flush() -> Int32? { nil }
+    func say(_ text: String) { reported.withLock { $0.notes += text } }
+    func stopRequest() -> StopRequest { stop }
+    func outlivesReader(_ continues: Bool) {}
+
+    // MARK: Runs
+
+    func begin(_ runs: [PlannedRun]) {
+        let threads = runs.filter { $0.job.given.clockKind != .virtual }.map {
+            $0.job.options.algorithm.facts.isSerial ? 1 : $0.job.workers
+        }
+        reported.withLock { $0.threads = threads.max() ?? 0 }
+    }
+
+    func show(_ state: ProgressLine.State) {
+        reported.withLock {
+            ($0.activity, $0.loss) = (state.label, state.loss)
+            // A search for the step size, or a run that ends early, must not move the bar backwards.
+            $0.fraction = max($0.fraction, min(1, state.fraction))
+        }
+    }
+
+    /// Call this right after a run, before the next one begins.
+    func keep(_ index: Int, _ parameters: [Float]) {
+        let run = Run(parameters: parameters, serial: problem?.serial ?? 0)
+        models.withLock { $0[index] = run }
+    }
+
+    /// Publishes the finished runs, each with the index that `keep` was given.
+    func finish(_ records: [(Int, RunRecord)], file: RunRecords, _ environment: RunEnvironment) throws {
+        let runs = try records.map { index, record in
+            var run = models.withLock { $0[index] } ?? Run()
+            run.record = try JSONOutput.text(of: HeadedRecord(environment: environment, body: record))
+            return run
+        }
+        let text = try JSONOutput.text(of: HeadedRecord(environment: environment, body: file))
+        reported.withLock { ($0.runs, $0.records) = (runs, text) }
+    }
+
+    /// Says that a step size is only a guess; nil if none is.
+    func stepSizeNote(_ jobs: [TrainingJob]) -> String? {
+        let guesses = jobs.contains {
+            $0.options.stepSize.start == nil && !$0.options.stepRule.usesAdam && !$0.needsTuning
+        }
+        guard let problem, problem.facts.stepSize == nil, guesses else { return nil }
+        return "the default step size, at most \(problem.automaticStepSize), is a guess for this model; "
+            + "set \(Options.run.stepSize), or search for one with \(Options.run.tune)"
+    }
+}
+
+extension Console {
+    /// Nil if the command has the process to itself.
+    var host: Host? { self as? Host }
+}

@@ -1,0 +1,138 @@
+// Encodes arrays to containers and decodes them, between buffers of the caller. Only one thread at a time uses an
+// instance.
+
+package import Platform
+
+/// A codec for containers of one tensor. It keeps its workspaces for the latest shape, and copies no payload.
+package final class ArrayCoder {
+    /// The name of a container in errors.
+    private static let place = "the encoded bytes"
+
+    private let configuration: CodecConfiguration
+    private let hasFeedback: Bool
+    private var encoder: (shape: [Int], codec: any Codec, name: String?)?
+    /// Made by the first encoding. From then on the shape is fixed.
+    private var feedback: ErrorFeedback?
+    private var decoder: (name: String, codec: any Codec)?
+
+    package init(_ configuration: CodecConfiguration, hasFeedback: Bool) {
+        (self.configuration, self.hasFeedback) = (configuration, hasFeedback)
+    }
+
+    /// Forgets all earlier arrays.
+    package func reset() { (encoder, feedback, decoder) = (nil, nil, nil) }
+
+    // MARK: Encoding
+
+    /// The number of floats in an array of this shape. Throws if an extent is negative, or if the array is too large.
+    package static func count(of shape: [Int]) throws(InputError) -> Int {
+        guard shape.allSatisfy({ $0 >= 0 }), shape.reduce(1, { $0.multiplied(by: max(1, $1)) }) <= UInt32.max else {
+            throw InputError(at: "the array", found: "the shape \(shape)", expected: "0 to \(UInt32.max) floats")
+        }
+        return shape.reduce(1, *)
+    }
+
+    /// The room that `encode` needs for an array of this shape.
+    package func maximumBytes(shape: [Int]) throws(InputError) -> Int {
+        let codec = try codec(for: shape)
+        return head(payloadBytes: 0).count + codec.maximumEncodedBytes + TensorContainer.end(CRC32()).count
+    }
+
+    /// Writes the container of a row-major array, and returns its length. `stepSize` is for error feedback, and above 0.
+    ///
+    /// Throws `InputError` if the shape or the room does not suit the codec, and `CodecError` if it refuses the values.
+    package func encode(
+        _ values: Span<Float>, shape: [Int], draw: CodecDraw, stepSize: Double,
+        into bytes: UnsafeMutableRawBufferPointer
+    ) throws -> Int {
+        let needed = try maximumBytes(shape: shape)
+        guard bytes.count >= needed else {
+            throw InputError(at: "the buffer", found: "\(bytes.count) bytes", expected: "at least \(needed)")
+        }
+        let (codec, start) = (try codec(for: shape), head(payloadBytes: 0).count)
+        if hasFeedback && feedback == nil { feedback = try ErrorFeedback(codec) }
+        var length = 0
+        if !values.isEmpty {
+            var room = unsafe MutableRawSpan(
+                _unsafeStart: bytes.baseAddress! + start, byteCount: codec.maximumEncodedBytes)
+            length =
+                try feedback?.encode(values, stepSize: stepSize, draw: draw, into: &room)
+                ?? codec.encode(values, draw: draw, into: &room)
+        }
+        unsafe bytes.copyBytes(from: head(payloadBytes: length))
+        var checksum = CRC32()
+        unsafe checksum.add(RawSpan(_unsafeBytes: bytes).extracting(first: start + length))
+        let end = TensorContainer.end(checksum)
+        unsafe UnsafeMutableRawBufferPointer(rebasing: bytes[(start + length)...]).copyBytes(from: end)
+        return start + length + end.count
+    }
+
+    /// Copies what error feedback will add to the next array. Throws if there is no residual of that length.
+    package func copyResidual(to residual: UnsafeMutableBufferPointer<Float>) throws(InputError) {
+        guard hasFeedback else { throw InputError(at: "the codec", "has no error feedback") }
+        guard let feedback else { return unsafe residual.update(repeating: 0) }
+        guard residual.count == feedback.codec.count else {
+            throw InputError(at: "the buffer", found: "\(residual.count) floats", expected: "\(feedback.codec.count)")
+        }
+        feedback.withResidual { unsafe $0.withUnsafeBufferPointer { _ = unsafe residual.update(fromContentsOf: $0) } }
+    }
+
+    private func codec(for shape: [Int]) throws(InputError) -> any Codec {
+        if let encoder, encoder.shape == shape { return encoder.codec }
+        if let encoder, feedback != nil {
+            throw InputError(
+                at: "the array", found: "the shape \(shape)", expected: "\(encoder.shape), that of the residual")
+        }
+        let count = try Self.count(of: shape)
+        encoder = nil
+        try Self.requireMemory(floats: count)
+        let codec = try configuration.makeCodec(shape: shape)
+        // The names of some codecs are not valid settings for an empty vector.
+        encoder = (shape, codec, count == 0 ? nil : codec.name)
+        return codec
+    }
+
+    /// A workspace can be as large as the array. To ask for the free memory takes longer than to encode a small array.
+    private static func requireMemory(floats: Int) throws(InputError) {
+        guard floats >= 1 << 24 else { return }
+        var estimate = MemoryEstimate()
+        estimate.add(4, times: floats)
+        try estimate.requireFit(at: "the array", "a workspace for \(floats) floats")
+    }
+
+    /// The bytes before the payload, for the latest shape.
+    private func head(payloadBytes: Int) -> [UInt8] {
+        TensorContainer.start(tensorCount: 1)
+            + TensorContainer.head(
+                name: "tensor", type: "F32", codec: encoder?.name, shape: encoder?.shape ?? [], bytes: payloadBytes)
+    }
+
+    // MARK: Decoding
+
+    /// The shape of the array in a container. The checksum is compared only where that takes far less time than to
+    /// write the array, which is also where damage could make the caller allocate much.
+    package static func shape(of bytes: RawSpan) throws(InputError) -> [Int] {
+        let entry = try TensorContainer(parsing: bytes, name: place, comparesChecksum: false).onlyEntry()
+        if entry.count == 0 || entry.count / 256 > bytes.byteCount {
+            _ = try TensorContainer(parsing: bytes, name: place)
+        }
+        return entry.shape
+    }
+
+    /// Checks a container, and decodes it with the codec that it names.
+    package func decode(_ bytes: RawSpan, into values: inout MutableSpan<Float>) throws(InputError) {
+        let entry = try TensorContainer(parsing: bytes, name: Self.place).onlyEntry()
+        guard values.count == entry.count else {
+            throw InputError(at: "the buffer", found: "\(values.count) floats", expected: "\(entry.count)")
+        }
+        guard let name = entry.codec, entry.count > 0 else { return }
+        if decoder?.name != name || decoder?.codec.count != entry.count {
+            decoder = nil
+            try Self.requireMemory(floats: entry.count)
+            decoder = (name, try CodecConfiguration(parsing: name, option: Self.place).makeCodec(count: entry.count))
+        }
+        do { try decoder?.codec.decode(bytes.extracting(entry.payload), into: &values) } catch {
+            throw InputError(at: Self.place + ":", "\(error)")
+        }
+    }
+}

@@ -1,0 +1,60 @@
+// Asks a host program for the figures of a model. The coordinator's thread uses it.
+
+internal import Objectives
+internal import Platform
+
+/// Throws once the queue is cancelled, which ends the run without a record.
+final class HostedEvaluator: ProblemEvaluator {
+    /// The gradient over all rows is summed in double precision from parts of at most this many rows.
+    private static let blockRows = 1 << 14
+
+    private let problem: HostedProblem
+    private let asker = RequestQueue.Asker()
+    private var hasBegun = false
+
+    init(_ problem: HostedProblem) { self.problem = problem }
+
+    func evaluate(
+        _ parameters: Span<Float>, _ figures: EvaluationFigures, gradient: inout [Double]
+    ) throws(InputError) -> (train: Evaluation?, test: Evaluation?, penalty: Double) {
+        // Every run begins with an evaluation. Runs that are only checked make an evaluator, too, but never use it.
+        if !hasBegun { problem.beginRun() }
+        hasBegun = true
+        if figures.contains(.gradient) { try fullGradient(at: parameters, into: &gradient) }
+        let hasTest = figures.contains(.heldOut) && problem.facts.testRowCount != nil
+        return (
+            figures.contains(.training) ? try ask(.trainingFigures, at: parameters) : nil,
+            hasTest ? try ask(.testFigures, at: parameters) : nil, 0
+        )
+    }
+
+    private var cancellation: InputError { InputError(at: "the run", "was cancelled") }
+
+    private func ask(_ kind: HostRequest.Kind, at parameters: Span<Float>) throws(InputError) -> Evaluation {
+        let x = unsafe parameters.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
+        let reply = problem.queue.ask(HostRequest(kind: kind, serial: problem.serial, x: x), as: asker)
+        guard case .figures(var figures)? = reply else { throw cancellation }
+        var found = Evaluation(loss: figures.removeValue(forKey: "loss") ?? .nan)
+        figures = figures.filter(\.value.isFinite)
+        found.accuracy = figures.removeValue(forKey: "accuracy")
+        found.auc = figures.removeValue(forKey: "auc")
+        found.r2 = figures.removeValue(forKey: "r2")
+        found.figures = figures.isEmpty ? nil : figures
+        return found
+    }
+
+    private func fullGradient(at parameters: Span<Float>, into sum: inout [Double]) throws(InputError) {
+        let (count, block) = (problem.rowCount, min(Self.blockRows, problem.facts.mostRows))
+        let source = try HostedGradients(problem, batchSize: block)
+        var part = [Float](repeating: 0, count: sum.count)
+        for i in sum.indices { sum[i] = 0 }
+        for first in stride(from: 0, to: count, by: block) {
+            let rows = Array(first..<min(count, first + block))
+            var span = part.mutableSpan
+            if !source.gradient(at: parameters, chosen: rows.span, into: &span), problem.queue.isCancelled {
+                throw cancellation
+            }
+            for i in sum.indices { sum[i] += Double(rows.count) / Double(count) * Double(span[i]) }
+        }
+    }
+}

@@ -1,0 +1,123 @@
+// Defines the problem whose gradients and losses a host program computes, such as one in C or Python. All workers share
+// one instance.
+
+internal import Kernels
+internal import Measurement
+internal import Objectives
+package import Platform
+internal import SwitchModel
+internal import Synchronization
+
+/// A problem that asks a `RequestQueue` for everything that depends on the model. Only one run at a time may use it.
+package final class HostedProblem: MinibatchProblem {
+    /// What the host knows about its problem. The host's interface has checked all of it.
+    package struct Facts: Sendable {
+        package var name: String
+        package var start: [Float]
+        package var rowCount: Int
+        package var testRowCount: Int?
+        package var labels: [Float]?
+        /// The parameters of each layer, which add up to d.
+        package var layers: [Int]?
+        /// The most rows in one request.
+        package var mostRows = Int.max
+        /// The step size `auto`; nil if the host does not know one.
+        package var stepSize: Double?
+
+        package init(name: String, start: [Float], rowCount: Int) {
+            (self.name, self.start, self.rowCount) = (name, start, rowCount)
+        }
+    }
+
+    package let facts: Facts
+    let queue: RequestQueue
+    private let runs = Atomic<UInt64>(0)
+
+    package init(_ facts: Facts, queue: RequestQueue) { (self.facts, self.queue) = (facts, queue) }
+
+    /// The number of runs that have begun. Relaxed: the start of a run's threads orders it.
+    package var serial: UInt64 { runs.load(ordering: .relaxed) }
+
+    package var parameterCount: Int { facts.start.count }
+    package var rowCount: Int { facts.rowCount }
+    /// Nothing is known about the curvature, so the default is that of the built-in networks.
+    package var automaticStepSize: Double { facts.stepSize ?? 0.1 }
+
+    package var summary: ProblemSummary {
+        func rows(_ count: Int) -> ProblemSummary.Rows {
+            ProblemSummary.Rows(name: facts.name, rows: count, features: 0, nonzeros: 0)
+        }
+        return ProblemSummary(
+            objective: facts.name, l2: 0, intercept: false, train: rows(rowCount), test: facts.testRowCount.map(rows))
+    }
+
+    package var capabilities: ProblemCapabilities {
+        ProblemCapabilities(layers: facts.layers.map(LayerSizes.init(parameters:)), isHosted: true)
+    }
+
+    package func initialParameters(seed: UInt64) -> [Float] { facts.start }
+
+    package func values(ofColumn column: String?) throws(InputError) -> [Float] {
+        if column == nil, let labels = facts.labels { return labels }
+        throw InputError(
+            at: .partition, column == nil ? "needs the labels of the rows" : "needs a data file to sort by a column")
+    }
+
+    package func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
+        try HostedGradients(self, batchSize: batchSize)
+    }
+
+    package func makeEvaluator(team: WorkerTeam) -> any ProblemEvaluator { HostedEvaluator(self) }
+
+    /// Relaxed: see `serial`.
+    func beginRun() { runs.add(1, ordering: .relaxed) }
+}
+
+/// One worker's way to ask for gradients.
+final class HostedGradients: MinibatchGradients, @unchecked Sendable {
+    // Sendable: only one thread at a time uses it.
+
+    private let problem: HostedProblem
+    private let asker = RequestQueue.Asker()
+    /// The gradient of one request, if a minibatch takes several.
+    private let part: PageBuffer<Float>
+    private var announced: MinibatchName?
+
+    init(_ problem: HostedProblem, batchSize: Int) throws(InputError) {
+        self.problem = problem
+        part = try PageBuffer(count: batchSize > problem.facts.mostRows ? problem.parameterCount : 0)
+    }
+
+    /// Says that the next gradient is that of a worker's minibatch. Its x and its result must each be a whole `Vector`.
+    func announce(_ minibatch: MinibatchName) { announced = minibatch }
+
+    func gradient(at parameters: Span<Float>, chosen: Span<Int>, into gradient: inout MutableSpan<Float>) -> Bool {
+        defer { announced = nil }
+        let x = unsafe parameters.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
+        return unsafe gradient.withUnsafeMutableBufferPointer { gradient in
+            let (sum, count) = (gradient.baseAddress!, gradient.count)
+            if part.count == 0 {
+                guard unsafe ask(x, chosen, into: sum) else { return false }
+            } else {
+                unsafe gradient.update(repeating: 0)
+                for first in stride(from: 0, to: chosen.count, by: problem.facts.mostRows) {
+                    let rows = chosen.extracting(droppingFirst: first).extracting(first: problem.facts.mostRows)
+                    guard unsafe ask(x, rows, into: part.pointer) else { return false }
+                    let share = Float(rows.count) / Float(chosen.count)
+                    for i in 0..<count { unsafe sum[i] += share * part.pointer[i] }
+                }
+            }
+            // The bits of a NaN count as larger than those of any number.
+            return unsafe largestMagnitude(sum, count: count).isFinite
+        }
+    }
+
+    /// Returns false if the queue is cancelled.
+    private func ask(_ x: UInt, _ rows: Span<Int>, into gradient: UnsafeMutablePointer<Float>) -> Bool {
+        let request = HostRequest(
+            kind: .gradient, serial: problem.serial, minibatch: announced, x: x,
+            rows: unsafe rows.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }, rowCount: rows.count,
+            gradient: UInt(bitPattern: gradient))
+        return problem.queue.ask(request, as: asker) != nil
+    }
+}

@@ -1,0 +1,154 @@
+// Passes requests from the threads of a run to the threads of a host program, and the replies back. Any thread may use
+// it.
+
+package import Platform
+
+/// The requests that wait for a host.
+///
+/// A thread that asks does not continue while the host has its request, even after `cancel`. So the memory that a request
+/// points to cannot be freed under the host.
+///
+/// One lock protects two lists with at most one entry for each rank, so an operation takes time proportional to N. That
+/// is a few nanoseconds for each rank, and a host needs microseconds for the smallest gradient.
+package final class RequestQueue: Sendable {
+    /// The requests that a thread of the host serves.
+    package enum Lane: Sendable, Equatable {
+        case all
+        /// The minibatches of one worker; with nil, the requests that belong to no worker.
+        case worker(Int?)
+    }
+
+    package enum Taken: Sendable {
+        case request(HostRequest)
+        case timeout
+        case closed
+    }
+
+    package enum Reply: Sendable {
+        /// The gradient is written.
+        case gradient
+        case figures([String: Double])
+    }
+
+    /// Where one thread of a run waits for its replies.
+    final class Asker: @unchecked Sendable {
+        // Sendable: the thread that removes the request from the queue writes `reply` before it rings. The asker reads it
+        // after that ring.
+
+        fileprivate let bell = Doorbell()
+        fileprivate var reply: Reply?
+
+        fileprivate func resume(with reply: Reply?) {
+            self.reply = reply
+            bell.ring()
+        }
+    }
+
+    private struct State {
+        var waiting: [(request: HostRequest, asker: Asker)] = []
+        var taken: [(request: HostRequest, asker: Asker, thread: UInt)] = []
+        var lastID: UInt64 = 0
+        var isCancelled = false
+    }
+
+    /// A thread that asks soon gives up its core, which the host's BLAS may need for the gradient.
+    private static let askerSpinNanoseconds: UInt64 = 50_000
+    /// The next request usually follows a reply after one step of the algorithm.
+    private static let takerSpinNanoseconds: UInt64 = 300_000
+
+    private let state = Locked(State())
+    /// The first is for `Lane.all`. Workers share the others, so a request wakes few threads.
+    private let bells = (0..<130).map { _ in Doorbell() }
+
+    package init() {}
+
+    package var isCancelled: Bool { state.withLock { $0.isCancelled } }
+
+    private func bell(of lane: Lane) -> Doorbell {
+        guard case .worker(let worker) = lane else { return bells[0] }
+        return bells[worker.map { 2 + $0 % (bells.count - 2) } ?? 1]
+    }
+
+    /// Posts a request and waits for its reply. Returns nil if the queue is cancelled.
+    func ask(_ request: HostRequest, as asker: Asker) -> Reply? {
+        let seen = asker.bell.rings
+        let isPosted = state.withLock { state in
+            if state.isCancelled { return false }
+            state.lastID += 1
+            var request = request
+            request.id = state.lastID
+            state.waiting.append((request, asker))
+            return true
+        }
+        guard isPosted else { return nil }
+        bell(of: .all).ring()
+        bell(of: .worker(request.minibatch?.worker)).ring()
+        asker.bell.wait(after: seen, spinNanoseconds: Self.askerSpinNanoseconds)
+        return asker.reply
+    }
+
+    // MARK: The host's side
+
+    /// Takes the oldest request of `lane`. `deadline` is a time of the monotonic clock; `thread` identifies the caller.
+    package func take(from lane: Lane, deadline: UInt64, thread: UInt) -> Taken {
+        let bell = bell(of: lane)
+        while true {
+            let seen = bell.rings
+            let found = state.withLock { state -> Taken? in
+                if state.isCancelled { return .closed }
+                let index = state.waiting.firstIndex { lane == .all || lane == .worker($0.request.minibatch?.worker) }
+                guard let index else { return nil }
+                let (request, asker) = state.waiting.remove(at: index)
+                state.taken.append((request, asker, thread))
+                return .request(request)
+            }
+            if let found { return found }
+            if !bell.wait(after: seen, spinNanoseconds: Self.takerSpinNanoseconds, deadline: deadline) {
+                return .timeout
+            }
+        }
+    }
+
+    /// Throws if the request was not taken, already has its reply, or needs another kind of reply.
+    package func reply(to id: UInt64, with reply: Reply) throws(InputError) {
+        let (asker, isCancelled) = try state.withLock { state throws(InputError) in
+            let index = try Self.index(of: id, in: state)
+            let isGradient = if case .gradient = reply { true } else { false }
+            guard state.isCancelled || isGradient == (state.taken[index].request.kind == .gradient) else {
+                throw InputError(
+                    at: "request \(id)", found: isGradient ? "a gradient" : "figures",
+                    expected: isGradient ? "figures" : "a gradient")
+            }
+            return (state.taken.remove(at: index).asker, state.isCancelled)
+        }
+        asker.resume(with: isCancelled ? nil : reply)
+    }
+
+    /// Keeps x and the gradient of a taken request mapped. The result is empty unless the request is for a minibatch.
+    package func hold(_ id: UInt64) throws(InputError) -> [HeldPages] {
+        try state.withLock { state throws(InputError) in
+            let request = state.taken[try Self.index(of: id, in: state)].request
+            return request.minibatch == nil ? [] : [HeldPages(request.x), HeldPages(request.gradient)]
+        }
+    }
+
+    private static func index(of id: UInt64, in state: State) throws(InputError) -> Int {
+        if let index = state.taken.firstIndex(where: { $0.request.id == id }) { return index }
+        throw InputError(at: "request \(id)", "was not taken, or already has its reply")
+    }
+
+    /// Fails all requests that were not taken, and all later ones. It also fails those that `thread` has taken. Returns
+    /// the number of requests that the host still has.
+    @discardableResult
+    package func cancel(releasing thread: UInt? = nil) -> Int {
+        let (askers, left) = state.withLock { state in
+            let askers = state.waiting.map(\.asker) + state.taken.filter { $0.thread == thread }.map(\.asker)
+            (state.isCancelled, state.waiting) = (true, [])
+            state.taken.removeAll { $0.thread == thread }
+            return (askers, state.taken.count)
+        }
+        for asker in askers { asker.resume(with: nil) }
+        for bell in bells { bell.ring() }
+        return left
+    }
+}
