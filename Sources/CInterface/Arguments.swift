@@ -28,7 +28,9 @@ func buffer<Value>(
     _ pointer: UnsafePointer<Value>?, count: some BinaryInteger, _ name: String
 ) throws(InputError) -> UnsafeBufferPointer<Value> {
     let count = try checked(count, in: 0...1 << 48, "the length of \(name)")
-    return unsafe UnsafeBufferPointer(start: count == 0 ? nil : try checked(pointer, name), count: count)
+    // Some methods of the standard library trap on a null address, even if there are no elements.
+    let nowhere = unsafe UnsafePointer<Value>(bitPattern: MemoryLayout<Value>.alignment)
+    return unsafe UnsafeBufferPointer(start: count == 0 ? nowhere : try checked(pointer, name), count: count)
 }
 
 func mutableBuffer<Value>(

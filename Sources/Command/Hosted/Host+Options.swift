@@ -86,6 +86,11 @@ extension Host {
             throw InputError(at: "\(option)", isForBuiltIn)
         }
         if given.stepSize == "theory" { throw InputError(at: "\(Options.run.stepSize) theory", isForBuiltIn) }
+        // A run cannot be cancelled while it chooses the rows of a minibatch.
+        if let rows = given.batchSize, rows > max(problem.rowCount, 1 << 20) {
+            throw InputError(
+                at: "\(Options.run.batchSize)", found: "\(rows)", expected: "at most \(problem.rowCount), all rows")
+        }
         if given.earlyStop != nil && problem.facts.testRowCount == nil {
             throw InputError(at: "\(Options.run.earlyStop)", "needs a problem with test rows")
         }

@@ -58,7 +58,7 @@ extension RowTable where Row == RunRecord {
             if: hasTarget)
         add(quality.loss.of(Self.keptPoint))
         add(quality.trainLoss.of(Self.keptPoint), if: isLongShared && first.test != nil)
-        add(quality.accuracy.of(Self.keptPoint))
+        if first.points[0].hasScore { add(quality.accuracy.of(Self.keptPoint)) }
         add(quality.auc.of(Self.keptPoint), if: isLongShared && isClassification)
         add(
             .number("varsigma^2", width: 10) { Self.text($0.partition?.varsigmaSquaredAtKept) },

@@ -20,7 +20,7 @@ extension RowTable where Row == TrainingPoint {
             .number("seconds") { Quantity.fixed($0.seconds, decimals: 3) }, quality.loss,
         ]
         if hasTest && hasTrainLoss { fields.append(quality.trainLoss) }
-        fields.append(quality.accuracy)
+        if start.hasScore { fields.append(quality.accuracy) }
         if start.auc != nil { fields.append(quality.auc) }
         if hasGradientNorm { fields.append(.number("gradient norm^2") { Self.text($0.gradientNormSquared) }) }
         if start.consensusDistance != nil {
@@ -30,6 +30,11 @@ extension RowTable where Row == TrainingPoint {
     }
 
     private static func text(_ value: Double?) -> String { value.map { Quantity.number($0, digits: 3) } ?? "-" }
+}
+
+extension TrainingPoint {
+    /// Whether there is an accuracy or an R2. A model in C or Python may have neither.
+    var hasScore: Bool { accuracy != nil || r2 != nil }
 }
 
 /// The columns that show how good a model is.

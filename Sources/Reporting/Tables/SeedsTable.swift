@@ -36,6 +36,7 @@ public struct SeedsTable: Sendable {
             ("seconds", 7, \.seconds, { Quantity.fixed($0, decimals: 3) }),
             ("updates/s", 6, \.updatesPerSecond, { Quantity.count($0) }), ("mean tau", 6, \.meanStaleness, staleness),
         ]
+        if !first.points[0].hasScore { fields.remove(at: 1) }
         if hasMergeDelay { fields.append(("merge delay", 6, \.meanMergeDelay, staleness)) }
         let head: [TextTable.Column] =
             algorithms.map { names in

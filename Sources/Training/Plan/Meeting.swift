@@ -45,7 +45,13 @@ extension RunPlan {
 
     /// The algorithm, and the bytes that it has laid out. Throws if it does not support the run.
     func makeAlgorithm() throws(InputError) -> (made: any TrainingAlgorithm, bytes: Int) {
-        try fitting { () throws(InputError) in try options.algorithm.make(for: self) }
+        if capabilities.isHosted && !(options.algorithm.type is any MessageAlgorithm.Type) {
+            let serial = options.algorithm.facts.isSerial ? ", or gradient-aggregation with one worker" : ""
+            throw InputError(
+                at: .algorithm, found: "\(options.algorithm.name), which steps in place on a built-in model",
+                expected: "an algorithm that sends messages, such as asgd:atomic=no" + serial)
+        }
+        return try fitting { () throws(InputError) in try options.algorithm.make(for: self) }
     }
 
     /// Calls `body`, which makes buffers of this run without touching them. Throws if they do not fit into memory.

@@ -66,12 +66,6 @@ extension RunPlan {
         for facts: AlgorithmFacts, isLinear: Bool = false, stepsAlongRows: Bool = true
     ) throws(InputError) {
         if isLinear { try refuseImportance() }
-        if capabilities.isHosted {
-            let serial = facts.isSerial ? ", or gradient-aggregation with one worker" : ""
-            throw InputError(
-                at: .algorithm, found: "\(facts.name), which steps in place on the rows of a built-in model",
-                expected: "an algorithm that sends messages, such as asgd:atomic=no" + serial)
-        }
         let others = Algorithm.builtIn.filter { $0 is any MessageAlgorithm.Type }.map { $0.facts.name }
         guard let problem = capabilities.inPlace, problem.canStepInPlace || !stepsAlongRows else {
             throw InputError(

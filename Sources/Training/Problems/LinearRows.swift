@@ -37,6 +37,12 @@ struct LinearRows: Sendable {
     /// The rows of `problem`. Throws an error at the option `place` if the model is not linear. `user` is what needs one.
     static func of(_ problem: any MinibatchProblem, for user: String, at place: String) throws(InputError) -> Self {
         if let rows = problem.capabilities.linearRows { return rows }
+        if problem.capabilities.isHosted {
+            throw InputError(
+                at: place, found: "\(user), which reads the rows of a built-in linear model",
+                expected: place == "\(Setting.algorithm)"
+                    ? "an algorithm that needs only gradients, such as svrg or asgd:atomic=no" : "another value")
+        }
         throw InputError(
             at: place, found: "\(user) for \(problem.summary.objective)",
             expected: "a linear model: no hidden layers, and no ratings")
