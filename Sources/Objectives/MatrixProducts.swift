@@ -48,13 +48,7 @@ public enum MatrixProducts {
                 expected: "the pthread build (Debian: libopenblas0-pthread, chosen by update-alternatives)")
         }
         openblas_set_num_threads(1)
-        // Idle threads of OpenBLAS spin for 80 ms before they sleep. `blas_thread_shutdown_` ends them. OpenBLAS calls
-        // this function before a fork, and starts threads again only for a call that uses several. It is not in the
-        // header, so its symbol is looked up. If the symbol is missing, the threads keep sleeping.
-        typealias Shutdown = @convention(c) () -> Int32
-        if let symbol = unsafe dlsym(nil, "blas_thread_shutdown_") {
-            _ = unsafe unsafeBitCast(symbol, to: Shutdown.self)()
-        }
+        relaxed_end_blas_threads()
         return nil
     }()
 

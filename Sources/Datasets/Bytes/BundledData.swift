@@ -1,5 +1,6 @@
 // Finds the real data set that ships with the project. Any thread may use it.
 
+internal import CBundledData
 internal import FoundationEssentials
 public import Platform
 
@@ -24,7 +25,9 @@ public enum BundledData {
             .appendingPathComponent("CBundledData/Resources")
         // If the program was started through the dynamic loader, /proc/self/exe is the loader.
         let programs = CommandLine.arguments.prefix(1).filter { $0.contains("/") } + ["/proc/self/exe"]
-        return try path(name, nextTo: programs, orIn: source.path)
+        // In the wheel, the data lie next to librelaxed.so, and the program is Python.
+        let library = unsafe relaxed_code_path().map { [unsafe String(cString: $0)] } ?? []
+        return try path(name, nextTo: library + programs, orIn: source.path)
     }
 
     /// The path of a file in the resources next to one of `programs`, or else in `source`. It does not use
