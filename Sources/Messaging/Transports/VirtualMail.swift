@@ -39,6 +39,10 @@ extension UnsafeMutablePointer<VirtualMessage> {
 
     private let count: Int
     private let boxes: UnsafeMutablePointer<Box>
+    /// Long messages that were freed, all of one length. The C library would return their pages to the kernel, and
+    /// the page faults of the next messages would take longer than copying them.
+    private var spare: [UnsafeMutablePointer<VirtualMessage>] = unsafe []
+    private static let longBytes = 128 << 10
 
     init(count: Int) {
         self.count = count
@@ -54,11 +58,17 @@ extension UnsafeMutablePointer<VirtualMessage> {
             }
             unsafe box.lanes?.deallocate()
         }
+        for index in unsafe spare.indices { unsafe Glibc.free(spare[index]) }
         unsafe boxes.deallocate()
     }
 
     /// A new message of `byteCount` bytes with arbitrary content. Pass it to `append` or `free`.
     func make(byteCount: Int) -> UnsafeMutablePointer<VirtualMessage> {
+        if byteCount >= Self.longBytes, let message = unsafe spare.popLast() {
+            unsafe message.pointee.next = nil
+            if unsafe message.pointee.byteCount == byteCount { return unsafe message }
+            unsafe Glibc.free(message)
+        }
         guard let block = unsafe malloc(VirtualMessage.headBytes + byteCount) else {
             preconditionFailure("no memory for a message of \(byteCount) bytes")
         }
@@ -68,7 +78,13 @@ extension UnsafeMutablePointer<VirtualMessage> {
         return unsafe message
     }
 
-    func free(_ message: UnsafeMutablePointer<VirtualMessage>) { unsafe Glibc.free(message) }
+    func free(_ message: UnsafeMutablePointer<VirtualMessage>) {
+        let length = unsafe message.pointee.byteCount
+        guard length >= Self.longBytes, unsafe spare.last?.pointee.byteCount ?? length == length else {
+            return unsafe Glibc.free(message)
+        }
+        unsafe spare.append(message)
+    }
 
     /// Adds a message behind those of the same sender.
     func append(_ message: UnsafeMutablePointer<VirtualMessage>, from sender: Int, to receiver: Int) {

@@ -46,6 +46,7 @@ package struct ExperimentTable {
     private let rows: [Row]
     private let swept: [String]
     private let showsExchange: Bool
+    private let shared: SharedSettings
     /// A short table of a sweep has at most this many lines: those with the lowest loss.
     private static let mostRows = 24
 
@@ -53,6 +54,7 @@ package struct ExperimentTable {
     /// rate of updates. There must be at least one row.
     package init(_ rows: [Row], swept: [String], showsExchange: Bool) {
         (self.rows, self.swept, self.showsExchange) = (rows, swept, showsExchange)
+        shared = SharedSettings(of: rows.map(\.label))
     }
 
     /// The table, and lines on what its rows have in common. A short table fits 80 columns, unless its names are too
@@ -102,7 +104,7 @@ package struct ExperimentTable {
     private var names: [Column] {
         var columns: [Column] = []
         if swept.isEmpty || rows.contains(where: { $0.label != rows[0].label }) {
-            columns.append((0, .text("algorithm") { $0.label }))
+            columns.append((0, .text("algorithm") { [shared] in shared.removed(from: $0.label) }))
         }
         for name in swept { columns.append((0, .number(name) { $0.swept[name] ?? "-" })) }
         if differ(\.settings.workers) && !swept.contains(Setting.workers.name) {
@@ -186,6 +188,7 @@ package struct ExperimentTable {
         }
         let diverged = rows.count(where: \.hasDiverged)
         let parts: [String?] = [
+            shared.settings.isEmpty ? nil : "all have " + shared.settings.joined(separator: ","),
             differ(\.settings.workers) ? nil : Quantity.plural(first.settings.workers, "worker"),
             differ(\.settings.batchSize) ? nil : "batch size \(Quantity.grouped(first.settings.batchSize))",
             seeds == [1] ? nil : "means of \(seeds.map { "\($0)" }.joined(separator: " or ")) seeds",

@@ -46,6 +46,15 @@ import Testing
         #expect(run["updates"] == 200 && abs(mean - 19.0 / 4) < 0.1)
     }
 
+    @Test func `settings that long names share stand below the table`() throws {
+        let common = "participants=0.5,local-epochs=1"
+        let output = try workspace.relaxed(
+            "train \(virtual) --workers 4 --rounds 2 --algorithm fedavg:\(common),codec=qsgd:levels=4,scaffold:\(common)"
+        ).output
+        #expect(output.contains("\nfedavg:codec=qsgd:levels=4 ") && output.contains("\nscaffold "))
+        #expect(output.contains("all have \(common);") && output.contains("accuracy"))
+    }
+
     @Test func `rounds need local steps, and replace the epochs`() throws {
         try expectRefusal("train data --algorithm fedavg,asgd --rounds 3", in: workspace, ["--rounds", "asgd"])
         try expectRefusal(
