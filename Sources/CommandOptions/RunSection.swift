@@ -27,13 +27,14 @@ public final class RunSection: OptionSection {
         Algorithms, separated by commas. `relaxed algorithms` lists those for training. Settings, and options for one \
         algorithm, follow its name and a colon: sgd,csgd:codec=qsgd:levels=4,bucket=64,epochs=2.
         """,
-        [.train, .staleness, .theory, .benchCollectives],
+        [.train, .staleness, .theory, .advise, .benchCollectives],
         OptionTraits(
             soughtAs: ["algo", "method"],
             help: [
                 .train: algorithms + "chosen from the data.",
                 .staleness: algorithms + "asgd,hogwild.",
                 .theory: "Algorithms, separated by commas. Default: seven that cover all theorems.",
+                .advise: "Compare only these algorithms, such as csgd,diloco:period=500.",
                 .benchCollectives: "The collectives to time, separated by commas.",
             ]),
         example: "hogwild")

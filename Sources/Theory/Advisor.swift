@@ -11,6 +11,8 @@ public struct Advisor {
     private var runs: TargetRuns?
     private let straggler: String?
     private let seed: UInt64
+    /// Restricts the candidates to those that run one of these algorithms; nil for all.
+    package var algorithms: [Algorithm]?
 
     /// - `advice`: predicts the cost of an iteration.
     /// - `runs`: trains on the data until a target loss. If nil, candidates are compared by their time per gradient.
@@ -24,6 +26,8 @@ public struct Advisor {
     public struct Row {
         public let candidate: Candidate
         public let price: IterationCost
+        /// The seconds per gradient of the fastest synchronous candidate on the same network.
+        package let exactSecondsPerGradient: Double
         /// Seconds to encode or decode a megabyte of floats, as included in `price`; nil without a codec.
         public let codingSeconds: Double?
         /// The same time as measured on this machine, before rounding; nil if it was given.
@@ -40,7 +44,7 @@ public struct Advisor {
         public fileprivate(set) var measured: TargetRuns.Progress?
 
         /// Predicted seconds until the target loss; nil if `free` has not reached it.
-        public var predictedSeconds: Double? { free?.progress.map { $0.updates * price.seconds } }
+        public var predictedSeconds: Double? { free?.progress.map { candidate.charged($0.updates) * price.seconds } }
     }
 
     /// What is being compared at the moment, for display.
@@ -62,6 +66,16 @@ public struct Advisor {
         return model
     }
 
+    private func candidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
+        guard let algorithms else { return try Candidate.all(workers: workers, over: cost) }
+        return try Candidate.running(algorithms, workers: workers, over: cost)
+    }
+
+    /// The synchronous candidates. Speed-ups refer to them, also if `algorithms` leaves them out.
+    private func exactCandidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
+        try Candidate.all(workers: workers, over: cost).filter { $0.relaxation == .none }
+    }
+
     /// Compares all candidates on one network, the mildest relaxation first. The `running` candidates with the shortest
     /// predictions also run on the network.
     ///
@@ -70,38 +84,21 @@ public struct Advisor {
         workers: Int, over cost: NetworkCost, running: Int, progress: (Progress) -> Void = { _ in }
     ) throws -> [Row] {
         let cost = cost.placingServers(after: workers)
-        let all = try Candidate.all(workers: workers, over: cost)
+        let all = try candidates(workers: workers, over: cost)
         let straggler = try model(workers: workers)
         let prices = try all.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
         let total = Double(all.count + min(running, all.count))
         let free = try outcomes(all, prices, workers: workers, straggler, slack: 4) { looked, candidate, state in
             progress(Progress(candidate: candidate, fraction: Double(looked) / total, loss: state.loss))
         }
-        var rows: [Row] = []
-        for (i, candidate) in all.enumerated() {
-            var slowedBy: Double?
-            if straggler != .none {
-                let alike = try advice.price(candidate, workers: workers, over: cost).secondsPerGradient
-                let uneven = prices[i].secondsPerGradient
-                // Avoids 0 / 0 if gradients take no time.
-                slowedBy = uneven == alike ? 1 : uneven / alike
-            }
-            let codecTime = try advice.clock(for: candidate, over: cost).codecTime
-            let codingTime = candidate.codec.flatMap { advice.codingTimes[$0.description] }
-            var faster = codingTime.map {
-                NetworkAdvice(
-                    parameters: advice.parameters, computeSeconds: advice.computeSeconds,
-                    codecSecondsPerMegabyte: $0.secondsPerMegabyte / 2)
-            }
-            let fasterPrice = try faster?.price(candidate, workers: workers, over: cost, straggler: straggler)
-            rows.append(
-                Row(
-                    candidate: candidate, price: prices[i],
-                    codingSeconds: candidate.codec == nil ? nil : codecTime.seconds(floats: 250_000),
-                    codingTime: codingTime, secondsWithFasterCoding: fasterPrice?.secondsPerGradient,
-                    slowedBy: slowedBy,
-                    breakEven: try advice.breakEven(candidate, among: all, workers: workers, over: cost),
-                    free: free[i]))
+        let exact = try exactCandidates(workers: workers, over: cost)
+        let exactPrices =
+            algorithms == nil
+            ? Array(prices.prefix(exact.count))
+            : try exact.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
+        let least = exactPrices.map(\.secondsPerGradient).min() ?? 0
+        var rows = try all.indices.map {
+            try row(all[$0], prices[$0], free[$0], exactSeconds: least, workers: workers, over: cost, straggler)
         }
         func predicted(_ row: Int) -> Double { rows[row].predictedSeconds ?? .infinity }
         let best = rows.indices.sorted { predicted($0) < predicted($1) }.prefix(running)
@@ -114,15 +111,63 @@ public struct Advisor {
         return rows
     }
 
+    /// The results for the candidates with long periods, which `rows` has only if `algorithms` names them. With data, a
+    /// candidate is given up as soon as it is slower than the best of `rows`.
+    package mutating func rowsWithLongPeriods(
+        after rows: [Row], workers: Int, over cost: NetworkCost, progress: (Progress) -> Void = { _ in }
+    ) throws -> [Row] {
+        guard algorithms == nil, let first = rows.first else { return [] }
+        let cost = cost.placingServers(after: workers)
+        let all = try Candidate.withLongPeriods(workers: workers, over: cost)
+        let straggler = try model(workers: workers)
+        let prices = try all.map { try advice.price($0, workers: workers, over: cost, straggler: straggler) }
+        let free = try outcomes(all, prices, workers: workers, straggler, slack: 1, after: rows) {
+            _, candidate, state in
+            progress(Progress(candidate: candidate, fraction: 1, loss: state.loss))
+        }
+        return try all.indices.map {
+            try row(
+                all[$0], prices[$0], free[$0], exactSeconds: first.exactSecondsPerGradient, workers: workers,
+                over: cost,
+                straggler)
+        }
+    }
+
+    private mutating func row(
+        _ candidate: Candidate, _ price: IterationCost, _ free: TargetRuns.Outcome?, exactSeconds: Double, workers: Int,
+        over cost: NetworkCost, _ straggler: Straggler
+    ) throws(InputError) -> Row {
+        var slowedBy: Double?
+        if straggler != .none {
+            let alike = try advice.price(candidate, workers: workers, over: cost).secondsPerGradient
+            // Avoids 0 / 0 if gradients take no time.
+            slowedBy = price.secondsPerGradient == alike ? 1 : price.secondsPerGradient / alike
+        }
+        let codecTime = try advice.clock(for: candidate, over: cost).codecTime
+        let codingTime = candidate.codec.flatMap { advice.codingTimes[$0.description] }
+        var faster = (candidate.relaxation == .compression ? codingTime : nil).map {
+            NetworkAdvice(
+                parameters: advice.parameters, computeSeconds: advice.computeSeconds,
+                codecSecondsPerMegabyte: $0.secondsPerMegabyte / 2)
+        }
+        let fasterPrice = try faster?.price(candidate, workers: workers, over: cost, straggler: straggler)
+        let exact = try exactCandidates(workers: workers, over: cost)
+        return Row(
+            candidate: candidate, price: price, exactSecondsPerGradient: exactSeconds,
+            codingSeconds: candidate.codec == nil ? nil : codecTime.seconds(floats: 250_000), codingTime: codingTime,
+            secondsWithFasterCoding: fasterPrice?.secondsPerGradient, slowedBy: slowedBy,
+            breakEven: try advice.breakEven(candidate, among: exact, workers: workers, over: cost), free: free)
+    }
+
     /// Finds how many iterations each candidate needs until the target loss, in runs in which messages take no time.
     /// The elements are nil without data.
     ///
     /// Candidates with the cheapest gradients run first. A candidate is given up when its time on the network exceeds
     /// `slack` times the shortest time so far. It does not run at all if that would happen even with an eighth of the
-    /// gradients that synchronous SGD needs.
+    /// gradients that synchronous SGD needs. `earlier` has the results of candidates that have already run.
     private mutating func outcomes(
         _ all: [Candidate], _ prices: [IterationCost], workers: Int, _ straggler: Straggler, slack: Double,
-        progress: (Int, Candidate, TrainingProgress) -> Void = { _, _, _ in }
+        after earlier: [Row] = [], progress: (Int, Candidate, TrainingProgress) -> Void = { _, _, _ in }
     ) throws -> [TargetRuns.Outcome?] {
         var outcomes = [TargetRuns.Outcome?](repeating: nil, count: all.count)
         guard runs != nil else { return outcomes }
@@ -131,10 +176,14 @@ public struct Advisor {
             let (a, b) = (all[$0].relaxation == .none, all[$1].relaxation == .none)
             return a == b ? prices[$0].secondsPerGradient < prices[$1].secondsPerGradient : a
         }
-        var (least, needed) = (Double.infinity, 0.0)
+        var least = earlier.compactMap(\.predictedSeconds).min() ?? .infinity
+        var needed =
+            earlier.first { $0.candidate.relaxation == .none }.map {
+                ($0.free?.progress?.updates ?? 0) * Double($0.price.gradients)
+            } ?? 0
         for (looked, i) in order.enumerated() {
             let limit = all[i].relaxation == .none ? .infinity : slack * least / prices[i].seconds
-            if limit * Double(prices[i].gradients) < needed / 8 {
+            if limit * Double(prices[i].gradients) < needed / 8 || limit < Double(all[i].longPeriod ?? 0) {
                 outcomes[i] = .givenUp(updates: limit)
                 continue
             }
@@ -142,7 +191,7 @@ public struct Advisor {
                 progress(looked, all[i], $0)
             }
             guard let found = outcomes[i]?.progress else { continue }
-            least = min(least, found.updates * prices[i].seconds)
+            least = min(least, all[i].charged(found.updates) * prices[i].seconds)
             if all[i].relaxation == .none { needed = found.updates * Double(prices[i].gradients) }
         }
         return outcomes
@@ -194,22 +243,28 @@ public struct Advisor {
         for workers in counts {
             let straggler = try model(workers: workers)
             for network in networks.map({ $0.placingServers(after: workers) }) {
-                let all = try Candidate.all(workers: workers, over: network)
-                let prices = try all.map { candidate in
-                    progress(Progress(candidate: candidate, fraction: done(), loss: .nan))
-                    return try advice.price(candidate, workers: workers, over: network, straggler: straggler)
+                func times(of all: [Candidate]) throws -> [Double] {
+                    let prices = try all.map { candidate in
+                        progress(Progress(candidate: candidate, fraction: done(), loss: .nan))
+                        return try advice.price(candidate, workers: workers, over: network, straggler: straggler)
+                    }
+                    let free = try outcomes(all, prices, workers: workers, straggler, slack: 1) { _, candidate, state in
+                        progress(Progress(candidate: candidate, fraction: done(), loss: state.loss))
+                    }
+                    if runs == nil { return prices.map(\.secondsPerGradient) }
+                    return all.indices.map {
+                        all[$0].charged(free[$0]?.progress?.updates ?? .infinity) * prices[$0].seconds
+                    }
                 }
-                let free = try outcomes(all, prices, workers: workers, straggler, slack: 1) { _, candidate, state in
-                    progress(Progress(candidate: candidate, fraction: done(), loss: state.loss))
-                }
-                let seconds = zip(prices, free).map { price, free in
-                    runs == nil ? price.secondsPerGradient : (free?.progress?.updates ?? .infinity) * price.seconds
-                }
+                let all = try candidates(workers: workers, over: network)
+                let seconds = try times(of: all)
+                let exact = try exactCandidates(workers: workers, over: network)
+                let exactSeconds = algorithms == nil ? Array(seconds.prefix(exact.count)) : try times(of: exact)
                 let best = runs == nil ? NetworkAdvice.choice(seconds) : NetworkAdvice.fastest(seconds)
                 places.append(
                     Place(
                         workers: workers, network: network, winner: all[best], seconds: seconds[best],
-                        exactSeconds: zip(all, seconds).filter { $0.0.relaxation == .none }.map(\.1).min()!))
+                        exactSeconds: exactSeconds.min() ?? .infinity))
             }
         }
         return places

@@ -65,13 +65,68 @@ public struct Candidate: Sendable, CustomStringConvertible {
     /// exchange, ahead of the other collectives.
     public static func all(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         var all = try all(workers: workers)
-        guard let groups = cost.links?.groups(workers: workers), (2..<max(2, workers)).contains(groups.count),
-            groups.allSatisfy({ $0.count == groups[0].count })
-        else { return all }
+        guard hasEqualGroups(cost, workers: workers) else { return all }
         for (index, other) in all.enumerated() where other.relaxation == .rareAverages {
             all[index] = try Candidate(.rareAverages, other.algorithm.description, collective: Hierarchy.name)
         }
         return [try Candidate(.none, "gradient-aggregation", collective: Hierarchy.name)] + all
+    }
+
+    private static func hasEqualGroups(_ cost: NetworkCost, workers: Int) -> Bool {
+        guard let groups = cost.links?.groups(workers: workers) else { return false }
+        return (2..<max(2, workers)).contains(groups.count) && groups.allSatisfy { $0.count == groups[0].count }
+    }
+
+    /// The candidates for distant sites, which `all` leaves out: diloco with long periods, with and without a codec on
+    /// its deltas. The mildest is first.
+    package static func withLongPeriods(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
+        let collective = hasEqualGroups(cost, workers: workers) ? Hierarchy.name : nil
+        var all: [Candidate] = []
+        for algorithm in [32, 128, 512].map({ "diloco:period=\($0)" }) {
+            all.append(try Candidate(.rareAverages, algorithm, collective: collective))
+            all.append(try Candidate(.rareAverages, algorithm, codec: "quantize:bits=8"))
+            all.append(try Candidate(.rareAverages, algorithm, codec: "quantize:bits=4"))
+        }
+        return all
+    }
+
+    /// The candidates of `all` and `withLongPeriods` that run one of `algorithms`. An algorithm with settings replaces
+    /// the candidates' settings. Throws if an algorithm has no candidate.
+    package static func running(
+        _ algorithms: [Algorithm], workers: Int, over cost: NetworkCost
+    ) throws(InputError) -> [Candidate] {
+        let known = try all(workers: workers, over: cost) + withLongPeriods(workers: workers, over: cost)
+        var chosen: [Candidate] = []
+        for candidate in known {
+            for algorithm in algorithms where algorithm.name == candidate.algorithm.name {
+                let next = algorithm.description == algorithm.name ? candidate : Candidate(candidate, with: algorithm)
+                if !chosen.contains(where: { $0.description == next.description }) { chosen.append(next) }
+            }
+        }
+        let names = known.map(\.algorithm.name).reduce(into: [String]()) { if !$0.contains($1) { $0.append($1) } }
+        if let other = algorithms.first(where: { !names.contains($0.name) }) {
+            throw InputError(
+                at: .algorithm, found: other.name,
+                expected: "a candidate for \(workers) workers: \(names.joined(separator: ", "))"
+            )
+        }
+        return chosen
+    }
+
+    private init(_ other: Candidate, with algorithm: Algorithm) {
+        (relaxation, self.algorithm, collective, codec) = (other.relaxation, algorithm, other.collective, other.codec)
+    }
+
+    /// The steps between two exchanges, if they are more than the 16 of any candidate of `all`.
+    package var longPeriod: Int? {
+        var settings = try? NamedSettings(parsing: algorithm.description, at: "\(Setting.algorithm)")
+        return settings?.take("period").flatMap { Int($0) }.flatMap { $0 > 16 ? $0 : nil }
+    }
+
+    /// The steps that a run of `updates` steps pays for. A long period counts as a whole, because the workers have
+    /// their mean only at its end.
+    func charged(_ updates: Double) -> Double {
+        longPeriod.map { (updates / Double($0)).rounded(.up) * Double($0) } ?? updates
     }
 
     /// The codec or the collective; empty if the candidate sets neither.

@@ -72,6 +72,11 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         self.staleness = staleness
     }
 
+    /// The same cost with `extra` more seconds per iteration.
+    func delayed(by extra: Double) -> IterationCost {
+        IterationCost(seconds: seconds + extra, bytes: bytes, gradients: gradients, staleness: staleness)
+    }
+
     /// The number of messages to and from servers, beyond which a run that measures a time is shortened.
     package static let mostMessages = 1 << 20
 

@@ -55,9 +55,27 @@ public struct NetworkAdvice {
     public mutating func price(
         _ candidate: Candidate, workers: Int, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> IterationCost {
-        try IterationCost(
+        if straggler.isDrawn, let period = candidate.longPeriod {
+            // A simulation would draw the times of a thousand periods. Here each exchange waits for the slowest worker.
+            let factor = Self.slowestFactor(straggler, workers: workers, period: period)
+            return try price(candidate, workers: workers, over: cost).delayed(by: (factor - 1) * computeSeconds)
+        }
+        return try IterationCost(
             of: candidate.algorithm, parameters: parameters, workers: workers,
             clock: clock(for: candidate, over: cost, straggler: straggler), exchange: candidate.exchangeOptions)
+    }
+
+    /// The mean factor of the worker that is slowest over `period` steps, averaged over about 2,048 steps.
+    private static func slowestFactor(_ straggler: Straggler, workers: Int, period: Int) -> Double {
+        let rounds = max(1, 2_048 / period)
+        var total = 0.0
+        for round in 0..<rounds {
+            let steps = UInt64(round * period)..<UInt64((round + 1) * period)
+            total += (0..<workers).reduce(0) { most, rank in
+                max(most, steps.reduce(0) { $0 + straggler.factor(rank: rank, step: $1) })
+            }
+        }
+        return total / Double(rounds * period)
     }
 
     /// The duration of a single iteration of a synchronous candidate, in seconds, from a closed form. Iterations in a

@@ -33,6 +33,9 @@ struct AdviceHeader: Encodable {
 
     var isWithData: Bool { targetLoss != nil }
 
+    /// The limit of all advice without data.
+    static let onlySeconds = "Without data, advise knows only seconds per iteration, not convergence."
+
     func line(_ place: String) -> String {
         let minibatch = batchSize.map { "a minibatch of \($0) rows" } ?? "a minibatch"
         let links = network ?? "latency \(Quantity.seconds(latencySeconds))"
@@ -46,8 +49,11 @@ struct AdviceRecord: AdviceText, JSONRecord {
     let asked: AdviceHeader
     let workers: Int
     let bitsPerSecond: Double
-    /// All candidates, the mildest relaxation first.
+    /// The candidates, the mildest relaxation first.
     let lines: [Line]
+    /// The candidates with long periods that `lines` leaves out. The record has them only in `tiers`.
+    private let further: [Line]
+    private let tiers: [TierAdvice]
     /// The index of the recommended candidate.
     let advised: Int
     /// The indices of the candidates that are about as fast as the recommended one.
@@ -57,9 +63,13 @@ struct AdviceRecord: AdviceText, JSONRecord {
 
     struct Line: JSONRecord {
         let row: Advisor.Row
-        /// The speed-up in `secondsPerGradient` over the fastest synchronous candidate.
-        let speedUp: Double
 
+        /// The speed-up in `secondsPerGradient` over the fastest synchronous candidate.
+        var speedUp: Double {
+            let (exact, seconds) = (row.exactSecondsPerGradient, row.price.secondsPerGradient)
+            // Avoids 0 / 0 if neither takes any time.
+            return exact == seconds ? 1 : exact / seconds
+        }
         var algorithm: String { row.candidate.algorithm.description }
         var isSynchronous: Bool { row.candidate.relaxation == .none }
         var title: String { algorithm + (row.candidate.exchange.isEmpty ? "" : " with \(row.candidate.exchange)") }
@@ -110,16 +120,13 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
     }
 
-    init(_ asked: AdviceHeader, _ rows: [Advisor.Row], workers: Int, over cost: NetworkCost) {
+    init(_ asked: AdviceHeader, _ rows: [Advisor.Row], further: [Advisor.Row], workers: Int, over cost: NetworkCost) {
         self.asked = asked
         self.workers = workers
         bitsPerSecond = cost.bitsPerSecond
-        let exact = rows.filter { $0.candidate.relaxation == .none }.map(\.price.secondsPerGradient).min()!
-        lines = rows.map { row in
-            let seconds = row.price.secondsPerGradient
-            // Avoids 0 / 0 if neither takes any time.
-            return Line(row: row, speedUp: exact == seconds ? 1 : exact / seconds)
-        }
+        (lines, self.further) = (rows.map(Line.init), further.map(Line.init))
+        let all = lines + self.further
+        tiers = Tier.allCases.compactMap { TierAdvice($0, among: all, isWithData: asked.isWithData) }
         // If candidates ran on the modelled network, their measured times decide.
         let isRun = rows.contains { $0.measured != nil }
         let seconds = rows.map { row in
@@ -144,59 +151,76 @@ struct AdviceRecord: AdviceText, JSONRecord {
         [
             "asked": asked, "workers": workers, "bitsPerSecond": bitsPerSecond, "candidates": lines,
             "advised": advised, "tooCloseToCall": tooCloseToCall, "command": run?.command.description,
-            "commandSeconds": run?.seconds,
+            "commandSeconds": run?.seconds, "tiers": tiers,
         ]
     }
 
     // MARK: Text
 
-    /// The advice, the recommended command, and a table of all candidates. With `isDetailed` the table has all columns,
-    /// and remarks follow.
+    /// The advice, the recommended command, and a table of the candidates. With `isDetailed` the table has all columns
+    /// and the candidates with long periods, and remarks follow.
     func text(isDetailed: Bool) -> String {
         let rate = asked.network == nil ? "\(Quantity.bitRate(bitsPerSecond)), " : ""
-        let head = asked.line("\(workers) workers, \(rate)") + advice + "\n"
+        let head = asked.line("\(workers) workers, \(rate)") + (asked.targetLoss.map(advice) ?? adviceInTiers) + "\n"
         if isDetailed { return head + command + "\n" + table.rendered() + remarks }
         let note = asked.isWithData ? "" : "speed-up: gradients per second, relative to synchronous SGD\n"
         return head.wrapped() + command + "\n" + shortTable.rendered(width: Terminal.shortWidth) + note
     }
 
-    private var advice: String {
-        let chosen = lines[advised]
+    private var closeTitles: String { tooCloseToCall.map { lines[$0].title }.joined(separator: "; ") }
+
+    /// The advice with data: the candidate that reaches the loss first.
+    private func advice(target: Double) -> String {
+        let (chosen, loss) = (lines[advised], Quantity.number(target))
+        let seconds = chosen.secondsToTarget.map { run?.seconds ?? $0 }
         let name = (chosen.isSynchronous ? "stay synchronous: " : "") + chosen.title
-        var text: String
-        if let target = asked.targetLoss {
-            guard let seconds = chosen.secondsToTarget else {
-                return "No candidate reaches a loss of \(Quantity.number(target))."
-            }
-            let time = Quantity.seconds(run?.seconds ?? seconds)
-            text = "Advice: \(name), a loss of \(Quantity.number(target)) after \(time)."
-        } else {
-            text = "Advice: \(name), \(Quantity.seconds(chosen.row.price.seconds)) an iteration"
-            if chosen.speedUp > 1.05 {
-                text += ", \(Quantity.number(chosen.speedUp, digits: 3)) times as fast as synchronous SGD"
-            }
-            text += "."
+        var text =
+            seconds.map { "Advice: \(name), a loss of \(loss) after \(Quantity.seconds($0))." }
+            ?? "No candidate\(further.contains { $0.secondsToTarget != nil } ? " in the table" : "") reaches a loss of \(loss)."
+        let predicted = further.map { $0.row.predictedSeconds ?? .infinity }
+        if let least = predicted.min(), least < seconds ?? .infinity {
+            text +=
+                "\nPredicted to be faster: \(further[NetworkAdvice.fastest(predicted)].title), \(Quantity.seconds(least))."
         }
-        if !tooCloseToCall.isEmpty {
-            let reason =
-                asked.isWithData || tooCloseToCall[0] < advised
-                ? "" : " The advice is the one closest to synchronous SGD."
-            text += "\nToo close to call: \(tooCloseToCall.map { lines[$0].title }.joined(separator: "; ")).\(reason)"
+        if seconds == nil { return text }
+        if !tooCloseToCall.isEmpty { text += "\nToo close to call: \(closeTitles)." }
+        return text + codingNote(([advised] + tooCloseToCall).map { lines[$0] })
+    }
+
+    /// The advice without data: a line for each tier. Gossip and asynchrony get one if they gain more than the slack,
+    /// or if there is nothing else.
+    private var adviceInTiers: String {
+        var chosen = tiers.compactMap { tier in tier.chosen.map { (name: tier.tier.rawValue, line: $0) } }
+        let others = lines.filter { Tier($0.row.candidate.relaxation) == nil }
+        if let best = others.max(by: { $0.speedUp < $1.speedUp }), best.speedUp > NetworkAdvice.slack || chosen.isEmpty
+        {
+            chosen.append((best.row.candidate.relaxation.rawValue, best))
         }
-        for line in ([advised] + tooCloseToCall).map({ lines[$0] }) {
+        let rows = chosen.map { name, line in
+            "\n\(name): \(line.title), \(Quantity.seconds(line.row.price.seconds))"
+                + (line.isSynchronous ? "" : ", speed-up \(Quantity.number(line.speedUp, digits: 3))")
+        }
+        return AdviceHeader.onlySeconds + "\nAdvice for each tier; relaxed tiers may need more iterations:"
+            + rows.joined()
+            + codingNote(chosen.map(\.line))
+    }
+
+    /// A line on the first measured codec among `lines`; empty if there is none.
+    private func codingNote(_ lines: [Line]) -> String {
+        for line in lines {
             guard let time = line.row.codingTime else { continue }
             let mean = Quantity.mean(1e3 * time.secondsPerMegabyte, standardError: 1e3 * time.standardError)
-            return text
-                + "\n\(line.row.candidate.exchange) takes \(mean) ms/MB here; \(Options.clock.codecTime) sets another time."
+            return
+                "\n\(line.row.candidate.exchange) takes \(mean) ms/MB here; \(Options.clock.codecTime) sets another time."
         }
-        return text
+        return ""
     }
 
     private var command: String {
         guard let run else { return "" }
-        let what = asked.isWithData ? "to reach that loss" : "per iteration"
-        return "\n\(run.command.wrapped(to: Terminal.shortWidth))\n"
-            + "takes \(Quantity.seconds(run.seconds)) \(what) in virtual time\n"
+        let takes = "takes \(Quantity.seconds(run.seconds))"
+        let what = asked.isWithData ? "\(takes) to reach that loss" : "runs one candidate, and \(takes) per iteration"
+        return "\n\(run.command.wrapped(to: Terminal.shortWidth))\n\(what) in virtual time\n"
     }
 
     private var shortTable: TextTable {
@@ -213,6 +237,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
     }
 
     private var table: TextTable {
+        let lines = lines + further
         var fields: [TableField<Line>] = [
             .text("relaxation") { $0.row.candidate.relaxation.rawValue }, .text("algorithm") { $0.algorithm },
             .text("exchange") { $0.row.candidate.exchange },
@@ -268,13 +293,11 @@ struct AdviceRecord: AdviceText, JSONRecord {
         }
         if !asked.isWithData {
             remarks.append(
-                "the advice is the candidate closest to synchronous SGD that takes at most "
-                    + "\(NetworkAdvice.slack) times as long per gradient as the fastest"
-            )
-            if chosen.speedUp > 1.05 {
-                let most = Quantity.number(chosen.speedUp, digits: 3)
-                remarks.append("it beats synchronous SGD if it needs less than \(most) times as many gradients")
-            }
+                "each tier names its mildest candidate that takes at most \(NetworkAdvice.slack) times as long per "
+                    + "gradient as its fastest")
+            remarks.append(
+                "a candidate with speed-up S beats synchronous SGD if it needs less than S times as many gradients")
+            if !tooCloseToCall.isEmpty { remarks.append("about as fast as \(chosen.title): \(closeTitles)") }
         }
         return remarks.map { "\n" + $0 }.joined() + "\n"
     }

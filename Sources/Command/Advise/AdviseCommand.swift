@@ -19,9 +19,9 @@ struct AdviseCommand: VerbCommand {
         "Recommend how to train on a given network, and with which relaxation.", usage: "[DATA] [OPTIONS]",
         "--parameters D --compute TIME [OPTIONS]",
         more: """
-            With --parameters, it compares the time per iteration. With data, it also trains in virtual time until a \
-            target loss. With ranges such as --bandwidth 100Mbps-100Gbps or --workers 2-1024, it shows where each \
-            relaxation wins.
+            With --parameters, it compares the time per iteration, in tiers. With data, it also trains in virtual \
+            time until a target loss. With ranges such as --bandwidth 100Mbps-100Gbps or --workers 2-1024, it \
+            shows where each relaxation wins.
             """)
 
     @Argument(help: .init("Data file, as for `relaxed train`. Default: flights.", valueName: "data"))
@@ -33,6 +33,9 @@ struct AdviseCommand: VerbCommand {
         let sweep = try NetworkSweep(given)
         try check(isRange: sweep.isRange)
         if let sizes = given.vectorSizes { return try compareImplementations(sizes, sweep) }
+        let algorithms = try given.algorithm.map { try Algorithm.list(parsing: $0) }
+        // Refuses an algorithm without a candidate before any data is read.
+        if let algorithms { _ = try Candidate.running(algorithms, workers: sweep.workers[0], over: sweep.networks[0]) }
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: plan.inputs)
         output.note(sweep.networks[0].notes(workers: sweep.workers.max() ?? 1, servers: 1))
@@ -77,6 +80,7 @@ struct AdviseCommand: VerbCommand {
             NetworkAdvice(
                 parameters: size, computeSeconds: computeSeconds, codecSecondsPerMegabyte: coding), runs: runs,
             straggler: given.straggler, seed: seed)
+        advisor.algorithms = algorithms
         let header = AdviceHeader(
             data: rows?.rows.name, parameters: size, batchSize: batchSize,
             computeSeconds: computeSeconds, computeWasMeasured: given.compute == nil, straggler: given.straggler,
@@ -92,7 +96,10 @@ struct AdviseCommand: VerbCommand {
             let found = try advisor.rows(workers: workers, over: sweep.networks[0], running: given.runs ?? 3) {
                 line.update(.init($0))
             }
-            var record = AdviceRecord(header, found, workers: workers, over: sweep.networks[0])
+            let further = try advisor.rowsWithLongPeriods(after: found, workers: workers, over: sweep.networks[0]) {
+                line.update(.init($0))
+            }
+            var record = AdviceRecord(header, found, further: further, workers: workers, over: sweep.networks[0])
             // The recommended command can fail, for instance on the bundled data. The advice is then printed without
             // it.
             record.run = try? AdvisedRun(
@@ -105,7 +112,8 @@ struct AdviseCommand: VerbCommand {
     private func compareImplementations(_ sizes: Implementation.Sizes, _ sweep: NetworkSweep) throws {
         let place = "\(Options.clock.gradientMegabytes)"
         if let other = data.map({ "the data \($0)" })
-            ?? (Self.ofData + [Options.output.details.facts]).first(where: given.has)?.description
+            ?? (Self.ofData + [Options.output.details.facts, Options.run.algorithm.facts]).first(where: given.has)?
+            .description
         {
             throw InputError(at: place, "cannot be combined with \(other)")
         }

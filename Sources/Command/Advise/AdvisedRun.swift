@@ -52,7 +52,8 @@ struct AdvisedRun {
         } else if header.targetLoss != nil {
             return nil
         } else {
-            let needed = Self.fewestIterations * workers * candidate.algorithm.facts.batchSize
+            let iterations = max(Self.fewestIterations, 2 * (candidate.longPeriod ?? 0))
+            let needed = iterations * workers * candidate.algorithm.facts.batchSize
             set(run.epochs, "\(max(1, (needed + Self.bundledRows - 1) / Self.bundledRows))")
             if candidate.algorithm.facts.options.contains(.denseMessages) { set(Options.exchange.denseMessages, "") }
             let limit = try Self.timeLimit(candidate.algorithm, workers: workers, secondsPerUpdate: row.price.seconds)

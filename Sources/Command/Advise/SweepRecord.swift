@@ -73,7 +73,8 @@ struct SweepRecord: AdviceText {
             asked.isWithData
             ? "the fastest to reach a loss of \(Quantity.number(asked.targetLoss ?? 0, digits: 5))"
             : "the closest to synchronous SGD that is at most 25% slower than the fastest"
-        let (head, foot) = (asked.line(""), "\(legend): \(rule)\n")
+        let caveat = asked.isWithData ? "" : AdviceHeader.onlySeconds + "\n"
+        let (head, foot) = (asked.line("") + caveat, "\(legend): \(rule)\n")
         return width == nil
             ? head + "\n" + map.rendered(width: nil) + foot
             : head.wrapped() + "\n" + map.rendered(width: width) + foot.wrapped()

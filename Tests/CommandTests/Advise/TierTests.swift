@@ -1,0 +1,124 @@
+import Foundation
+import Testing
+
+/// The tiers of `relaxed advise`, its candidates with long periods, and `--algorithm`.
+@Suite struct TierTests {
+    private struct Advice: Decodable {
+        struct Line: Decodable {
+            let algorithm, exchange: String
+            let secondsPerIteration, bytesPerIteration, speedUp: Double
+            let slowedBy, iterationsToTarget, predictedSeconds: Double?
+            var name: String { "\(algorithm) \(exchange)" }
+        }
+        struct Tier: Decodable {
+            let tier: String
+            let candidates: [Line]
+            let advised: Int?
+        }
+        let candidates: [Line]
+        let tiers: [Tier]
+        let command: String?
+    }
+
+    private let workspace = try! Workspace()
+    /// The model has 4 MB, and each of the 6 messages of a ring takes 8 s.
+    private let slow = "--parameters 1e6 --compute 100ms --workers 4 --bandwidth 1Mbps --latency 0 --codec-time none"
+
+    private func advice(_ options: String) throws -> (record: Advice, text: String) {
+        let outcome = try workspace.relaxed("advise \(options) --json advice.json")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        return (try decode(Advice.self, workspace.text("advice.json")), outcome.output)
+    }
+
+    @Test func `without data the first lines give the limit, and a candidate for each tier`() throws {
+        let (record, text) = try advice(slow)
+        #expect(record.candidates.count == 16 && !record.candidates.contains { $0.algorithm.hasPrefix("diloco") })
+        #expect(record.tiers.map(\.tier) == ["exact gradients", "compressed", "local steps"])
+        #expect(record.tiers.map(\.candidates.count) == [3, 5, 11])
+        for (index, period) in [(2, 32.0), (5, 128), (8, 512)] {
+            let (plain, coded) = (record.tiers[2].candidates[index], record.tiers[2].candidates[index + 2])
+            #expect(abs(plain.secondsPerIteration - (0.1 + 48 / period)) < 1e-9)
+            #expect(abs(plain.bytesPerIteration - 24e6 / period) < 1e-3)
+            #expect(abs(plain.speedUp - 48.1 / (0.1 + 48 / period)) < 1e-6)
+            // Four bits and the scales of the buckets take a little more than an eighth.
+            #expect((6...6.5).contains((coded.secondsPerIteration - 0.1) * period))
+        }
+        // 8 bits in every 512th step take 0.124 s, which is within 1.25 times the 0.112 s of 4 bits.
+        #expect(record.tiers.map(\.advised) == [0, 4, 9])
+        let lines = text.split(separator: "\n").map(String.init)
+        let first = try #require(lines.prefix(3).firstIndex { $0.hasSuffix("per iteration, not convergence.") })
+        #expect(
+            lines.dropFirst(first + 2).prefix(3) == [
+                "exact gradients: gradient-aggregation with ring-allreduce, 48.1 s",
+                "compressed: ec-sgd with top-k:fraction=0.01, 821 ms, speed-up 58.6",
+                "local steps: diloco:period=512 with quantize:bits=8, 124 ms, speed-up 389",
+            ], "\(text)")
+    }
+
+    @Test func `the members of a site share its link`() throws {
+        try workspace.write("net", "group 0-1\ngroup 2-3\nwithin 0 10Gbps\nbetween 0 10Gbps\nsite 1Mbps\n")
+        let (record, _) = try advice(
+            "--parameters 1e6 --compute 100ms --workers 4 --network net --codec-time none --algorithm diloco:period=32")
+        let plain = record.tiers[0].candidates[0]
+        // Each site sends 4 MB through its link. Two messages of 2 MB stay within it.
+        #expect(plain.name == "diloco:period=32 hierarchical")
+        #expect(abs((plain.secondsPerIteration - 0.1) * 32 - 32) < 0.01)
+    }
+
+    @Test func `only the named algorithms are compared, with their own settings`() throws {
+        let (record, text) = try advice(slow + " --algorithm diloco:period=48,csgd --details")
+        #expect(
+            record.candidates.map(\.algorithm) == ["csgd", "csgd", "csgd"] + repeatElement("diloco:period=48", count: 3)
+        )
+        #expect(record.tiers.map(\.tier) == ["compressed", "local steps"])
+        #expect(abs(record.candidates[3].speedUp - 48.1 / 1.1) < 1e-6)
+        #expect(record.command?.contains("--algorithm diloco:period=48") == true)
+        #expect(!text.contains("gradient-aggregation"))
+    }
+
+    @Test func `asynchrony gets a line if it gains`() throws {
+        let (_, text) = try advice(
+            "--parameters 100 --compute 1s --workers 4 --latency 0 --transfer-per-mb 0 --straggler constant:0:3 "
+                + "--algorithm backup-workers,gradient-aggregation")
+        #expect(text.contains("\nasynchrony: backup-workers:take=3, 1 s, speed-up 2.25\n"), "\(text)")
+    }
+
+    @Test func `a map compares the named algorithms with synchronous SGD`() throws {
+        let line = "advise " + slow.replacing("1Mbps", with: "1Mbps-2Mbps") + " --algorithm diloco --json map"
+        #expect(try workspace.relaxed(line).output.contains("not convergence"))
+        try expectNumbers(
+            workspace.text("map"), ["places.0.exactSeconds": 48.1 / 4, "places.1.exactSeconds": 24.1 / 4])
+        #expect(try workspace.text("map").contains("diloco:period=512"))
+    }
+
+    @Test func `a long period evens out random times`() throws {
+        let (record, _) = try advice(
+            "--parameters 100 --compute 1s --workers 2 --latency 0 --transfer-per-mb 0 --codec-time none "
+                + "--straggler exponential:1 --algorithm diloco:period=32")
+        // The mean factor is 2. The larger of two means of 32 draws exceeds it by about 1 / sqrt(32 pi).
+        #expect(abs(try #require(record.candidates[0].slowedBy) - 2.1) < 0.05)
+    }
+
+    @Test func `with data, diloco pays for whole periods and is named if it is faster`() throws {
+        try workspace.write("data", sampleRows(240))
+        let (record, text) = try advice(
+            "data --workers 2 --batch-size 1 --epochs 1 --compute 1ms --latency 1s --codec-time none --runs 1 --details"
+        )
+        let local = record.tiers[2]
+        let best = local.candidates[try #require(local.advised)]
+        let period = try #require(Double(best.algorithm.trimmingPrefix("diloco:period=")), "\(text)")
+        let (steps, seconds) = (try #require(best.iterationsToTarget), try #require(best.predictedSeconds))
+        #expect(abs(seconds - (steps / period).rounded(.up) * period * best.secondsPerIteration) < 1e-9)
+        #expect(text.contains("Predicted to be faster: \(best.algorithm)"), "\(text)")
+        #expect(text.contains(", \(String(format: "%.2f", seconds)) s.\n"), "\(text)")
+    }
+
+    @Test(arguments: [
+        ("--parameters 9 --algorithm hogwild", "a candidate for 8 workers: gradient-aggregation, csgd"),
+        ("--parameters 9 --algorithm dilco", "diloco"), ("--parameters 9 --algorithm diloco:period=0", "period"),
+        ("--gradient-megabytes 1 --model-megabytes 2 --algorithm csgd", "cannot be combined with --algorithm"),
+    ])
+    func `an algorithm that cannot be compared is refused`(options: String, fragment: String) throws {
+        try expectRefusal("advise --compute 1ms \(options)", in: workspace, [fragment])
+    }
+}
