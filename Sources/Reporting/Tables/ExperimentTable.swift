@@ -147,9 +147,10 @@ package struct ExperimentTable {
             return isRMSE ? lossText(row.loss) : row.estimate(\.kept.loss, lossText)
         }
         if rows.contains(where: { $0.runs[0].points[0].hasScore }) {
-        add(hasAccuracy ? "accuracy" : "R2", rank: 3) { row in
-            row.hasDiverged ? "-" : row.estimate({ hasAccuracy ? $0.kept.accuracy : $0.kept.r2 }, TrainingTables.text)
-        }
+            add(hasAccuracy ? "accuracy" : "R2", rank: 3) { row in
+                row.hasDiverged
+                    ? "-" : row.estimate({ hasAccuracy ? $0.kept.accuracy : $0.kept.r2 }, TrainingTables.text)
+            }
         }
         let isStale = rows.contains { $0.runs.contains { $0.staleness.countsTau && $0.staleness.all.max > 0 } }
         if isStale || !showsExchange {

@@ -1,0 +1,61 @@
+"""Trains your own model with asynchronous, compressed or decentralized SGD.
+
+    runs = relaxed_sgd.train(problem, algorithm=["asgd", "diloco"], workers=16, clock="virtual")
+
+The algorithms run in a compiled library. Python only computes gradients and losses.
+"""
+
+from __future__ import annotations
+
+import importlib
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from ._codec import Codec, ErrorFeedback
+    from ._options import keywords
+    from ._problem import Problem
+    from ._runs import Run, Runs
+    from ._torch_problem import TorchProblem
+    from ._verbs import staleness, train
+
+    __version__: str
+
+__all__ = [
+    "Codec",
+    "ErrorFeedback",
+    "Problem",
+    "Run",
+    "Runs",
+    "TorchProblem",
+    "keywords",
+    "staleness",
+    "train",
+]
+
+# Modules are imported at their first use, so that the command `relaxed` starts without
+# numpy and the threads of its BLAS.
+_MODULES = {
+    "Codec": "_codec",
+    "ErrorFeedback": "_codec",
+    "Problem": "_problem",
+    "Run": "_runs",
+    "Runs": "_runs",
+    "TorchProblem": "_torch_problem",
+    "keywords": "_options",
+    "staleness": "_verbs",
+    "train": "_verbs",
+}
+
+if not TYPE_CHECKING:
+
+    def __getattr__(name: str) -> object:
+        if name == "__version__":
+            from ._library import description
+
+            return description()["version"]
+        if name not in _MODULES:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(importlib.import_module(f".{_MODULES[name]}", __name__), name)
+
+    def __dir__() -> list[str]:
+        return [*__all__, "__version__"]

@@ -1,0 +1,26 @@
+"""Runs the command `relaxed` from the package's library."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+
+from ._library import c_strings, library
+
+
+def main() -> int:
+    # Python changes these signals at its start. The command expects their defaults.
+    for number in (signal.SIGINT, signal.SIGPIPE, signal.SIGXFSZ):
+        signal.signal(number, signal.SIG_DFL)
+    try:
+        command = library().relaxed_command
+    except ImportError as error:
+        print(f"error: {error}", file=sys.stderr)
+        return 2
+    words = [b"relaxed", *map(os.fsencode, sys.argv[1:])]
+    return int(command(len(words), c_strings(words)))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

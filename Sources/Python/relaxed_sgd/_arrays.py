@@ -1,0 +1,61 @@
+"""Checks and converts the user's arrays: those of numpy, PyTorch and JAX."""
+
+from __future__ import annotations
+
+import operator
+import sys
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+Floats = NDArray[np.float32]
+Indices = NDArray[np.int64]
+
+
+def as_numpy(value: Any, keyword: str) -> NDArray[Any]:
+    """The value as a numpy array, without a copy where that is possible."""
+    torch = sys.modules.get("torch")
+    if torch is not None and isinstance(value, torch.Tensor):
+        if value.device.type != "cpu":
+            raise ValueError(
+                f"{keyword}: found a tensor on {value.device}, expected cpu"
+            )
+        value = value.detach()
+        value = value.float() if value.dtype == torch.bfloat16 else value
+        value = value if value.layout == torch.strided else value.to_dense()
+    try:
+        array: NDArray[Any] = np.asarray(value)
+    except (ValueError, RuntimeError) as error:
+        raise ValueError(f"{keyword}: found no array of one shape: {error}") from None
+    # numpy does not know JAX's bfloat16 as a kind of float.
+    return array.astype(np.float32) if array.dtype.name == "bfloat16" else array
+
+
+def as_numbers(value: Any, keyword: str) -> NDArray[Any]:
+    """The value as an array of real numbers."""
+    array = value if type(value) is np.ndarray else as_numpy(value, keyword)
+    if array.dtype.kind not in "fiub":
+        found = (
+            type(value).__name__ if array.ndim == 0 else f"an array of {array.dtype}"
+        )
+        raise ValueError(f"{keyword}: found {found}, expected real numbers")
+    return array
+
+
+def as_floats(value: Any, keyword: str) -> Floats:
+    """The value as a contiguous array of float32. Numbers that are too large become inf."""
+    with np.errstate(over="ignore"):
+        floats: Floats = np.require(as_numbers(value, keyword), np.float32, ["C", "A"])
+    return floats
+
+
+def as_count(value: Any, keyword: str, least: int = 1, bits: int = 63) -> int:
+    """The value as a whole number that C can hold. ctypes would drop higher bits."""
+    is_whole = hasattr(value, "__index__") and np.ndim(value) == 0
+    if not (is_whole and least <= operator.index(value) < 1 << bits):
+        found = repr(value) if np.ndim(value) == 0 else type(value).__name__
+        raise ValueError(
+            f"{keyword}: found {found}, expected a whole number of at least {least}"
+        )
+    return operator.index(value)

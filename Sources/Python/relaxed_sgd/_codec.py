@@ -1,0 +1,229 @@
+"""Compresses arrays with the library's codecs. Calls release the interpreter's lock."""
+
+from __future__ import annotations
+
+import ctypes
+import os
+import threading
+import weakref
+from collections.abc import Sequence
+from typing import Any, NoReturn, overload
+
+import numpy as np
+from numpy.typing import NDArray
+
+from . import _library as c
+from ._arrays import Floats, as_count, as_floats, as_numpy
+
+
+class _Coder:
+    """What Codec and ErrorFeedback share."""
+
+    def __init__(self, name: str, seed: int, *, has_feedback: bool) -> None:
+        if not isinstance(name, str):
+            raise ValueError(  # noqa: TRY004
+                f'codec: found {type(name).__name__}, expected a name such as "eden:bits=2"'
+            )
+        self._name = name
+        self._seed = as_count(seed, "seed", least=0, bits=64)
+        self._step = 0
+        self._open(has_feedback=has_feedback)
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}({self._name!r}, seed={self._seed})"
+
+    def max_bytes(self, shape: int | Sequence[int]) -> int:
+        """The size that the buffer `out` of `encode` needs for an array of this shape."""
+        extents = [as_count(n, "shape", least=0) for n in np.atleast_1d(shape)]
+        size = ctypes.c_size_t()
+        _check(
+            c.library().relaxed_encoded_bound(self._handle(), *_shape(extents), size)
+        )
+        return size.value
+
+    def decode(self, data: Any, *, out: Any = None) -> Floats:
+        """The array of float32 that the bytes stand for, with its original shape.
+
+        Args:
+            data: Bytes from `encode` of any codec. Damaged ones raise ValueError.
+            out: A contiguous array or tensor of float32 with that shape, to write to.
+        """
+        source = _bytes_of(data, "data")
+        extents, dimensions = (ctypes.c_int64 * c.MAX_DIMENSIONS)(), ctypes.c_int()
+        message = (source.ctypes.data, source.size)
+        _check(c.library().relaxed_encoded_shape(*message, extents, dimensions))
+        shape = tuple(extents[: dimensions.value])
+        values = np.empty(shape, np.float32) if out is None else _writable(out, shape)
+        decode = c.library().relaxed_decode
+        _check(decode(self._handle(), *message, values.ctypes.data, values.size))
+        return values
+
+    def _encode(
+        self, values: Floats, out: Any, step: int | None, step_size: float
+    ) -> bytes | memoryview:
+        size = self.max_bytes(values.shape)
+        target = np.empty(size, np.uint8) if out is None else _bytes_of(out, "out")
+        if not target.flags.writeable or target.size < size:
+            raise ValueError(
+                f"out: found {target.size} {'' if target.flags.writeable else 'read-only '}"
+                f"bytes, expected at least {size} writable ones; see max_bytes"
+            )
+        length = ctypes.c_size_t()
+        result = c.library().relaxed_encode(
+            self._handle(),
+            values.ctypes.data,
+            *_shape(values.shape),
+            self._seed,
+            self._next_step()
+            if step is None
+            else as_count(step, "step", least=0, bits=64),
+            step_size,
+            target.ctypes.data,
+            target.size,
+            length,
+        )
+        _check(result)
+        written = target[: length.value]
+        return written.tobytes() if out is None else written.data
+
+    def _next_step(self) -> int:
+        with self._lock:
+            self._step += 1
+            return self._step - 1
+
+    def _open(self, *, has_feedback: bool) -> None:
+        handle = ctypes.c_uint64()
+        name = c.c_string(self._name, "codec")
+        _check(c.library().relaxed_codec_open(name, has_feedback, handle))
+        self._opened, self._process = handle.value, os.getpid()
+        self._lock = threading.Lock()
+        weakref.finalize(self, _close, self._opened, self._process)
+
+    def _handle(self) -> int:
+        return self._opened
+
+
+class Codec(_Coder):
+    """A codec of `relaxed codecs`, such as `Codec("eden:bits=2")`.
+
+    It takes numpy arrays and tensors on the CPU, and converts other types to float32.
+    Threads that share a codec take turns. Senders whose errors should average out need
+    different seeds.
+    """
+
+    def __init__(self, name: str, *, seed: int = 1) -> None:
+        super().__init__(name, seed, has_feedback=False)
+
+    @overload
+    def encode(
+        self, array: Any, *, step: int | None = None, out: None = None
+    ) -> bytes: ...
+    @overload
+    def encode(
+        self, array: Any, *, step: int | None = None, out: Any
+    ) -> memoryview: ...
+    def encode(
+        self, array: Any, *, step: int | None = None, out: Any = None
+    ) -> bytes | memoryview:
+        """The bytes for an array, including its shape, the codec's name and a checksum.
+
+        Args:
+            array: Finite numbers.
+            step: Selects the random numbers, with the seed. Default: 0, 1, 2 and so on.
+            out: A buffer of `max_bytes` to write to. The result is then a view of it.
+        """
+        return self._encode(as_floats(array, "array"), out, step, 1.0)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Codec, (self._name,), {"_seed": self._seed, "_step": self._step}
+
+    def _handle(self) -> int:
+        # A handle does not survive a fork.
+        if self._process != os.getpid():
+            self._open(has_feedback=False)
+        return self._opened
+
+
+class ErrorFeedback(_Coder):
+    """A codec that adds what it has lost so far to the next array.
+
+    Use one for each sender and tensor. All arrays must have the same shape until `reset`.
+    """
+
+    def __init__(self, codec: Codec | str, *, seed: int | None = None) -> None:
+        name, own_seed = (
+            (codec._name, codec._seed) if isinstance(codec, Codec) else (codec, 1)
+        )
+        super().__init__(name, own_seed if seed is None else seed, has_feedback=True)
+        self._shape: tuple[int, ...] | None = None
+
+    @overload
+    def encode(
+        self, array: Any, *, step_size: float = 1.0, out: None = None
+    ) -> bytes: ...
+    @overload
+    def encode(self, array: Any, *, step_size: float = 1.0, out: Any) -> memoryview: ...
+    def encode(
+        self, array: Any, *, step_size: float = 1.0, out: Any = None
+    ) -> bytes | memoryview:
+        """The bytes for the array plus the residual, as `Codec.encode` writes them.
+
+        If `step_size` differs from the last one, the residual is multiplied by old / new.
+        """
+        values = as_floats(array, "array")
+        encoded = self._encode(values, out, None, float(step_size))
+        self._shape = values.shape
+        return encoded
+
+    @property
+    def residual(self) -> Floats | None:
+        """A copy of what the messages so far have lost. None before the first one."""
+        if self._shape is None:
+            return None
+        values = np.empty(self._shape, np.float32)
+        read = c.library().relaxed_codec_residual
+        _check(read(self._handle(), values.ctypes.data, values.size))
+        return values
+
+    def reset(self) -> None:
+        """Forgets the residual and the shape."""
+        _check(c.library().relaxed_codec_reset(self._handle()))
+        self._shape = None
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError("an ErrorFeedback cannot be copied or pickled")
+
+
+def _check(result: int) -> None:
+    c.check(result, lambda message: message.removeprefix("--"))
+
+
+def _close(handle: int, process: int) -> None:
+    if process == os.getpid():
+        c.library().relaxed_codec_close(handle)
+
+
+def _shape(extents: Sequence[int]) -> tuple[ctypes.Array[ctypes.c_int64], int]:
+    return (ctypes.c_int64 * len(extents))(*extents), len(extents)
+
+
+def _bytes_of(buffer: Any, keyword: str) -> NDArray[np.uint8]:
+    source: Any = as_numpy(buffer, keyword) if hasattr(buffer, "detach") else buffer
+    try:
+        return np.frombuffer(memoryview(source).cast("B"), np.uint8)
+    except TypeError:
+        raise ValueError(
+            f"{keyword}: found {type(buffer).__name__}, expected contiguous bytes"
+        ) from None
+
+
+def _writable(out: Any, shape: tuple[int, ...]) -> Floats:
+    # The type of `out` itself counts: a converted copy would lose the result.
+    is_float32 = str(getattr(out, "dtype", "")) in ("float32", "torch.float32")
+    if is_float32 and not getattr(out, "is_sparse", False):
+        array = as_numpy(out, "out")
+        if array.shape == shape and array.flags.c_contiguous and array.flags.behaved:
+            return array
+    raise ValueError(
+        f"out: expected a writable, contiguous array of float32 with the shape {shape}"
+    )

@@ -1,0 +1,135 @@
+"""Wraps a job of the library: one command line that runs on threads of its own."""
+
+from __future__ import annotations
+
+import ctypes
+import json
+import os
+import weakref
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+
+from . import _library as c
+from ._arrays import Floats
+from ._computer import Figures
+from ._options import respell
+from ._problem import Problem
+
+# The longest wait in the library on the caller's thread, which cannot see Ctrl-C there.
+POLL_SECONDS = 0.05
+
+
+class Job:
+    """Call `start` inside of `with`, so that Ctrl-C cannot come between them."""
+
+    def __init__(self) -> None:
+        self._library = c.library()
+        self._handle = ctypes.c_uint64()
+
+    def __enter__(self) -> Job:  # noqa: PYI034
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.cancel()
+        # If it fails, the job was never started, or a second Ctrl-C has abandoned a thread
+        # that still uses the job's memory.
+        self._library.relaxed_job_close(self._handle)
+
+    def start(self, words: Sequence[str], problem: Problem | None = None) -> None:
+        described = None
+        if problem is not None:
+            # Finding the labels can mean reading every row.
+            needs_labels = any("partition=" in word for word in words)
+            labels = problem._labels() if needs_labels else None
+            sizes = np.array(problem._layer_sizes, np.int64)
+            described = c.CProblem(
+                size=ctypes.sizeof(c.CProblem),
+                name=c.c_string(problem._name, "name"),
+                x0=problem.x0.ctypes.data,
+                parameter_count=problem.x0.size,
+                row_count=problem.rows,
+                test_row_count=problem._test_rows,
+                labels=None if labels is None else labels.ctypes.data,
+                layer_sizes=sizes.ctypes.data,
+                layer_count=sizes.size,
+                max_rows=problem._max_rows,
+                step_size=problem._step_size,
+            )
+        strings = c.c_strings([os.fsencode(word) for word in words])
+        result = self._library.relaxed_job_start(
+            len(words), strings, described, self._handle
+        )
+        c.check(result, respell)
+
+    def has_ended(self) -> bool:
+        """Waits for a moment. Raises if the job has ended with an error."""
+        result = self._library.relaxed_job_wait(self._handle, POLL_SECONDS)
+        return c.check(result, respell) == c.OK
+
+    def cancel(self) -> None:
+        self._library.relaxed_job_cancel(self._handle)
+
+    def take(self, rank: int, seconds: float, request: c.CRequest) -> int:
+        """Fills `request` and returns OK, or returns TIMEOUT or ENDED."""
+        return c.check(
+            self._library.relaxed_next_request(self._handle, rank, seconds, request)
+        )
+
+    def reply_gradient(self, request: c.CRequest) -> None:
+        c.check(self._library.relaxed_reply_gradient(self._handle, request.id))
+
+    def reply_figures(self, request: c.CRequest, figures: Figures) -> None:
+        names = c.c_strings([c.c_string(name, "loss") for name in figures])
+        values = (ctypes.c_double * len(figures))(*figures.values())
+        reply = self._library.relaxed_reply_figures
+        c.check(reply(self._handle, request.id, len(figures), names, values))
+
+    def lend(self, request: c.CRequest, count: int) -> tuple[Floats, Floats]:
+        """Views of x and of the gradient of a request that has a rank.
+
+        The memory stays mapped for as long as any view of it lives, even after the job.
+        """
+        hold = _Hold()
+        c.check(self._library.relaxed_hold(self._handle, request.id, hold.handle))
+        return hold.view(request.x, count), hold.view(request.gradient, count)
+
+    def abandon(self, request: c.CRequest) -> None:
+        """Cancels the job, and gives the request back if it has no reply yet."""
+        self.cancel()
+        self._library.relaxed_reply_gradient(self._handle, request.id)
+
+    def progress(self) -> c.CProgress:
+        progress = c.CProgress()
+        c.check(self._library.relaxed_job_progress(self._handle, progress))
+        return progress
+
+    def text(self, which: int) -> str:
+        return c.text(self._library.relaxed_job_text, self._handle, which)
+
+    def record(self, run: int) -> Any:
+        return json.loads(c.text(self._library.relaxed_run_record, self._handle, run))
+
+    def parameters(self, run: int) -> Floats:
+        facts = c.CRunFacts()
+        c.check(self._library.relaxed_run_describe(self._handle, run, facts))
+        x = np.empty(facts.parameter_count, np.float32)
+        c.check(
+            self._library.relaxed_run_parameters(
+                self._handle, run, x.ctypes.data, x.size
+            )
+        )
+        return x
+
+
+class _Hold:
+    def __init__(self) -> None:
+        self.handle = ctypes.c_uint64()
+        # Not at exit, when other handlers may still read a view.
+        weakref.finalize(self, c.library().relaxed_release, self.handle).atexit = False
+
+    def view(self, address: int, count: int) -> Floats:
+        memory: Any = (ctypes.c_float * count).from_address(address)
+        memory.hold = self
+        return np.frombuffer(memory, np.float32)

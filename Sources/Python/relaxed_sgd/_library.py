@@ -1,0 +1,162 @@
+"""Loads librelaxed.so, and declares what its header relaxed.h declares."""
+
+from __future__ import annotations
+
+import ctypes
+import functools
+import json
+import os
+from collections.abc import Callable, Sequence
+from ctypes import (
+    POINTER,
+    c_char_p,
+    c_double,
+    c_int,
+    c_int32,
+    c_int64,
+    c_size_t,
+    c_uint64,
+    c_void_p,
+)
+from typing import Any
+
+# relaxed_result
+OK, TIMEOUT, ENDED, INVALID = 0, 1, 2, -1
+# relaxed_text
+OUTPUT, NOTES, ACTIVITY, RECORDS = range(4)
+# relaxed_request_kind
+GRADIENT, LOSS, TEST = 1, 2, 3
+NO_RANK, ANY_RANK = -1, -2
+MAX_DIMENSIONS = 64
+
+
+class CProblem(ctypes.Structure):
+    _fields_ = (
+        ("size", c_size_t),
+        ("name", c_char_p),
+        ("x0", c_void_p),
+        ("parameter_count", c_int64),
+        ("row_count", c_int64),
+        ("test_row_count", c_int64),
+        ("labels", c_void_p),
+        ("layer_sizes", c_void_p),
+        ("layer_count", c_int64),
+        ("max_rows", c_int64),
+        ("step_size", c_double),
+    )
+
+
+class CProgress(ctypes.Structure):
+    _fields_ = (
+        ("fraction", c_double),
+        ("loss", c_double),
+        ("threads", c_int64),
+        ("runs", c_int64),
+    )
+
+
+class CRunFacts(ctypes.Structure):
+    _fields_ = (("parameter_count", c_int64), ("serial", c_uint64))
+
+
+class CRequest(ctypes.Structure):
+    _fields_ = (
+        ("id", c_uint64),
+        ("kind", c_int32),
+        ("rank", c_int32),
+        ("serial", c_uint64),
+        ("seed", c_uint64),
+        ("step", c_uint64),
+        ("x", c_void_p),
+        ("rows", c_void_p),
+        ("row_count", c_int64),
+        ("gradient", c_void_p),
+    )
+
+
+_HANDLE = c_uint64
+_STRINGS = POINTER(c_char_p)
+_TEXT = (c_char_p, c_size_t, POINTER(c_size_t))
+_SHAPE = (POINTER(c_int64), c_int)
+_ARGUMENTS: dict[str, tuple[Any, ...]] = {
+    "command": (c_int, _STRINGS),
+    "describe": _TEXT,
+    "job_start": (c_int, _STRINGS, POINTER(CProblem), POINTER(_HANDLE)),
+    "job_wait": (_HANDLE, c_double),
+    "job_cancel": (_HANDLE,),
+    "job_close": (_HANDLE,),
+    "job_progress": (_HANDLE, POINTER(CProgress)),
+    "job_text": (_HANDLE, c_int, *_TEXT),
+    "run_record": (_HANDLE, c_int64, *_TEXT),
+    "run_describe": (_HANDLE, c_int64, POINTER(CRunFacts)),
+    "run_parameters": (_HANDLE, c_int64, c_void_p, c_int64),
+    "next_request": (_HANDLE, c_int32, c_double, POINTER(CRequest)),
+    "reply_gradient": (_HANDLE, c_uint64),
+    "reply_figures": (_HANDLE, c_uint64, c_int, _STRINGS, POINTER(c_double)),
+    "hold": (_HANDLE, c_uint64, POINTER(_HANDLE)),
+    "release": (_HANDLE,),
+    "codec_open": (c_char_p, c_int, POINTER(_HANDLE)),
+    "codec_close": (_HANDLE,),
+    "encoded_bound": (_HANDLE, *_SHAPE, POINTER(c_size_t)),
+    "encode": (
+        *(_HANDLE, c_void_p, *_SHAPE, c_uint64, c_uint64, c_double),
+        *(c_void_p, c_size_t, POINTER(c_size_t)),
+    ),
+    "encoded_shape": (c_void_p, c_size_t, POINTER(c_int64), POINTER(c_int)),
+    "decode": (_HANDLE, c_void_p, c_size_t, c_void_p, c_int64),
+    "codec_residual": (_HANDLE, c_void_p, c_int64),
+    "codec_reset": (_HANDLE,),
+}
+
+
+@functools.cache
+def library() -> ctypes.CDLL:
+    """The library. Every call releases the interpreter's lock."""
+    own = os.path.join(os.path.dirname(__file__), "librelaxed.so")
+    path = os.environ.get("RELAXED_LIBRARY") or own
+    try:
+        # RTLD_LOCAL, so that numpy and PyTorch keep their own BLAS.
+        loaded = ctypes.CDLL(os.path.abspath(path), os.RTLD_LOCAL | os.RTLD_NOW)
+        for name, arguments in _ARGUMENTS.items():
+            getattr(loaded, f"relaxed_{name}").argtypes = arguments
+        loaded.relaxed_last_error.restype = c_char_p
+    except (OSError, AttributeError) as error:
+        raise ImportError(
+            f"cannot load the library of relaxed_sgd: {error}; install the wheel,"
+            " or set RELAXED_LIBRARY to the path of librelaxed.so"
+        ) from None
+    return loaded
+
+
+def check(result: int, respell: Callable[[str], str] = str) -> int:
+    """Returns a relaxed_result that is no error, and raises for the others."""
+    if result >= 0:
+        return result
+    message = respell(library().relaxed_last_error().decode(errors="replace"))
+    raise ValueError(message) if result == INVALID else RuntimeError(message)
+
+
+def text(function: Callable[..., int], *arguments: object) -> str:
+    """Calls a function that writes text as snprintf does."""
+    length = c_size_t(255)
+    while True:
+        buffer = ctypes.create_string_buffer(length.value + 1)
+        check(function(*arguments, buffer, len(buffer), length))
+        if length.value < len(buffer):
+            return buffer.raw[: length.value].decode(errors="replace")
+
+
+def c_string(value: str, keyword: str) -> bytes:
+    if "\0" in value:
+        raise ValueError(f"{keyword}: found a null character in {value!r}")
+    return os.fsencode(value)
+
+
+def c_strings(values: Sequence[bytes]) -> ctypes.Array[c_char_p]:
+    return (c_char_p * (len(values) + 1))(*values)
+
+
+@functools.cache
+def description() -> Any:
+    """The library's version and options."""
+    return json.loads(text(library().relaxed_describe))

@@ -1,0 +1,165 @@
+"""Holds the results of train and staleness. They are plain values, without the library's memory."""
+
+from __future__ import annotations
+
+import html
+import math
+import os
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, overload
+
+from . import _options
+from ._arrays import Floats
+from ._job import Job
+from ._problem import Loader
+
+if TYPE_CHECKING:
+    import pandas
+
+
+class Run:
+    """One training run.
+
+    Attributes:
+        record: All results, with the keys that `relaxed train --json` writes.
+        parameters: The model that the run has kept: the last, or with `early_stop` the best.
+    """
+
+    def __init__(
+        self, record: dict[str, Any], parameters: Floats, loader: Loader | None
+    ) -> None:
+        self.record = record
+        self.parameters = parameters
+        self._loader = loader
+
+    @property
+    def algorithm(self) -> str:
+        return str(self.record["settings"]["algorithm"])
+
+    @property
+    def status(self) -> str:
+        """How the run has ended, such as "completed" or "diverged"."""
+        return str(self.record["status"])
+
+    @property
+    def loss(self) -> float:
+        """The test loss of `parameters`, or the training loss without test rows.
+
+        It is infinite if the run has diverged, so that `min` finds the best run.
+        """
+        loss = self._kept_point().get("loss")
+        return math.inf if loss is None or self.status == "diverged" else float(loss)
+
+    def load_into(self, model: Any) -> None:
+        """Writes the parameters, and buffers that suit them, into a PyTorch model.
+
+        The model is that of the `TorchProblem`, or another with the same architecture.
+        """
+        if self._loader is None:
+            raise ValueError("load_into needs a run of a TorchProblem; use .parameters")
+        self._loader(self.parameters, model)
+
+    def __repr__(self) -> str:
+        varied = [f"{k}={v}" for k, v in (self.record.get("varied") or {}).items()]
+        settings = self.record["settings"]
+        parts = [
+            self.algorithm,
+            *varied,
+            f"N={settings['workers']}",
+            f"seed={settings['seed']}",
+        ]
+        return f"<Run {' '.join(parts)}: {self.status}, loss {self.loss:.5g}>"
+
+    def _kept_point(self) -> dict[str, Any]:
+        kept = self.record.get("keptPoint")
+        return {} if kept is None else dict(self.record["points"][kept])
+
+    def _identity(self) -> dict[str, Any]:
+        settings = self.record["settings"]
+        keys = (
+            "algorithm",
+            "algorithmSettings",
+            "workers",
+            "batchSize",
+            "stepSize",
+            "seed",
+        )
+        identity = {key: settings[key] for key in keys if key in settings}
+        return {
+            **identity,
+            "varied": self.record.get("varied") or {},
+            "status": self.status,
+        }
+
+    def _summary(self) -> dict[str, Any]:
+        tau = self.record.get("staleness") or {}
+        return {
+            **self._kept_point(),
+            "updatesPerSecond": self.record.get("updatesPerSecond"),
+            "secondsToTarget": self.record.get("secondsToTarget"),
+            "staleness": {key: tau.get(key) for key in ("mean", "p50", "p99", "max")},
+        }
+
+
+class Runs(Sequence[Run]):
+    """The runs of one call, by algorithm, swept values and seed. They print as a table."""
+
+    def __init__(self, runs: Sequence[Run], table: str, records: str) -> None:
+        self._runs = list(runs)
+        self._table = table
+        self._records = records
+
+    def __len__(self) -> int:
+        return len(self._runs)
+
+    @overload
+    def __getitem__(self, index: int) -> Run: ...
+    @overload
+    def __getitem__(self, index: slice) -> list[Run]: ...
+    def __getitem__(self, index: int | slice) -> Run | list[Run]:
+        return self._runs[index]
+
+    def __repr__(self) -> str:
+        return self._table
+
+    def _repr_html_(self) -> str:
+        return f"<pre>{html.escape(self._table)}</pre>"
+
+    def to_pandas(self, *, points: bool = False) -> pandas.DataFrame:
+        """A row for each run, or with `points` for each evaluation.
+
+        Columns have the names of the record's keys, and `run` is the index of the run.
+        """
+        import pandas
+
+        rows = [
+            {"run": index, **run._identity(), **figures}
+            for index, run in enumerate(self._runs)
+            for figures in (run.record["points"] if points else [run._summary()])
+        ]
+        frame = pandas.json_normalize(rows).dropna(axis="columns", how="all")
+        # Records have swept values as text, which would sort 16 before 4.
+        for column in frame.columns:
+            if column.startswith(("varied.", "algorithmSettings.", "stepSize")):
+                try:
+                    frame[column] = pandas.to_numeric(frame[column])
+                except ValueError:
+                    continue
+        return frame
+
+    def report(self, path: str | os.PathLike[str], **options: Any) -> None:
+        """Writes a page of HTML, or one figure, as `relaxed report` does. It needs gnuplot.
+
+        Args:
+            path: The file to write.
+            **options: The command's options, such as `figure="loss-epochs"` or `title`.
+        """
+        words = _options.words("report", {**options, "out": path})
+        with tempfile.TemporaryDirectory(prefix="relaxed-") as folder, Job() as job:
+            records = Path(folder, "runs.json")
+            records.write_text(self._records, encoding="utf-8")
+            job.start(["report", *words, "--", str(records)])
+            while not job.has_ended():
+                pass

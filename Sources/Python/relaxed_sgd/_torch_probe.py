@@ -1,0 +1,120 @@
+"""Refuses PyTorch models that would train wrongly, and finds where a model draws random numbers."""
+
+from __future__ import annotations
+
+import zlib
+from typing import Any, NamedTuple
+
+import numpy as np
+import torch
+
+from ._torch_evaluation import Loss
+from ._torch_random import TORCH, Generator, drawn_from
+from ._torch_replica import Replica, trained_parameters
+from ._torch_rows import Rows
+
+_PROBED_ROWS = 8
+
+
+class Draws(NamedTuple):
+    """The generators that each stage of a gradient uses."""
+
+    rows: list[Generator]
+    forward: list[Generator]
+    backward: list[Generator]
+
+
+def check_model(model: Any) -> None:
+    """Refuses a model whose parameters cannot be views of a vector of float32."""
+    if not isinstance(model, torch.nn.Module):
+        raise ValueError(  # noqa: TRY004
+            f"model: found {type(model).__name__}, expected a torch.nn.Module"
+        )
+    if any(isinstance(module, torch.jit.ScriptModule) for module in model.modules()):
+        raise ValueError(
+            "model: found TorchScript, expected the modules it was made of"
+        )
+    parameters = trained_parameters(model)
+    if not parameters:
+        raise ValueError("model: found no parameter that requires a gradient")
+    owners: dict[int, str] = {}
+    for name, p in parameters.items():
+        if isinstance(p, torch.nn.parameter.UninitializedParameter):
+            raise ValueError(  # noqa: TRY004
+                f"model: found the lazy parameter {name}; call the model once first"
+            )
+        if p.dtype != torch.float32 or p.device.type != "cpu":
+            raise ValueError(
+                f"model: found {name} as {p.dtype} on {p.device}, expected torch.float32"
+                " on cpu; use model.float().cpu()"
+            )
+        if p.numel() > 0 and owners.setdefault(p.data_ptr(), name) != name:
+            raise ValueError(
+                f"model: {owners[p.data_ptr()]} and {name} share memory;"
+                " to tie them, use one Parameter for both"
+            )
+
+
+def check_loss(loss: Any) -> None:
+    if isinstance(loss, type) or not callable(loss):
+        raise ValueError(  # noqa: TRY004
+            f"loss: found {loss!r}, expected a function such as torch.nn.CrossEntropyLoss()"
+        )
+    if getattr(loss, "reduction", None) in ("sum", "none"):
+        raise ValueError(f'loss: found reduction="{loss.reduction}", expected "mean"')
+
+
+def probe(replica: Replica, loss: Loss, rows: Rows) -> Draws:
+    """Computes one small gradient with a replica that is not needed afterwards."""
+    parameters = trained_parameters(replica.model)
+    for p in parameters.values():
+        p.grad = torch.zeros_like(p)
+    before = {name: _fingerprint(p) for name, p in parameters.items()}
+    indices = np.arange(min(rows.count, _PROBED_ROWS), dtype=np.int64)
+    batch, by_rows = drawn_from(lambda: rows.batch(indices))
+    value, by_forward = drawn_from(
+        lambda: loss(batch.output_of(replica.model), batch.target)
+    )
+    _check_value(value, replica)
+    # Checkpointing repeats the forward pass within the backward pass, and sets the
+    # generator for it. It restores the generator, so only the calls of modules show this.
+    calls: list[object] = []
+    for module in replica.model.modules():
+        module.register_forward_pre_hook(lambda module, _: calls.append(module))
+    _, by_backward = drawn_from(value.backward)
+    for name, p in parameters.items():
+        if _fingerprint(p) != before[name]:
+            raise ValueError(
+                f"model: it changes {name} or replaces its gradient, but only the algorithm may"
+            )
+    if calls and by_forward and not by_backward:
+        by_backward = [TORCH]
+    return Draws(by_rows, by_forward, by_backward)
+
+
+def _fingerprint(p: torch.nn.Parameter) -> tuple[object, ...]:
+    # Changes through `.data` do not count as a version.
+    values = zlib.crc32(p.detach().contiguous().numpy().tobytes())
+    return p._version, values, p.data_ptr(), p.grad is not None and p.grad.data_ptr()
+
+
+def _check_value(value: Any, replica: Replica) -> None:
+    if not isinstance(value, torch.Tensor) or value.numel() != 1:
+        found = tuple(value.shape) if hasattr(value, "shape") else type(value).__name__
+        raise ValueError(f"loss: found {found}, expected a tensor with one number")
+    if value.grad_fn is None:
+        raise ValueError("loss: the result does not depend on the model's parameters")
+    own = {id(p) for p in replica.parameters}
+    seen, pending = {value.grad_fn}, [value.grad_fn]
+    while pending:
+        node = pending.pop()
+        leaf = getattr(node, "variable", None)
+        if isinstance(leaf, torch.nn.Parameter) and id(leaf) not in own:
+            raise ValueError(
+                f"loss: found a parameter of the shape {tuple(leaf.shape)} outside of the"
+                " model's copy. Use parameters only through `self` in a module of the model,"
+                " or freeze them"
+            )
+        earlier = {n for n, _ in node.next_functions if n is not None} - seen
+        seen |= earlier
+        pending += earlier

@@ -1,0 +1,82 @@
+"""Seeds the global random generators that dropout and data augmentation draw from."""
+
+from __future__ import annotations
+
+import random
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any, NamedTuple, TypeVar
+
+import numpy as np
+import torch
+
+Result = TypeVar("Result")
+
+
+class Generator(NamedTuple):
+    seed: Callable[[int], object]
+    state: Callable[[], Any]
+    restore: Callable[[Any], object]
+
+
+def _numpy_state() -> Any:
+    return [
+        p.tolist() if isinstance(p, np.ndarray) else p for p in np.random.get_state()
+    ]
+
+
+# torch.manual_seed would also seed every other kind of device, which takes far longer.
+TORCH = Generator(
+    lambda seed: torch.default_generator.manual_seed(seed),
+    lambda: torch.get_rng_state().numpy().tobytes(),
+    lambda state: torch.set_rng_state(
+        torch.frombuffer(bytearray(state), dtype=torch.uint8)
+    ),
+)
+ALL = (
+    TORCH,
+    Generator(random.seed, random.getstate, random.setstate),
+    Generator(np.random.seed, _numpy_state, lambda s: np.random.set_state(tuple(s))),
+)
+
+# All threads share the generators, so only one at a time may seed them and draw.
+_lock = threading.RLock()
+
+
+def seeded(
+    generators: Sequence[Generator], seed: int, body: Callable[[], Result]
+) -> Result:
+    """Returns body(), which draws from these generators while no other worker does."""
+    if not generators:
+        return body()
+    with _lock:
+        for generator in generators:
+            generator.seed(seed)
+        return body()
+
+
+@contextmanager
+def preserved() -> Iterator[None]:
+    """Gives all generators their state back at the end."""
+    states = [generator.state() for generator in ALL]
+    try:
+        yield
+    finally:
+        with _lock:
+            for generator, state in zip(ALL, states):
+                generator.restore(state)
+
+
+def fixed(body: Callable[[], Result]) -> Result:
+    """Returns body(), which draws the same numbers every time and disturbs no generator."""
+    with _lock, preserved():
+        return seeded(ALL, 0, body)
+
+
+def drawn_from(body: Callable[[], Result]) -> tuple[Result, list[Generator]]:
+    """Returns body(), and the generators that it drew from."""
+    with _lock:
+        states = [generator.state() for generator in ALL]
+        result = body()
+        return result, [g for g, state in zip(ALL, states) if g.state() != state]

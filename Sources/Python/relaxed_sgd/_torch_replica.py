@@ -1,0 +1,53 @@
+"""Copies a PyTorch model so that its parameters are views of a flat vector."""
+
+from __future__ import annotations
+
+import copy
+from typing import Any
+
+import torch
+
+from ._arrays import Floats
+
+
+def trained_parameters(model: torch.nn.Module) -> dict[str, torch.nn.Parameter]:
+    """The parameters that make up x, in order. Tied ones appear once."""
+    return {name: p for name, p in model.named_parameters() if p.requires_grad}
+
+
+class Replica:
+    """A copy of a model for one thread. It has its own buffers, and no parameter memory."""
+
+    def __init__(self, model: torch.nn.Module) -> None:
+        # deepcopy takes these in place of copies.
+        ready: dict[int, Any] = {id(p): _alias(p) for p in model.parameters()}
+        for module in model.modules():
+            # weight_norm and prune store computed tensors, which deepcopy refuses.
+            for value in vars(module).values():
+                if isinstance(value, torch.Tensor) and not value.is_leaf:
+                    ready[id(value)] = value.detach()
+        try:
+            self.model = copy.deepcopy(model, ready)
+        except (TypeError, RuntimeError) as error:
+            raise ValueError(f"model: copy.deepcopy cannot copy it: {error}") from error
+        self.parameters = list(trained_parameters(self.model).values())
+
+    def views(self, vector: Floats) -> list[torch.Tensor]:
+        """A part of the vector for each parameter, with its shape."""
+        sizes = [p.numel() for p in self.parameters]
+        parts = torch.from_numpy(vector).split(sizes)
+        return [part.view(p.shape) for part, p in zip(parts, self.parameters)]
+
+    def point_at(self, views: list[torch.Tensor]) -> None:
+        for parameter, view in zip(self.parameters, views):
+            parameter.data = view
+
+
+def _alias(parameter: torch.nn.Parameter) -> torch.nn.Parameter:
+    if not parameter.requires_grad:
+        return parameter
+    alias = torch.nn.Parameter(parameter.data)
+    vars(alias).update(vars(parameter))
+    for hook in (parameter._backward_hooks or {}).values():
+        alias.register_hook(hook)
+    return alias

@@ -1,0 +1,70 @@
+"""Every algorithm of the library trains a numpy model as it trains the built-in one."""
+
+import json
+
+import numpy as np
+import pytest
+import relaxed_sgd as rs
+from support import VIRTUAL, Logistic, command
+
+ALGORITHMS = {
+    row["name"]: row["options"]
+    for row in json.loads(command("algorithms", "--json", "-", "--quiet").stdout)[
+        "rows"
+    ]
+}
+# Only algorithms that send messages can run on a modelled network.
+BY_MESSAGES = [name for name, options in ALGORITHMS.items() if "--clock" in options]
+
+
+@pytest.fixture(scope="module")
+def data(tmp_path_factory):
+    logistic = Logistic(rows=128)
+    return logistic, logistic.write_libsvm(tmp_path_factory.mktemp("data") / "rows")
+
+
+def test_the_list_has_both_kinds():
+    assert {"gradient-aggregation", "asgd", "dsgd", "diloco"} <= set(BY_MESSAGES)
+    assert "hogwild" in ALGORITHMS and "hogwild" not in BY_MESSAGES
+
+
+@pytest.mark.parametrize("name", BY_MESSAGES)
+def test_numpy_agrees_with_the_built_in_model(name, data):
+    logistic, file = data
+    options = {
+        "algorithm": name,
+        "workers": 4,
+        "epochs": 2,
+        "step_size": 0.05,
+        **VIRTUAL,
+    }
+    if "--batch-size" in ALGORITHMS[name]:
+        options |= {"batch_size": 2, "order": "shuffled"}
+    (own,) = rs.train(logistic.problem(), **options)
+    (built_in,) = rs.train(file, objective="logistic", intercept=False, **options)
+    assert own.status == built_in.status == "completed"
+    assert own.record["updates"] == built_in.record["updates"]
+    assert np.abs(own.parameters).max() > 1e-3
+    np.testing.assert_allclose(own.parameters, built_in.parameters, atol=2e-6)
+    assert own.loss == pytest.approx(built_in.loss, abs=1e-6)
+
+
+@pytest.mark.parametrize("name", ["hogwild", "buckwild", "cyclades"])
+def test_algorithms_that_step_in_place_name_the_alternative(name, data):
+    with pytest.raises(ValueError, match="^algorithm.*asgd:atomic=no"):
+        rs.train(data[0].problem(), algorithm=name)
+
+
+def test_staleness_is_exact_in_virtual_time(data):
+    runs = rs.staleness(
+        data[0].problem(),
+        algorithm="asgd",
+        workers=[1, 4, 128],
+        epochs=8,
+        step_size=0.001,
+        latency=0,
+        bandwidth="100000Gbps",
+        **VIRTUAL,
+    )
+    assert [run.record["staleness"]["p50"] for run in runs] == [0, 3, 127]
+    assert "mean tau" in str(runs)

@@ -1,0 +1,139 @@
+"""rs.Codec and rs.ErrorFeedback."""
+
+import copy
+import ctypes
+import json
+
+import numpy as np
+import pytest
+import relaxed_sgd as rs
+import torch
+from relaxed_sgd._library import library
+from support import command
+
+NAMES = [
+    row["name"]
+    for row in json.loads(command("codecs", "--json", "-", "--quiet").stdout)["rows"]
+]
+X = np.random.default_rng(1).standard_normal((20, 30), dtype=np.float32)
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_every_codec_keeps_the_shape_and_the_direction(name):
+    codec = rs.Codec(name)
+    message = codec.encode(X)
+    y = rs.Codec("identity").decode(message)
+    assert type(message) is bytes and len(message) <= codec.max_bytes(X.shape)
+    assert (y.shape, y.dtype) == (X.shape, np.float32)
+    assert np.vdot(X, y) > 0
+
+
+def test_the_command_decodes_the_bytes(tmp_path):
+    codec = rs.Codec("eden:bits=2")
+    (tmp_path / "message").write_bytes(message := codec.encode(X))
+    command("codecs", "--decode-file", "message", "--out", "y.npy", cwd=tmp_path)
+    assert np.array_equal(np.load(tmp_path / "y.npy"), codec.decode(message))
+    assert len(message) < X.nbytes / 6
+
+
+@pytest.mark.parametrize(
+    "array",
+    [
+        X.T,
+        X[::2, ::-1],
+        X.astype(">f8"),
+        np.float32(3),
+        np.zeros((0, 4)),
+        [[1, 2], [3, 4]],
+    ],
+    ids=["transposed", "strided", "big-endian", "number", "empty", "list"],
+)
+def test_any_layout_is_encoded_by_value(array):
+    codec = rs.Codec("identity")
+    assert np.array_equal(codec.decode(codec.encode(array)), array)
+
+
+def test_tensors_go_in_and_out():
+    codec, tensor = rs.Codec("bf16"), torch.tensor(X, requires_grad=True)
+    buffer, out = (
+        torch.empty(codec.max_bytes(X.shape), dtype=torch.uint8),
+        torch.empty(20, 30),
+    )
+    for source in (tensor, tensor.bfloat16(), tensor.double()):
+        length = len(codec.encode(source, out=buffer))
+        codec.decode(buffer[:length], out=out.zero_())
+        assert torch.equal(out, tensor.bfloat16().float())
+    with pytest.raises(ValueError, match="^array: found a tensor on meta"):
+        codec.encode(tensor.to("meta"))
+
+
+def test_buffers_are_used_in_place():
+    codec = rs.Codec("sign")
+    buffer, out = bytearray(codec.max_bytes(X.shape)), np.empty_like(X)
+    message = codec.encode(X, out=buffer)
+    assert bytes(message) == buffer[: len(message)] == codec.encode(X)
+    assert codec.decode(message, out=out) is out
+    assert np.array_equal(np.sign(out), np.sign(X))
+
+
+def test_seed_and_step_decide_the_random_numbers():
+    codec = rs.Codec("ternary")
+    first, twin, second = codec.encode(X), copy.copy(codec), codec.encode(X)
+    assert first != second == twin.encode(X) == rs.Codec("ternary").encode(X, step=1)
+    assert first != rs.Codec("ternary", seed=2).encode(X)
+
+
+def test_error_feedback_loses_nothing_in_the_end():
+    feedback = rs.ErrorFeedback(rs.Codec("sign"))
+    assert feedback.residual is None
+    sizes = [1, 1, 0.5, 0.25]
+    sent = sum(s * feedback.decode(feedback.encode(X, step_size=s)) for s in sizes)
+    assert np.abs(feedback.residual).max() > 1
+    np.testing.assert_allclose(
+        sent + 0.25 * feedback.residual, sum(sizes) * X, atol=1e-5
+    )
+    with pytest.raises(ValueError, match="shape"):
+        feedback.encode(X[0])
+    feedback.reset()
+    assert feedback.encode(X[0]) == rs.Codec("sign").encode(X[0])
+    with pytest.raises(TypeError):
+        copy.copy(feedback)
+
+
+def test_damaged_bytes_are_refused():
+    codec = rs.Codec("quantize:bits=4")
+    message = codec.encode(X[:2])
+    for place in range(len(message)):
+        flipped = bytearray(message)
+        flipped[place] ^= 1 << place % 8
+        for damaged in (flipped, message[:place]):
+            with pytest.raises(ValueError):
+                codec.decode(damaged)
+
+
+def test_bad_arguments_are_named():
+    codec = rs.Codec("sign")
+    message = codec.encode(X)
+    for pattern, call in [
+        ("^codec.*did you mean eden", lambda: rs.Codec("edem")),
+        ("bits", lambda: rs.Codec("eden:bits=99")),
+        ("^codec", lambda: rs.Codec(3)),
+        ("^seed", lambda: rs.Codec("sign", seed=-1)),
+        ("finite", lambda: codec.encode([1, np.nan])),
+        ("^array", lambda: codec.encode(X.astype(complex))),
+        ("^out", lambda: codec.encode(X, out=bytearray(10))),
+        ("^out", lambda: codec.encode(X, out=bytes(10_000))),
+        ("^out", lambda: codec.decode(message, out=np.empty((20, 30)))),
+        ("^out", lambda: codec.decode(message, out=np.empty((30, 20), np.float32).T)),
+        ("^out", lambda: codec.decode(message, out=torch.empty(20, 30).bfloat16())),
+        ("^data", lambda: codec.decode("text")),
+        ("step.size", lambda: rs.ErrorFeedback("sign").encode(X, step_size=0)),
+    ]:
+        with pytest.raises(ValueError, match=pattern):
+            call()
+
+
+def test_calls_release_the_interpreters_lock():
+    # ctypes keeps the lock only for functions with this flag.
+    for function in (library().relaxed_encode, library().relaxed_decode):
+        assert not function._flags_ & ctypes._FUNCFLAG_PYTHONAPI

@@ -1,0 +1,76 @@
+"""The examples of the README and the manual, and the benchmarks of the package, run."""
+
+import gzip
+import re
+from pathlib import Path
+
+import numpy as np
+import pytest
+import torch
+from support import ROOT, python
+from torch import nn
+
+FASHION = Path("/usr/share/datasets/fashion-mnist")
+
+
+def run_examples(document, names):
+    """Runs all Python blocks of a document in order. Tracebacks have its line numbers."""
+    text = document.read_text()
+    blocks = list(re.finditer(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL))
+    assert blocks
+    for block in blocks:
+        code = "\n" * text.count("\n", 0, block.start(1)) + block[1]
+        exec(compile(code, str(document), "exec"), names)  # noqa: S102
+    return names
+
+
+def fashion(part, count):
+    def read(kind, header, size):
+        with gzip.open(FASHION / f"{part}-{kind}-ubyte.gz") as file:
+            return np.frombuffer(
+                file.read(header + count * size), np.uint8, offset=header
+            )
+
+    images = (
+        read("images-idx3", 16, 784).reshape(count, 1, 28, 28) / np.float32(127.5) - 1
+    )
+    labels = read("labels-idx1", 8, 1).astype(np.int64)
+    return torch.utils.data.TensorDataset(torch.tensor(images), torch.tensor(labels))
+
+
+def test_the_readme_trains_a_cnn(capsys):
+    torch.manual_seed(1)
+    model = nn.Sequential(
+        nn.Conv2d(1, 4, 4, 4), nn.ReLU(), nn.Flatten(), nn.Linear(196, 10)
+    )
+    test_set = fashion("t10k", 500)
+    given = {
+        "model": model,
+        "loss": nn.CrossEntropyLoss(),
+        "train_set": fashion("train", 8192),
+        "test_set": test_set,
+    }
+    runs = run_examples(ROOT / "README.md", given)["runs"]
+    printed = capsys.readouterr().out
+    assert len(runs) == 3
+    for run in runs:
+        assert run.algorithm in printed and run.status == "completed"
+    images, labels = test_set.tensors
+    assert (model(images).argmax(1) == labels).float().mean() > 0.5
+
+
+def test_the_manual(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    run_examples(ROOT / "Sources/RelaxedSGD/RelaxedSGD.docc/Python.md", {})
+    assert {file.name for file in tmp_path.iterdir()} == {"runs.html", "loss.svg"}
+
+
+@pytest.mark.parametrize(
+    ("name", "row"), [("pytorch-ddp", "cnn"), ("python-codecs", "bf16")]
+)
+def test_a_benchmark_runs_briefly(name, row):
+    result = python(
+        ROOT / "Bench/peers" / name, "--rounds", 1, env={"RELAXED_BRIEF": "1"}
+    )
+    assert result.returncode == 0, result.stderr
+    assert result.stdout.splitlines()[-1].startswith(row)

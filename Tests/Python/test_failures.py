@@ -1,0 +1,221 @@
+"""Whatever goes wrong, the caller gets an exception or a status, and the next run works."""
+
+import ctypes
+import itertools
+import os
+import signal
+import threading
+import traceback
+
+import numpy as np
+import pytest
+from relaxed_sgd import _library as c
+from relaxed_sgd._job import Job
+from support import SHORT, Logistic, native, script, train
+
+LOGISTIC = Logistic()
+# Such a run would take hours.
+ENDLESS = {"epochs": 10_000_000, "evaluations_per_epoch": 0}
+on_both_clocks = pytest.mark.parametrize("run", [train, native])
+
+
+@pytest.fixture(autouse=True)
+def leaves_nothing_behind():
+    expected = train(LOGISTIC.problem())[0].parameters
+    threads = threading.enumerate()
+    yield
+    assert threading.enumerate() == threads
+    assert np.array_equal(train(LOGISTIC.problem())[0].parameters, expected)
+
+
+@on_both_clocks
+@pytest.mark.parametrize(
+    "algorithm", ["gradient-aggregation", "asgd", "dsgd", "diloco"]
+)
+@pytest.mark.parametrize("kind", [KeyError, SystemExit])
+def test_an_exception_reaches_the_caller_with_its_traceback(run, algorithm, kind):
+    calls, error = itertools.count(), kind("mine")
+
+    def failing(x, indices):
+        if next(calls) == 5:
+            raise error
+        return LOGISTIC.gradient(x, indices)
+
+    with pytest.raises(kind) as caught:
+        run(
+            LOGISTIC.problem(gradient=failing),
+            algorithm=algorithm,
+            workers=4,
+            **ENDLESS,
+        )
+    assert caught.value is error
+    assert traceback.extract_tb(error.__traceback__)[-1].name == "failing"
+    assert run is native or next(calls) == 6
+
+
+@on_both_clocks
+@pytest.mark.parametrize("good_calls", [0, 1])
+def test_an_exception_in_the_loss_reaches_the_caller(run, good_calls):
+    losses = iter([1.0] * good_calls)
+    with pytest.raises(StopIteration):
+        run(LOGISTIC.problem(loss=lambda x: next(losses)))
+
+
+@on_both_clocks
+def test_ctrl_c_ends_the_run(run):
+    calls = itertools.count()
+
+    def gradient(x, indices):
+        if next(calls) == 20:
+            os.kill(os.getpid(), signal.SIGINT)
+        return LOGISTIC.gradient(x, indices)
+
+    # A shell starts background jobs with Ctrl-C ignored.
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            run(LOGISTIC.problem(gradient=gradient), **ENDLESS)
+    finally:
+        signal.signal(signal.SIGINT, previous)
+
+
+def test_ctrl_c_at_any_moment_leaves_no_thread():
+    script("""
+        import signal, threading
+        data = Logistic()
+        cases = [(train, data.problem()), (native, data.problem()), (train, (data.a, data.y))]
+        for run, problem in cases:
+            run(problem)
+        threads = thread_count()
+        signal.signal(signal.SIGALRM, signal.default_int_handler)
+        for k in range(1, 61):
+            run, problem = cases[k % 3]
+            try:
+                signal.setitimer(signal.ITIMER_REAL, k * k * 1e-5)
+                run(problem, epochs=10_000_000, evaluations_per_epoch=0)
+            except KeyboardInterrupt:
+                assert threading.active_count() == 1
+        assert settled_thread_count(threads) <= threads
+    """)
+
+
+@on_both_clocks
+@pytest.mark.parametrize(
+    "result",
+    [
+        np.ones(5),
+        np.ones((6, 1)),
+        1.0,
+        None,
+        "text",
+        np.ones(6, complex),
+        (1.0, np.ones(6)),
+    ],
+    ids=["short", "column", "number", "none", "text", "complex", "pair"],
+)
+@pytest.mark.filterwarnings("ignore:Creating an ndarray from ragged")
+def test_a_wrong_gradient_is_an_error(run, result):
+    with pytest.raises(ValueError, match="^gradient: found"):
+        run(LOGISTIC.problem(gradient=lambda x, indices: result))
+
+
+@pytest.mark.parametrize("result", [None, np.ones(2), {"accuracy": 1}, {"loss": "low"}])
+def test_a_wrong_loss_is_an_error(result):
+    with pytest.raises(ValueError, match="^loss"):
+        train(LOGISTIC.problem(loss=lambda x: result))
+
+
+@on_both_clocks
+@pytest.mark.parametrize("value", [np.nan, np.inf, 1e300])
+def test_a_gradient_that_is_not_finite_diverges(run, value):
+    runs = run(LOGISTIC.problem(gradient=lambda x, indices: np.full(6, value)))
+    assert (runs[0].status, runs[0].loss) == ("diverged", np.inf)
+    assert "diverged" in str(runs)
+
+
+def test_a_loss_of_nan_diverges():
+    problem = LOGISTIC.problem(loss=lambda x: np.nan if x.any() else 1)
+    assert train(problem)[0].status == "diverged"
+
+
+def test_x_cannot_be_changed():
+    with pytest.raises(ValueError, match="read-only"):
+        train(LOGISTIC.problem(gradient=lambda x, indices: x.__imul__(2)))
+
+
+def test_a_second_reply_and_a_closed_job_are_errors():
+    request = c.CRequest()
+    with Job() as job:
+        job.start(["train", f"--algorithm={SHORT['algorithm']}"], LOGISTIC.problem())
+        assert job.take(c.ANY_RANK, 120, request) == c.OK
+        assert request.kind == c.LOSS
+        job.reply_figures(request, {"loss": 1})
+        with pytest.raises(ValueError):
+            job.reply_figures(request, {"loss": 1})
+        assert job.take(c.ANY_RANK, 120, request) == c.OK
+        ctypes.memset(request.gradient, 0, 6 * 4)
+        job.reply_gradient(request)
+        with pytest.raises(ValueError):
+            job.reply_gradient(request)
+    for call in (job.progress, job.has_ended, lambda: job.reply_gradient(request)):
+        with pytest.raises(RuntimeError):
+            call()
+
+
+def test_a_child_can_train_after_a_fork_between_runs():
+    script("""
+        import multiprocessing
+        codec, x = rs.Codec("bf16"), np.ones(3)
+        def work(seed):
+            return train(Logistic().problem(), seed=seed)[0], codec.encode(x)
+        expected, message = work(2)
+        with multiprocessing.get_context("fork").Pool(1) as pool:
+            found, encoded = pool.apply(work, [2])
+        assert np.array_equal(found.parameters, expected.parameters) and encoded == message
+    """)
+
+
+def test_a_fork_during_a_run_fails_only_in_the_child():
+    printed = script("""
+        import os
+        data, parent = Logistic(), os.getpid()
+        def gradient(x, indices, rank, step):
+            if (rank, step) == (0, 2) and os.fork():
+                assert os.wait()[1] == 0
+            return data.gradient(x, indices)
+        try:
+            found = train(data.problem(gradient=gradient))[0].parameters
+        except RuntimeError:
+            assert os.getpid() != parent
+            print("child refused")
+        else:
+            assert np.array_equal(found, train(data.problem())[0].parameters)
+            print("parent finished")
+    """)
+    assert printed.splitlines() == ["child refused", "parent finished"]
+
+
+def test_200_runs_leak_neither_threads_nor_memory():
+    script("""
+        import os
+        def resident():
+            return int(open("/proc/self/statm").read().split()[1]) * os.sysconf("SC_PAGESIZE")
+        def failing(x, indices):
+            raise KeyError
+        # A single leaked vector in each run would add up to 80 MB.
+        x0 = np.zeros(100_000)
+        good = rs.Problem(x0, rows=16, gradient=lambda x, _: x - 1, loss=lambda x: x[0])
+        bad = rs.Problem(x0, rows=16, gradient=failing, loss=lambda x: x[0])
+        def runs(count):
+            for k in range(count):
+                try:
+                    (train, native)[k % 2](bad if k % 5 == 0 else good)
+                except KeyError:
+                    pass
+        first = thread_count()
+        runs(40)
+        memory = resident()
+        runs(200)
+        assert settled_thread_count(first) <= first, (first, thread_count())
+        assert resident() - memory < 16e6, resident() - memory
+    """)

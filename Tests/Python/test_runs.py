@@ -1,0 +1,109 @@
+"""How runs are shown and stored, and the progress bar."""
+
+import io
+import json
+import pickle
+import sys
+
+import numpy as np
+import pytest
+from relaxed_sgd import _progress
+from support import Logistic, train
+
+LOGISTIC = Logistic()
+NAME = "<script>alert(1)</script>"
+
+
+@pytest.fixture(scope="module")
+def runs():
+    return train(
+        LOGISTIC.problem(name=NAME),
+        algorithm=["asgd", "local-sgd"],
+        sweep={"period": [4, 16]},
+        workers=4,
+        epochs=2,
+        evaluations_per_epoch=1,
+    )
+
+
+def test_runs_are_a_sequence_that_prints_as_the_table(runs):
+    assert [run.algorithm for run in runs] == ["asgd", "local-sgd", "local-sgd"]
+    assert runs[-1] is runs[1:][1]
+    for run in runs:
+        assert run.loss == pytest.approx(LOGISTIC.loss(run.parameters))
+        assert f"{run.loss:.5f}" in str(runs)
+    assert repr(runs[1]).startswith(
+        "<Run local-sgd period=4 N=4 seed=1: completed, loss 0."
+    )
+
+
+def test_a_notebook_shows_the_name_as_text(runs):
+    page = runs._repr_html_()
+    assert "&lt;script&gt;" in page and "<script>" not in page
+
+
+def test_pandas_gets_a_row_for_each_run_or_evaluation(runs):
+    frame = runs.to_pandas()
+    assert frame["loss"].tolist() == [run.loss for run in runs]
+    assert frame["varied.period"].tolist()[1:] == [4, 16]
+    assert frame["staleness.mean"][0] == runs[0].record["staleness"]["mean"] > 0
+    assert frame["seconds"].tolist() == [run.record["seconds"] for run in runs]
+    points = runs.to_pandas(points=True)
+    assert points["run"].tolist() == [0, 0, 0, 1, 1, 1, 2, 2, 2]
+    assert points["loss"].tolist()[-3:] == [p["loss"] for p in runs[2].record["points"]]
+
+
+def test_a_report_is_a_page_or_a_figure(runs, tmp_path):
+    runs.report(tmp_path / "runs.html", title="My runs")
+    page = (tmp_path / "runs.html").read_text()
+    assert "My runs" in page and "<svg" in page and NAME not in page
+    runs.report(tmp_path / "loss.csv", figure="loss-epochs")
+    assert "local-sgd" in (tmp_path / "loss.csv").read_text()
+    with pytest.raises(ValueError, match="^figure"):
+        runs.report(tmp_path / "loss.svg", figure="nothing")
+
+
+def test_runs_can_be_pickled(runs):
+    copy = pickle.loads(pickle.dumps(runs))
+    assert str(copy) == str(runs) and copy[0].record == runs[0].record
+    assert np.array_equal(copy[2].parameters, runs[2].parameters)
+
+
+def test_json_writes_the_record(tmp_path):
+    (run,) = train(LOGISTIC.problem(), json=tmp_path / "run.json")
+    assert (
+        json.loads((tmp_path / "run.json").read_text())["points"]
+        == run.record["points"]
+    )
+
+
+def test_only_a_torch_problem_loads_a_model(runs):
+    with pytest.raises(ValueError, match="TorchProblem"):
+        runs[0].load_into(object())
+
+
+class Terminal(io.StringIO):
+    def isatty(self):
+        return True
+
+
+@pytest.fixture
+def draws_always(monkeypatch):
+    monkeypatch.setattr(_progress, "_SECONDS_BETWEEN_DRAWINGS", 0)
+
+
+def test_a_terminal_shows_progress_and_is_left_clean(draws_always, monkeypatch):
+    monkeypatch.setattr(sys, "stderr", Terminal())
+    train(LOGISTIC.problem(), quiet=True)
+    assert sys.stderr.getvalue() == ""
+    train(LOGISTIC.problem(), algorithm=["asgd", "dsgd"])
+    *lines, erased, rest = sys.stderr.getvalue().split("\r")[1:]
+    shares = [int(line[23:26]) for line in lines]
+    assert shares == sorted(shares) and shares[0] < 25 and shares[-1] > 75
+    assert any("dsgd" in line and "loss 0.69" in line for line in lines)
+    assert (erased, rest) == (" " * len(lines[-1]), "")
+
+
+def test_nothing_is_printed_off_a_terminal(draws_always, capfd):
+    train(LOGISTIC.problem(), step_size=None)
+    assert capfd.readouterr() == ("", "")
