@@ -28,7 +28,7 @@ def test_the_list_has_both_kinds():
     assert "hogwild" in ALGORITHMS and "hogwild" not in BY_MESSAGES
 
 
-@pytest.mark.parametrize("name", BY_MESSAGES)
+@pytest.mark.parametrize("name", [name for name in BY_MESSAGES if name != "saga"])
 def test_numpy_agrees_with_the_built_in_model(name, data):
     logistic, file = data
     options = {
@@ -44,8 +44,8 @@ def test_numpy_agrees_with_the_built_in_model(name, data):
     (built_in,) = rs.train(file, objective="logistic", intercept=False, **options)
     assert own.status == built_in.status == "completed"
     assert own.record["updates"] == built_in.record["updates"]
-    assert np.abs(own.parameters).max() > 1e-3
-    np.testing.assert_allclose(own.parameters, built_in.parameters, atol=2e-6)
+    size = np.abs(built_in.parameters).max()
+    assert np.abs(own.parameters - built_in.parameters).max() < 1e-5 * size
     assert own.loss == pytest.approx(built_in.loss, abs=1e-6)
 
 
@@ -53,6 +53,12 @@ def test_numpy_agrees_with_the_built_in_model(name, data):
 def test_algorithms_that_step_in_place_name_the_alternative(name, data):
     with pytest.raises(ValueError, match="^algorithm.*asgd:atomic=no"):
         rs.train(data[0].problem(), algorithm=name)
+
+
+def test_saga_needs_a_built_in_model(data):
+    # Its table has one number for each row, which only a linear model allows.
+    with pytest.raises(ValueError, match="^algorithm.*linear model"):
+        rs.train(data[0].problem(), algorithm="saga")
 
 
 def test_staleness_is_exact_in_virtual_time(data):

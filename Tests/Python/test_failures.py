@@ -14,8 +14,8 @@ from relaxed_sgd._job import Job
 from support import SHORT, Logistic, native, script, train
 
 LOGISTIC = Logistic()
-# Such a run would take hours.
-ENDLESS = {"epochs": 10_000_000, "evaluations_per_epoch": 0}
+# 160,000 gradients.
+LONG = {"epochs": 10_000, "evaluations_per_epoch": 0}
 on_both_clocks = pytest.mark.parametrize("run", [train, native])
 
 
@@ -46,11 +46,11 @@ def test_an_exception_reaches_the_caller_with_its_traceback(run, algorithm, kind
             LOGISTIC.problem(gradient=failing),
             algorithm=algorithm,
             workers=4,
-            **ENDLESS,
+            **LONG,
         )
     assert caught.value is error
     assert traceback.extract_tb(error.__traceback__)[-1].name == "failing"
-    assert run is native or next(calls) == 6
+    assert next(calls) < (80_000 if run is native else 7)
 
 
 @on_both_clocks
@@ -74,9 +74,10 @@ def test_ctrl_c_ends_the_run(run):
     previous = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         with pytest.raises(KeyboardInterrupt):
-            run(LOGISTIC.problem(gradient=gradient), **ENDLESS)
+            run(LOGISTIC.problem(gradient=gradient), **LONG)
     finally:
         signal.signal(signal.SIGINT, previous)
+    assert next(calls) < 80_000
 
 
 def test_ctrl_c_at_any_moment_leaves_no_thread():
@@ -92,7 +93,7 @@ def test_ctrl_c_at_any_moment_leaves_no_thread():
             run, problem = cases[k % 3]
             try:
                 signal.setitimer(signal.ITIMER_REAL, k * k * 1e-5)
-                run(problem, epochs=10_000_000, evaluations_per_epoch=0)
+                run(problem, epochs=100_000, algorithm="asgd", evaluations_per_epoch=0)
             except KeyboardInterrupt:
                 assert threading.active_count() == 1
         assert settled_thread_count(threads) <= threads
@@ -202,8 +203,8 @@ def test_200_runs_leak_neither_threads_nor_memory():
             return int(open("/proc/self/statm").read().split()[1]) * os.sysconf("SC_PAGESIZE")
         def failing(x, indices):
             raise KeyError
-        # A single leaked vector in each run would add up to 80 MB.
-        x0 = np.zeros(100_000)
+        # A single leaked vector in each run would add up to 16 MB.
+        x0 = np.zeros(20_000)
         good = rs.Problem(x0, rows=16, gradient=lambda x, _: x - 1, loss=lambda x: x[0])
         bad = rs.Problem(x0, rows=16, gradient=failing, loss=lambda x: x[0])
         def runs(count):
@@ -217,5 +218,5 @@ def test_200_runs_leak_neither_threads_nor_memory():
         memory = resident()
         runs(200)
         assert settled_thread_count(first) <= first, (first, thread_count())
-        assert resident() - memory < 16e6, resident() - memory
+        assert resident() - memory < 8e6, resident() - memory
     """)

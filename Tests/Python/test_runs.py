@@ -27,13 +27,14 @@ def runs():
 
 
 def test_runs_are_a_sequence_that_prints_as_the_table(runs):
-    assert [run.algorithm for run in runs] == ["asgd", "local-sgd", "local-sgd"]
+    names = ["asgd", "local-sgd:period=4", "local-sgd:period=16"]
+    assert [run.algorithm for run in runs] == names
     assert runs[-1] is runs[1:][1]
     for run in runs:
         assert run.loss == pytest.approx(LOGISTIC.loss(run.parameters))
         assert f"{run.loss:.5f}" in str(runs)
     assert repr(runs[1]).startswith(
-        "<Run local-sgd period=4 N=4 seed=1: completed, loss 0."
+        "<Run local-sgd:period=4 workers=4 seed=1: completed, loss 0."
     )
 
 

@@ -124,7 +124,7 @@ def _unknown(keyword: str, verb: str) -> str:
     message = f"{keyword}: {verb} has no such keyword"
     known = {name: name for name in declared(verb)}
     for option in declared(verb).values():
-        for name in option.get("soughtAs", []):
+        for name in option["soughtAs"]:
             known.setdefault(keyword_of(name), keyword_of(option["name"]))
     if verb == "train" and keyword in declared("staleness"):
         return f"{message}; it is for staleness"

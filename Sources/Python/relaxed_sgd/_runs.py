@@ -36,6 +36,7 @@ class Run:
 
     @property
     def algorithm(self) -> str:
+        """The algorithm with the settings that it was given, such as "diloco:period=50"."""
         return str(self.record["settings"]["algorithm"])
 
     @property
@@ -62,15 +63,13 @@ class Run:
         self._loader(self.parameters, model)
 
     def __repr__(self) -> str:
-        varied = [f"{k}={v}" for k, v in (self.record.get("varied") or {}).items()]
         settings = self.record["settings"]
-        parts = [
-            self.algorithm,
-            *varied,
-            f"N={settings['workers']}",
-            f"seed={settings['seed']}",
-        ]
-        return f"<Run {' '.join(parts)}: {self.status}, loss {self.loss:.5g}>"
+        values = {"workers": settings["workers"], "seed": settings["seed"]}
+        for name, value in (self.record.get("varied") or {}).items():
+            if name not in settings.get("algorithmSettings", {}):
+                values[_options.keyword_of(name)] = value
+        text = " ".join(f"{name}={value}" for name, value in values.items())
+        return f"<Run {self.algorithm} {text}: {self.status}, loss {self.loss:.5g}>"
 
     def _kept_point(self) -> dict[str, Any]:
         kept = self.record.get("keptPoint")
@@ -78,14 +77,7 @@ class Run:
 
     def _identity(self) -> dict[str, Any]:
         settings = self.record["settings"]
-        keys = (
-            "algorithm",
-            "algorithmSettings",
-            "workers",
-            "batchSize",
-            "stepSize",
-            "seed",
-        )
+        keys = ("algorithm", "workers", "batchSize", "stepSize", "seed")
         identity = {key: settings[key] for key in keys if key in settings}
         return {
             **identity,
@@ -142,7 +134,7 @@ class Runs(Sequence[Run]):
         frame = pandas.json_normalize(rows).dropna(axis="columns", how="all")
         # Records have swept values as text, which would sort 16 before 4.
         for column in frame.columns:
-            if column.startswith(("varied.", "algorithmSettings.", "stepSize")):
+            if column.startswith(("varied.", "stepSize")):
                 try:
                     frame[column] = pandas.to_numeric(frame[column])
                 except ValueError:
