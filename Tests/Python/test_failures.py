@@ -155,10 +155,11 @@ def test_a_second_reply_and_a_closed_job_are_errors():
             job.reply_figures(request, {"loss": 1})
         assert job.take(c.ANY_RANK, 120, request) == c.OK
         ctypes.memset(request.gradient, 0, 6 * 4)
-        job.reply_gradient(request)
+        answered = c.CRequest.from_buffer_copy(request)
+        job.reply_and_take(c.ANY_RANK, 0, request)
         with pytest.raises(ValueError):
-            job.reply_gradient(request)
-    for call in (job.progress, job.has_ended, lambda: job.reply_gradient(request)):
+            job.reply_and_take(c.ANY_RANK, 0, answered)
+    for call in (job.progress, job.has_ended, lambda: job.take(0, 0, request)):
         with pytest.raises(RuntimeError):
             call()
 

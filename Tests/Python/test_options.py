@@ -95,6 +95,8 @@ def test_tuning_finds_the_step_size_of_a_quadratic():
         ({"clock": "mpi", "compute": None}, "^clock"),
         ({"hidden": 4}, "^hidden"),
         ({"test": "file"}, "^test"),
+        ({"nesterov": True}, "^nesterov=True needs momentum"),
+        ({"resume": True}, "^resume is only for the command"),
         ({"json": "-"}, "^json"),
     ],
     ids=str,

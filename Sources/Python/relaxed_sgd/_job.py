@@ -77,8 +77,10 @@ class Job:
             self._library.relaxed_next_request(self._handle, rank, seconds, request)
         )
 
-    def reply_gradient(self, request: c.CRequest) -> None:
-        c.check(self._library.relaxed_reply_gradient(self._handle, request.id))
+    def reply_and_take(self, rank: int, seconds: float, request: c.CRequest) -> int:
+        """Says that the gradient of `request` is written, and then does what `take` does."""
+        call = self._library.relaxed_reply_and_next
+        return c.check(call(self._handle, rank, seconds, request))
 
     def reply_figures(self, request: c.CRequest, figures: Figures) -> None:
         names = c.c_strings([c.c_string(name, "loss") for name in figures])

@@ -92,6 +92,7 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     "run_parameters": (_HANDLE, c_int64, c_void_p, c_int64),
     "next_request": (_HANDLE, c_int32, c_double, POINTER(CRequest)),
     "reply_gradient": (_HANDLE, c_uint64),
+    "reply_and_next": (_HANDLE, c_int32, c_double, POINTER(CRequest)),
     "reply_figures": (_HANDLE, c_uint64, c_int, _STRINGS, POINTER(c_double)),
     "hold": (_HANDLE, c_uint64, POINTER(_HANDLE)),
     "release": (_HANDLE,),

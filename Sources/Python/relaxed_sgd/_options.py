@@ -121,6 +121,8 @@ def _text(value: Any, keyword: str) -> str:
 
 
 def _unknown(keyword: str, verb: str) -> str:
+    if keyword == "resume":
+        return "resume is only for the command relaxed: a resumed run has no parameters"
     message = f"{keyword}: {verb} has no such keyword"
     known = {name: name for name in declared(verb)}
     for option in declared(verb).values():
@@ -146,11 +148,17 @@ def respell(message: str) -> str:
         if option is None:
             return match[0]
         keyword, value = keyword_of(match["name"]), match["value"]
+        if option["value"] is None:
+            keyword += "=True"
         if value is None:
             return keyword
-        if value in option["choices"] or value[0].isdigit():
-            return f"{keyword}={value}" if value.isdigit() else f'{keyword}="{value}"'
-        return f"{keyword} {value}"
+        if option["value"] is not None and re.fullmatch(r"[\d.]+(e-?\d+)?", value):
+            return f"{keyword}={value}"
+        return (
+            f'{keyword}="{value}"'
+            if value in option["choices"]
+            else f"{keyword} {value}"
+        )
 
     pattern = (
         r'"[^"\n]*"|(?<![\w/-])--(?P<name>\w+(?:-\w+)*)(?: (?P<value>\w+(?:[-.]\w+)*))?'

@@ -5,18 +5,14 @@ from __future__ import annotations
 import ctypes
 import threading
 from collections.abc import Callable
-from typing import Any, TypeVar
 
 import numpy as np
-from numpy.typing import NDArray
 
 from . import _library as c
 from ._arrays import Floats
-from ._computer import Computer, Minibatch
+from ._computer import Minibatch
 from ._job import POLL_SECONDS, Job
 from ._problem import Problem
-
-Array = TypeVar("Array", bound=NDArray[Any])
 
 # The end of the job wakes the threads of workers, so they need not poll.
 _WORKER_POLL_SECONDS = 0.5
@@ -32,16 +28,16 @@ def serve(job: Job, problem: Problem, between_requests: Callable[[], None]) -> N
     # The run waits for the first reply, so starting the threads is not part of its time.
     count = job.progress().threads
     workers = _WorkerThreads(job, problem)
-    server = _Server(job, problem, is_alone=count == 0)
     rank = c.NO_RANK if count else c.ANY_RANK
+    server = _Server(job, problem, rank, POLL_SECONDS)
     with problem._during_job():
         try:
             workers.start(count)
             while result != c.ENDED and workers.error is None:
-                if result == c.OK:
-                    server.answer(request)
                 between_requests()
-                result = job.take(rank, POLL_SECONDS, request)
+                result = (
+                    server.answer(request) if result == c.OK else server.take(request)
+                )
         except BaseException:
             job.abandon(request)
             raise
@@ -55,15 +51,19 @@ def serve(job: Job, problem: Problem, between_requests: Callable[[], None]) -> N
 class _Server:
     """Answers requests on one thread."""
 
-    def __init__(self, job: Job, problem: Problem, *, is_alone: bool) -> None:
-        self._job = job
+    def __init__(self, job: Job, problem: Problem, rank: int, seconds: float) -> None:
+        self._job, self._rank, self._seconds = job, rank, seconds
         self._count = problem.x0.size
-        self._computer: Computer = problem._computer(is_alone=is_alone)
+        self._computer = problem._computer(is_alone=rank == c.ANY_RANK)
         self._serial = 0
         self._views: dict[tuple[int, int], tuple[Floats, Floats]] = {}
         self._own: tuple[Floats, Floats] | None = None
 
-    def answer(self, request: c.CRequest) -> None:
+    def take(self, request: c.CRequest) -> int:
+        return self._job.take(self._rank, self._seconds, request)
+
+    def answer(self, request: c.CRequest) -> int:
+        """Replies to the request, and takes the next one in its place."""
         if request.serial != self._serial:
             self.reset()
             self._serial = request.serial
@@ -71,8 +71,9 @@ class _Server:
             x = _copy(request.x, np.empty(self._count, np.float32))
             figures = self._computer.figures(x, is_test=request.kind == c.TEST)
             self._job.reply_figures(request, figures)
-            return
-        indices = _copy(request.rows, np.empty(request.row_count, np.int64))
+            return self.take(request)
+        rows = bytearray(ctypes.string_at(request.rows, 8 * request.row_count))
+        indices = np.frombuffer(rows, np.int64)
         minibatch = Minibatch(indices, request.rank, request.step, request.seed)
         if request.rank != c.NO_RANK:
             x, out = self._lent(request)
@@ -87,7 +88,7 @@ class _Server:
             x, out = self._own
             self._computer.gradient(_copy(request.x, x), minibatch, out)
             ctypes.memmove(request.gradient, out.ctypes.data, out.nbytes)
-        self._job.reply_gradient(request)
+        return self._job.reply_and_take(self._rank, self._seconds, request)
 
     def reset(self) -> None:
         """Lets go of the last run's memory."""
@@ -101,7 +102,7 @@ class _Server:
         return self._views[addresses]
 
 
-def _copy(address: int, target: Array) -> Array:
+def _copy(address: int, target: Floats) -> Floats:
     ctypes.memmove(target.ctypes.data, address, target.nbytes)
     return target
 
@@ -115,11 +116,11 @@ class _WorkerThreads:
 
     def start(self, count: int) -> None:
         for rank in range(count):
-            server = _Server(self._job, self._problem, is_alone=False)
+            server = _Server(self._job, self._problem, rank, _WORKER_POLL_SECONDS)
             # A daemon, so that a gradient that never returns cannot keep Python from ending.
             thread = threading.Thread(
                 target=self._serve,
-                args=(server, rank),
+                args=(server,),
                 name=f"worker {rank}",
                 daemon=True,
             )
@@ -131,15 +132,14 @@ class _WorkerThreads:
         for thread in self._threads:
             thread.join()
 
-    def _serve(self, server: _Server, rank: int) -> None:
-        request = c.CRequest()
+    def _serve(self, server: _Server) -> None:
+        request, result = c.CRequest(), c.TIMEOUT
         try:
             self._problem._on_worker_thread()
-            result = c.TIMEOUT
-            while result != c.ENDED and not self._is_stopping:
-                result = self._job.take(rank, _WORKER_POLL_SECONDS, request)
-                if result == c.OK:
-                    server.answer(request)
+            while result == c.OK or (result == c.TIMEOUT and not self._is_stopping):
+                result = (
+                    server.answer(request) if result == c.OK else server.take(request)
+                )
         except BaseException as error:  # noqa: BLE001
             if self.error is None:
                 self.error = error

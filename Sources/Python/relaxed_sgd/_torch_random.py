@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pickle
 import random
 import threading
 from collections.abc import Callable, Iterator, Sequence
@@ -15,15 +16,11 @@ Result = TypeVar("Result")
 
 
 class Generator(NamedTuple):
+    """A global generator. Its states can be compared with `==`."""
+
     seed: Callable[[int], object]
     state: Callable[[], Any]
     restore: Callable[[Any], object]
-
-
-def _numpy_state() -> Any:
-    return [
-        p.tolist() if isinstance(p, np.ndarray) else p for p in np.random.get_state()
-    ]
 
 
 # torch.manual_seed would also seed every other kind of device, which takes far longer.
@@ -37,7 +34,11 @@ TORCH = Generator(
 ALL = (
     TORCH,
     Generator(random.seed, random.getstate, random.setstate),
-    Generator(np.random.seed, _numpy_state, lambda s: np.random.set_state(tuple(s))),
+    Generator(
+        np.random.seed,
+        lambda: pickle.dumps(np.random.get_state(legacy=False)),
+        lambda state: np.random.set_state(pickle.loads(state)),
+    ),
 )
 
 # All threads share the generators, so only one at a time may seed them and draw.
