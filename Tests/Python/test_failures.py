@@ -2,6 +2,7 @@
 
 import ctypes
 import itertools
+import json
 import os
 import signal
 import threading
@@ -78,6 +79,17 @@ def test_ctrl_c_ends_the_run(run):
     finally:
         signal.signal(signal.SIGINT, previous)
     assert next(calls) < 80_000
+
+
+def test_the_json_file_keeps_the_runs_before_an_exception(tmp_path):
+    calls = iter(range(2 * 16 + 5))
+    problem = LOGISTIC.problem(
+        gradient=lambda x, indices: np.full(6, next(calls) / 100)
+    )
+    with pytest.raises(StopIteration):
+        train(problem, seeds=4, json=tmp_path / "runs.json")
+    records = json.loads((tmp_path / "runs.json").read_text())["runs"]
+    assert [record["status"] for record in records] == ["completed"] * 2
 
 
 def test_ctrl_c_at_any_moment_leaves_no_thread():

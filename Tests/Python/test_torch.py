@@ -1,6 +1,7 @@
 """rs.TorchProblem against plain PyTorch, and what happens to each part of a model."""
 
 import copy
+import pickle
 import random
 import threading
 
@@ -372,6 +373,18 @@ def test_accuracy_is_given_only_for_classes():
     classes = (Y + wrong) % 3
     classes[32:] = -100
     assert figures(LOSS, classes, 3)["accuracy"] == 0.5
+
+
+def test_a_pickled_run_is_loaded_through_its_problem():
+    model = network()
+    problem = rs.TorchProblem(
+        model, lambda output, target: LOSS(output, target), (X, Y)
+    )
+    (run,) = pickle.loads(pickle.dumps(train(problem)))
+    with pytest.raises(ValueError, match="TorchProblem.load"):
+        run.load_into(model)
+    problem.load(run.parameters, model)
+    assert np.array_equal(vector(model), run.parameters)
 
 
 def test_loading_into_another_architecture_changes_nothing():

@@ -59,7 +59,10 @@ class Run:
         The model is that of the `TorchProblem`, or another with the same architecture.
         """
         if self._loader is None:
-            raise ValueError("load_into needs a run of a TorchProblem; use .parameters")
+            raise ValueError(
+                "load_into needs a run of a TorchProblem that was not pickled;"
+                " use TorchProblem.load(run.parameters, model)"
+            )
         self._loader(self.parameters, model)
 
     def __repr__(self) -> str:
@@ -70,6 +73,10 @@ class Run:
                 values[_options.keyword_of(name)] = value
         text = " ".join(f"{name}={value}" for name, value in values.items())
         return f"<Run {self.algorithm} {text}: {self.status}, loss {self.loss:.5g}>"
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # The loader would bring the model and all its data.
+        return Run, (self.record, self.parameters, None)
 
     def _kept_point(self) -> dict[str, Any]:
         kept = self.record.get("keptPoint")
@@ -96,7 +103,7 @@ class Run:
 
 
 class Runs(Sequence[Run]):
-    """The runs of one call, by algorithm, swept values and seed. They print as a table."""
+    """The runs of one call. They print as the command's table, followed by its notes."""
 
     def __init__(self, runs: Sequence[Run], table: str, records: str) -> None:
         self._runs = list(runs)

@@ -71,6 +71,10 @@ class TorchProblem(Problem):
             name=type(model).__name__ if name is None else name,
         )
 
+    def load(self, parameters: Any, model: torch.nn.Module) -> None:
+        """Writes a flat vector of parameters, and buffers that suit it, into the model."""
+        self._objective.load(parameters, model)
+
     def _labels(self) -> Floats:
         if self._given_labels is None:
             self._given_labels = self._checked_labels(self._objective.labels())
@@ -86,4 +90,4 @@ class TorchProblem(Problem):
         self._objective.on_worker_thread()
 
     def _loader(self) -> Loader:
-        return self._objective.load
+        return self.load
