@@ -243,6 +243,15 @@ def test_random_numbers_depend_only_on_the_seed_of_the_run(middle):
     np.testing.assert_allclose(threaded.parameters, first.parameters, atol=1e-4)
 
 
+@pytest.mark.parametrize(
+    ("middle", "expected"),
+    [(nn.Identity, [0, 0, 0]), (nn.Dropout, [0, 1, 0]), (Recomputed, [0, 1, 1])],
+)
+def test_threads_take_turns_only_in_stages_that_draw_random_numbers(middle, expected):
+    stages = rs.TorchProblem(network(middle()), LOSS, (X, Y))._objective.draws
+    assert [len(generators) for generators in stages] == expected
+
+
 def test_dropout_differs_by_worker_step_and_seed():
     model, masks = network(nn.Dropout()), []
 

@@ -35,9 +35,7 @@ def serve(job: Job, problem: Problem, between_requests: Callable[[], None]) -> N
             workers.start(count)
             while result != c.ENDED and workers.error is None:
                 between_requests()
-                result = (
-                    server.answer(request) if result == c.OK else server.take(request)
-                )
+                result = server.advance(request, result)
         except BaseException:
             job.abandon(request)
             raise
@@ -59,11 +57,18 @@ class _Server:
         self._views: dict[tuple[int, int], tuple[Floats, Floats]] = {}
         self._own: tuple[Floats, Floats] | None = None
 
-    def take(self, request: c.CRequest) -> int:
+    def advance(self, request: c.CRequest, result: int) -> int:
+        """Answers the request if the last `result` was OK, and takes the next in its place."""
+        if result == c.OK:
+            return self._answer(request)
         return self._job.take(self._rank, self._seconds, request)
 
-    def answer(self, request: c.CRequest) -> int:
-        """Replies to the request, and takes the next one in its place."""
+    def reset(self) -> None:
+        """Lets go of the last run's memory."""
+        self._computer.reset()
+        self._views.clear()
+
+    def _answer(self, request: c.CRequest) -> int:
         if request.serial != self._serial:
             self.reset()
             self._serial = request.serial
@@ -71,7 +76,7 @@ class _Server:
             x = _copy(request.x, np.empty(self._count, np.float32))
             figures = self._computer.figures(x, is_test=request.kind == c.TEST)
             self._job.reply_figures(request, figures)
-            return self.take(request)
+            return self._job.take(self._rank, self._seconds, request)
         rows = bytearray(ctypes.string_at(request.rows, 8 * request.row_count))
         indices = np.frombuffer(rows, np.int64)
         minibatch = Minibatch(indices, request.rank, request.step, request.seed)
@@ -89,11 +94,6 @@ class _Server:
             self._computer.gradient(_copy(request.x, x), minibatch, out)
             ctypes.memmove(request.gradient, out.ctypes.data, out.nbytes)
         return self._job.reply_and_take(self._rank, self._seconds, request)
-
-    def reset(self) -> None:
-        """Lets go of the last run's memory."""
-        self._computer.reset()
-        self._views.clear()
 
     def _lent(self, request: c.CRequest) -> tuple[Floats, Floats]:
         addresses = request.x, request.gradient
@@ -137,9 +137,7 @@ class _WorkerThreads:
         try:
             self._problem._on_worker_thread()
             while result == c.OK or (result == c.TIMEOUT and not self._is_stopping):
-                result = (
-                    server.answer(request) if result == c.OK else server.take(request)
-                )
+                result = server.advance(request, result)
         except BaseException as error:  # noqa: BLE001
             if self.error is None:
                 self.error = error

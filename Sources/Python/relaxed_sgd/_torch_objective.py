@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -43,14 +42,12 @@ class Objective:
             self.template.model.train()
         parameters = self.template.parameters
         self.sizes = [p.numel() for p in parameters if p.numel() > 0]
-        self.x0: Floats = torch.cat(
-            [p.detach().reshape(-1) for p in parameters]
-        ).numpy()
+        parts = [p.detach().reshape(-1) for p in parameters]
+        self.x0: Floats = torch.cat(parts).numpy()
         self.template.point_at(self.template.views(self.x0))
+        trial = self._replica_at(self.x0)
         with torch.enable_grad():
-            self.draws = randomness.fixed(
-                lambda: probe(self._replica_at(self.x0), loss, train)
-            )
+            self.draws = randomness.fixed(lambda: probe(trial, loss, train))
 
     def computer(self, *, is_alone: bool) -> TorchComputer:
         return TorchComputer(self, is_alone=is_alone)
@@ -180,7 +177,7 @@ class TorchComputer:
             parameter.grad = None
         for module, original in zip(replica.model.modules(), template.model.modules()):
             for name, buffer in original.named_buffers(recurse=False):
-                setattr(module, name, copy.deepcopy(buffer.detach()))
+                setattr(module, name, buffer.detach().clone())
         self._views.clear()
         self._x = self._out = self._evaluated = None
 
