@@ -58,11 +58,15 @@ extension TrainingRun {
         if options.algorithm.type is any FederatedAlgorithm.Type, options.algorithm.facts.evaluates.countsUpdates {
             return "in \(options.algorithm.name) each upload counts the same, however many rows its client has"
         }
-        // Adam divides a worker's own gradient by its size, and so removes the weight.
-        guard options.stepRule.usesAdam, options.algorithm.facts.optimizesOwnGradient,
-            case .byMessages(let algorithm) = plan.meeting(of: try options.algorithm.make(for: plan)),
+        guard case .byMessages(let algorithm) = plan.meeting(of: try options.algorithm.make(for: plan)),
             !algorithm.exchange.weighsModels
         else { return nil }
-        return "in \(options.algorithm.name) with \(Setting.optimizer) adam \(effect)"
+        // Adam divides a worker's own gradient by its size, and so removes the weight.
+        if options.stepRule.usesAdam && options.algorithm.facts.optimizesOwnGradient {
+            return "in \(options.algorithm.name) with \(Setting.optimizer) adam \(effect)"
+        }
+        // A model that trains alone approaches the minimum of its own rows, whatever the weight of its steps.
+        guard algorithm.exchange.period > 1 else { return nil }
+        return "in \(options.algorithm.name) \(effect), unless the step size is small"
     }
 }

@@ -67,7 +67,7 @@ import Testing
         #expect(counts.map { $0["settings.workers"] } == [4])
     }
 
-    @Test(arguments: ["gradient-aggregation", "asgd", "saga", "local-sgd", "diloco", "dsgd", "d2", "ad-psgd", "easgd"])
+    @Test(arguments: ["gradient-aggregation", "asgd", "saga", "local-sgd", "diloco", "dsgd", "d2", "ad-psgd"])
     func `with the default step size, workers count by their rows`(algorithm: String) throws {
         let run = try workspace.runs(
             "\(table) --partition by:site --algorithm \(algorithm) --batch-size 4 --epochs 12")[0]
@@ -84,6 +84,13 @@ import Testing
             "\(table) --partition by:site --batch-size 4 --epochs 12 --step-size 0.02 --json - --algorithm \(options)")
         let r2 = try #require(StoredRun.all(in: outcome.output)[0].lastPoint["r2"] as? Double)
         #expect(outcome.errors.contains("each worker counts the same") ? r2 < -0.5 : r2 > 0.4, "\(r2)")
+    }
+
+    @Test func `a note says that easgd loses the weights with its default step size`() throws {
+        let outcome = try workspace.relaxed(
+            "\(table) --partition by:site --algorithm easgd --batch-size 4 --epochs 12 --json -")
+        let r2 = try #require(StoredRun.all(in: outcome.output)[0].lastPoint["r2"] as? Double)
+        #expect(r2 < 0.25 && outcome.errors.contains("in easgd each worker counts the same"))
     }
 
     @Test func `column: says when it mixes values`() throws {
