@@ -98,7 +98,9 @@ import Testing
         #expect(relaxed_encode(codec.handle, values, [100], 1, 0, 0, 0, &bytes, bytes.count, &size) == invalid)
         #expect(relaxed_codec_residual(codec.handle, &values, 100) == invalid)
         values.withUnsafeMutableBufferPointer {
-            #expect(relaxed_encode(codec.handle, $0.baseAddress, [9], 1, 0, 0, 1, $0.baseAddress! + 8, 360, &size) == invalid)
+            #expect(
+                relaxed_encode(codec.handle, $0.baseAddress, [9], 1, 0, 0, 1, $0.baseAddress! + 8, 360, &size)
+                    == invalid)
         }
         #expect(lastError.contains("overlap"))
     }

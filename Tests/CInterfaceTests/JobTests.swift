@@ -28,10 +28,13 @@ import Training
 
     @Test(arguments: Algorithm.builtIn.map { $0.facts.name })
     func `an algorithm gives the same bits twice, or names one that works`(name: String) throws {
-        let sendsMessages = !["gd", "sgd", "hogwild", "buckwild", "cyclades", "coordinate-descent", "saga"].contains(name)
+        let sendsMessages = !["gd", "sgd", "hogwild", "buckwild", "cyclades", "coordinate-descent", "saga"].contains(
+            name)
         let line = "train --algorithm=\(name) --workers=4 --epochs=2 \(sendsMessages ? Client.virtual : "")"
         let (first, second) = (try Client(line), try Client(line))
-        if first.finish() != 0 { return #expect(!sendsMessages && lastError.contains("asgd:atomic=no"), "\(lastError)") }
+        if first.finish() != 0 {
+            return #expect(!sendsMessages && lastError.contains("asgd:atomic=no"), "\(lastError)")
+        }
         #expect(second.finish() == 0)
         #expect(try first.parameters() == second.parameters() && first.parameters() != [0, 0, 0, 0])
         #expect(first.requests.map(\.facts.step) == second.requests.map(\.facts.step))
@@ -41,7 +44,8 @@ import Training
         let client = try Client("\(Self.virtual) --algorithm=svrg --seed=7")
         #expect(client.finish() == 0)
         let own = client.requests.filter { $0.facts.rank == 2 }
-        #expect(own.prefix(4).map(\.facts.step) == [0, 0, 1, 1] && own[0].rows == own[1].rows && own[0].facts.seed == 7)
+        #expect(
+            own.prefix(4).map(\.facts.step) == [0, 0, 1, 1] && own[0].rows == own[1].rows && own[0].facts.seed == 7)
     }
 
     @Test func `a large minibatch becomes several requests with the same result`() throws {
@@ -53,7 +57,8 @@ import Training
         #expect(split.requests.filter { $0.facts.rank == 3 }.flatMap(\.rows).allSatisfy { $0 % 2 == 1 })
         // At 0 the gradient is -(i + 1) 33 / 64.
         let start = try #require((split.record()["points"] as? [[String: Any]])?.first)
-        #expect(abs(try #require(start["gradientNormSquared"] as? Double) - 30 * 33 * 33 / 4_096) < 1e-5)
+        let (found, expected) = (try #require(start["gradientNormSquared"] as? Double), Double(30 * 33 * 33) / 4_096)
+        #expect(abs(found - expected) < 1e-5)
     }
 
     @Test func `test figures appear in the record under their names`() throws {
@@ -63,7 +68,8 @@ import Training
         let point = try #require((client.record()["points"] as? [[String: Any]])?.last)
         #expect(["accuracy", "auc", "r2"].map { point[$0] as? Double } == [0.25, 0.75, -2])
         #expect(point["figures"] as? [String: Double] == ["f1": 0.5])
-        #expect(abs(try #require(point["loss"] as? Double) - #require(point["trainLoss"] as? Double) - 100) < 1e-9)
+        let (test, train) = (try #require(point["loss"] as? Double), try #require(point["trainLoss"] as? Double))
+        #expect(abs(test - train - 100) < 1e-9)
     }
 
     @Test func `each run of a sweep has its own parameters, and the serial of its requests`() throws {
@@ -97,7 +103,14 @@ import Training
         }
     }
 
-    @Test(arguments: [Float.nan, -.nan, -.infinity]) func `a gradient that is not finite diverges`(value: Float) throws {
+    @Test func `a step size that staleness has lowered calls its curvature assumed`() throws {
+        let client = try Client("\(Self.virtual) --algorithm=asgd --batch-size=1")
+        #expect(client.finish() == 0)
+        #expect(try client.text(RELAXED_OUTPUT).contains("assumed"))
+    }
+
+    @Test(arguments: [Float.nan, -.nan, -.infinity]) func `a gradient that is not finite diverges`(value: Float) throws
+    {
         let client = try Client(Self.virtual)
         let request = try client.firstGradient()
         for i in 0..<Client.width { request.gradient[i] = i == 3 ? value : 0 }
@@ -176,7 +189,7 @@ import Training
         ("--json=-", "--json: found \"-\""), ("--json=x --resume", "--resume is only"), ("x.csv", "the data: found"),
         ("--early-stop=1", "--early-stop needs a problem"), ("--target-accuracy=0.5", "--target-accuracy needs"),
         ("--batch-size=1e9", "--batch-size: found"), ("--partition=column:a", "--partition needs"),
-        ("--epochs=many", "--epochs: found"), ("--lr=1", "Unknown option '--lr'. Did you mean --step-size"),
+        ("--epochs=many", "--epochs: found"), ("--save=1", "Unknown option '--save'. Did you mean --model-out"),
     ])
     func `an option that cannot be used is refused by name`(words: String, start: String) throws {
         let client = try Client("train --workers=2 \(words)")
@@ -209,7 +222,8 @@ import Training
         #expect(relaxed_next_request(job, Int32(RELAXED_ANY_RANK), 0, &request) == RELAXED_TIMEOUT.code)
         #expect(relaxed_hold(job, loss.id, &hold) == 0 && hold == 0)
         let results = [
-            relaxed_reply_gradient(job, loss.id), client.reply(loss.id, ["f1": 1]), client.reply(loss.id + 1, ["loss": 1]),
+            relaxed_reply_gradient(job, loss.id), client.reply(loss.id, ["f1": 1]),
+            client.reply(loss.id + 1, ["loss": 1]),
             client.reply(loss.id, ["loss": 1, "accuracy": 97]), relaxed_reply_figures(job, loss.id, 1, nil, nil),
             relaxed_next_request(job, -3, 0, &request), relaxed_next_request(job, 0, .nan, &request),
             relaxed_next_request(job, 0, 0, nil), relaxed_job_wait(job, -1), relaxed_job_progress(job, nil),
@@ -219,7 +233,9 @@ import Training
         #expect(results == Array(repeating: invalid, count: results.count))
         client.answer(loss)
         #expect(client.reply(loss.id, ["loss": 1]) == invalid && client.finish() == 0)
-        #expect(relaxed_run_parameters(job, 0, &floats, 5) == invalid && relaxed_run_parameters(job, 1, &floats, 4) == invalid)
+        #expect(
+            relaxed_run_parameters(job, 0, &floats, 5) == invalid
+                && relaxed_run_parameters(job, 1, &floats, 4) == invalid)
         for handle in [0, 1, .max] as [UInt64] { #expect(relaxed_job_cancel(handle) == RELAXED_BAD_HANDLE.code) }
         #expect(relaxed_codec_reset(job) == RELAXED_BAD_HANDLE.code)
         #expect(try Client("bench codecs", hasProblem: false).finish() == invalid)
@@ -228,7 +244,7 @@ import Training
     @Test func `the description has the declarations of the options`() throws {
         let options = try #require(object(copiedText(relaxed_describe))["options"] as? [[String: Any]])
         func option(_ name: String) -> [String: Any] { options.first { $0["name"] as? String == name } ?? [:] }
-        #expect((option("step-size")["soughtAs"] as? [String])?.contains("lr") == true)
+        #expect((option("model-out")["soughtAs"] as? [String])?.contains("save") == true)
         #expect(option("nesterov")["value"] is NSNull && option("sweep")["repeats"] as? Bool == true)
         #expect(["l2", "epochs"].map { option($0)["forOwnProblem"] as? Bool } == [false, true])
         #expect((option("model-out")["help"] as? [String: String])?.keys.sorted() == ["train"])

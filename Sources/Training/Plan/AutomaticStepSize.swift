@@ -81,12 +81,14 @@ extension RunRecord {
         /// The mean tau that was expected.
         public let expectedStaleness: Double
 
-        var figure: AlgorithmFigure {
+        /// `isAssumed` says that the curvature is only the inverse of the step size `auto`.
+        func figure(isAssumed: Bool) -> AlgorithmFigure {
             AlgorithmFigure(
                 "stepLimit", self,
                 text: """
                     stale gradients need a smaller step than one worker's \(.number(unlimitedStepSize, digits: 3)): \
-                    1 / (curvature \(.number(curvature, digits: 3)) x tau \(.number(expectedStaleness, digits: 3)))
+                    1 / (\(isAssumed ? "assumed " : "")curvature \(.number(curvature, digits: 3)) \
+                    x tau \(.number(expectedStaleness, digits: 3)))
                     """, isRemark: true)
         }
     }

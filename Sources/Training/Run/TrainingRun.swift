@@ -199,7 +199,8 @@ public final class TrainingRun {
         record.workerLosses = result.workerLosses
         record.evaluationSeconds += result.evaluationSeconds
         record.staleness.note(result.places, cpuCount: Affinity.processCPUCount)
-        for figure in result.figures + [step.limit?.figure].compactMap(\.self) { record.add(figure) }
+        let limit = step.limit?.figure(isAssumed: plan.run.capabilities.isHosted)
+        for figure in result.figures + [limit].compactMap(\.self) { record.add(figure) }
         for figure in plan.run.capabilities.figures { record.add(figure) }
         record.estimatedMemoryBytes = estimatedMemoryBytes
         return TrainingResult(

@@ -15,7 +15,8 @@ import Testing
         let queue = RequestQueue()
         let problem = HostedProblem(.init(name: "host", start: [0], rowCount: 1), queue: queue)
         let sources = try (0..<Self.workers).map { _ in try HostedGradients(problem, batchSize: 1) }
-        let (counts, mistakes) = (Locked<[Int]>([]), Locked(0))
+        let counts = Locked<[Int]>([])
+        let mistakes = Locked(0)
         try WorkerTeam(placement: .unpinned(workers: Self.workers + lanes.count)).run { thread in
             if thread >= Self.workers {
                 let lane = lanes[thread - Self.workers]
