@@ -53,7 +53,7 @@ import Training
         let (whole, split) = (try Client(line), try Client(line) { $0.max_rows = 3 })
         #expect(whole.finish() == 0 && split.finish() == 0)
         #expect(split.requests.map(\.rows.count).max() == 3 && whole.requests.map(\.rows.count).max() == Client.rows)
-        #expect(try zip(whole.parameters(), split.parameters()).allSatisfy { abs($0 - $1) < 1e-6 })
+        for (a, b) in try zip(whole.parameters(), split.parameters()) { #expect(abs(a - b) < 1e-6) }
         #expect(split.requests.filter { $0.facts.rank == 3 }.flatMap(\.rows).allSatisfy { $0 % 2 == 1 })
         // At 0 the gradient is -(i + 1) 33 / 64.
         let start = try #require((split.record()["points"] as? [[String: Any]])?.first)
