@@ -28,8 +28,9 @@ import Testing
         let run = try workspace.runs(
             "train \(virtual) --algorithm fedavg --workers 10 --rounds 2 --network links --dense-messages "
                 + "--as-parameters 7750")[0]
-        // 31 kB take 0.124 s down and 0.248 s up. Between them are 8 steps.
-        #expect(abs(try #require(run["seconds"]) - 2 * (0.124 + 0.008 + 0.248)) < 1e-5)
+        // 31 kB take 0.124 s down and 0.248 s up. Between them are 8 steps of 1 ms.
+        let seconds: Double = try #require(run["seconds"])
+        #expect(abs(seconds - 0.76) < 1e-5)
     }
 
     @Test func `fedbuff reports its server step, and warns of a run that is too short for tau`() throws {
