@@ -138,6 +138,10 @@ struct Experiment {
             for (option, value) in options { try Self.set(option, to: value, in: &texts) }
             // An algorithm with a step size of its own is not tuned.
             if typed.contains(where: { $0.option.setting == .stepSize }) { texts[Options.run.tune.facts.name] = nil }
+            // An algorithm's own length replaces the common one, in either unit.
+            let lengths = [Options.run.epochs.facts.name, Options.run.rounds.facts.name]
+            let own = lengths.filter { name in typed.contains { $0.option.name == name } }
+            for name in lengths where own.count == 1 && name != own[0] { texts[name] = nil }
             if let index {
                 texts[Options.run.algorithm.facts.name] = listed.indices
                     .map { listed[$0].text(adding: $0 == index ? settings : []) }.joined(separator: ",")

@@ -40,7 +40,7 @@ struct PlannedRun {
         identity[run.seed.facts.name] = "\(options.seed)"
         identity[run.workers.facts.name] = algorithm.facts.isSerial || job.workerChoice != nil ? nil : "\(job.workers)"
         identity[run.batchSize.facts.name] = algorithm.facts.canUse(.batchSize) ? "\(options.batchSize)" : nil
-        identity[run.epochs.facts.name] = "\(options.epochs)"
+        identity[run.epochs.facts.name] = options.rounds == nil ? "\(options.epochs)" : nil
         identity[Options.exchange.codec.facts.name] = options.exchange.codec?.description
         identity[Self.dataKey] = session.checksum.map { String($0, radix: 16) }
         let faults: [String?] = job.given.faults?.split(separator: "+").map { String($0) } ?? []

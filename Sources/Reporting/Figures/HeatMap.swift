@@ -54,6 +54,13 @@ struct HeatMap: Sendable {
                 script += "textcolor rgb '\(share > 0.6 ? colors.paper : colors.ink)'\n"
             }
         }
+        // An empty cell would look like the palest colour.
+        for (row, values) in rows.enumerated() where hasNumbers {
+            for column in values.indices where !values[column].isFinite {
+                if diverged.contains(where: { $0 == (column, row) }) { continue }
+                script += "set label 'none' at \(column),\(row) center front \(ink)\n"
+            }
+        }
         var plots = ["$cells using 1:2:(0.5):(0.5):3 with boxxyerror fs solid noborder linecolor palette"]
         if cells.isEmpty { plots = [] } else { script += "$cells << EOD\n\(cells)EOD\n" }
         if !diverged.isEmpty {

@@ -31,8 +31,11 @@ struct PageLayout {
         let byWorkers = hasWorkerCounts ? [[report.stalenessByWorkers]] : []
         let byOthers = sweep("staleness").filter { $0[0].name != "staleness-by-\(Setting.workers.name)" }
         let staleness = (isStale ? byWorkers + byOthers : []) + [[report.stalenessHistogram], [report.stalenessTail]]
-        let loss = sweep("loss", withMaps: true) + [ProgressMeasure.loss, .accuracy, .r2].map(progress)
-        let others = [progress(.gradientNorm)] + sweep("accuracy") + sweep("seconds-to-target")
+        // Runs that stop at a target all end with about the same loss, so only their times differ.
+        let stopsAtTarget = report.groups.contains { $0.runs.contains { $0.status == .targetReached } }
+        let result = sweep(stopsAtTarget ? "seconds-to-target" : "loss", withMaps: true)
+        let loss = result + [ProgressMeasure.loss, .accuracy, .r2].map(progress)
+        let others = [progress(.gradientNorm)] + (stopsAtTarget ? [] : sweep("accuracy") + sweep("seconds-to-target"))
         let speed = sweep("updates-per-second")
         let matrices = report.delays.dropFirst(Self.mostMatrices).map(\.name)
         let training = report.training.filter { !matrices.contains($0.name) }.map { [$0] }

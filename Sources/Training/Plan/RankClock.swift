@@ -47,6 +47,14 @@ struct ComputeTime: Sendable {
     var wasMeasured = false
 }
 
+extension TrainingOptions {
+    /// Whether each evaluation waits for the slowest of clients that otherwise never wait.
+    var pausesDelayClients: Bool {
+        algorithm.type is any FederatedAlgorithm.Type && algorithm.facts.evaluates.countsUpdates
+            && !clock.kind.isVirtual && evaluationsPerEpoch > 0
+    }
+}
+
 extension RunPlan {
     /// Whether windows are vectors behind locks in shared memory. Otherwise each server is a rank of its own.
     var hasLockedWindows: Bool { !options.clock.sendsMessages }

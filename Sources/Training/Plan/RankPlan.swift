@@ -58,7 +58,8 @@ final class RankPlan: Sendable {
         let isVirtual = options.clock.kind.isVirtual
         pauses = PauseRule(
             pauser: isVirtual || home.pauser == .server ? home.pauser : .everyRank,
-            isAtEverySegment: isVirtual || evaluates == .window,
+
+            isAtEverySegment: isVirtual || evaluates == .window && federation == nil,
             canBeMissed: !isVirtual || options.replay != nil)
         recording = RankRecording(run, exchange, steps, windows: chunks.count, isFederated: federation != nil)
         workerFloats = if case .derivatives = gradientServer?.store { 0 } else { d }

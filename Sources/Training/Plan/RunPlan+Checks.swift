@@ -29,6 +29,7 @@ extension RunPlan {
             options.epochsPerEvaluation = budget.epochsPerEvaluation
             options.trainLoss = budget.trainLoss
             options.samplesTrainingRows = budget.samplesTrainingRows
+            if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
         }
         return try RunPlan(
             problem: problem, workers: options.algorithm.facts.isSerial ? 1 : workers, options: options

@@ -37,8 +37,11 @@ import Testing
         let line = "train \(virtual) --algorithm fedbuff:buffer=2 --workers 8"
         let run = try workspace.runs("\(line) --rounds 6")[0]
         #expect(run["serverStep"] == 0.5 && run["uploadsPerClient"] == 1.5)
-        #expect(try workspace.relaxed("\(line) --rounds 6").output.contains("1.5 uploads for each client"))
-        #expect(try !workspace.relaxed("\(line) --rounds 20").output.contains("uploads for each client"))
+        #expect(try workspace.relaxed("\(line) --rounds 6").output.contains("uploaded too rarely"))
+        #expect(try !workspace.relaxed("\(line) --rounds 20").output.contains("use more rounds"))
+        let uneven = "\(line) --rounds 20 --straggler constant:0:100"
+        #expect(try workspace.runs(uneven)[0]["silentClients"] == 1 && run["silentClients"] == 0)
+        #expect(try workspace.relaxed(uneven).output.contains("1 of 8 clients have not uploaded"))
     }
 
     @Test func `staleness runs fedbuff until tau is near N over K`() throws {
@@ -54,6 +57,33 @@ import Testing
         ).output
         #expect(output.contains("\nfedavg:codec=qsgd:levels=4 ") && output.contains("\nscaffold "))
         #expect(output.contains("all have \(common);") && output.contains("accuracy"))
+    }
+
+    @Test func `on a real clock, fedbuff pauses for evaluations only on request, and then says so`() throws {
+        let line = "train data --algorithm fedbuff:period=1 --workers 2 --rounds 4"
+        let points: [[String: Any]] = try #require(try workspace.runs(line)[0]["points"])
+        #expect(try points.count == 2 && !workspace.relaxed(line).output.contains("slowest"))
+        #expect(try workspace.relaxed("\(line) --evaluations-per-epoch 1").output.contains("slowest"))
+    }
+
+    @Test func `an algorithm's own rounds replace the common epochs`() throws {
+        let runs = try workspace.runs(
+            "train \(virtual) --workers 4 --epochs 3 --algorithm fedavg:local-epochs=1,rounds=2,fedavg:local-epochs=1,prox=0.0"
+        )
+        #expect(runs[0]["updates"] == 2 && runs[1]["updates"] == 3)
+    }
+
+    @Test func `a page of runs that stop at a target begins with their seconds`() throws {
+        _ = try workspace.relaxed(
+            "train \(virtual) --workers 4 --algorithm fedavg --sweep period=1,2 --target-loss 0.68 --json runs.json")
+        let page = try workspace.relaxed("report runs.json --out -").output
+        let first = try #require(page.range(of: "seconds-to-target-by-period"))
+        #expect(!page[..<first.lowerBound].contains("loss-by-period"))
+    }
+
+    @Test func `a run that diverges with a large step of the server names that step`() throws {
+        let run = try workspace.relaxed("train \(virtual) --workers 4 --algorithm fedavg:server-step=1e12")
+        #expect(run.errors.contains("try a smaller server-step first"))
     }
 
     @Test func `rounds need local steps, and replace the epochs`() throws {

@@ -1,6 +1,7 @@
 // fedavg: drawn clients train alone, and a server averages their changes (McMahan et al. 2017). The thread of each rank
 // runs it.
 
+public import Measurement
 public import Messaging
 public import Platform
 
@@ -26,6 +27,7 @@ public struct FedAvg: FederationMember, StatefulAlgorithm {
     public func ranks(workers: Int) -> Int { workers + 1 }
     public var serverEnds: Bool { true }
     public var exchange: ExchangeShape { rounds.exchange }
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { federation.serverStep.figures() }
 
     public struct State {
         /// What a biased codec has lost of a client's changes.

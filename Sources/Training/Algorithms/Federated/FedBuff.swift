@@ -49,6 +49,7 @@ public struct FedBuff: FederationMember, ServerAlgorithm, StatefulAlgorithm {
         let y: Vector
         /// What a biased codec has lost of a client's changes.
         let residual: Vector?
+        var uploads: UInt64 = 0
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
@@ -57,31 +58,39 @@ public struct FedBuff: FederationMember, ServerAlgorithm, StatefulAlgorithm {
             residual: federation.uplink.join(worker))
     }
 
-    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+    /// The number of a client's changes that the server has taken.
+    public func report(of state: State) -> UInt64? { state.y.count > 0 ? state.uploads : nil }
+
+    public func figures(from uploads: [UInt64]) -> [AlgorithmFigure] {
         let size = Double(federation.serverStep.size)
-        let uploads = Double(federation.rounds) * Double(clientsPerRound) / Double(plan.workers)
+        let mean = Double(uploads.reduce(0, +)) / Double(plan.workers)
+        let silent = uploads.count { $0 == 0 }
+        var remarks: [String] = []
+        if silent > 0 { remarks.append("\(silent) of \(plan.workers) clients have not uploaded once; use more rounds") }
         // The first change of every client was computed from x_0, and met fewer steps than later ones.
-        let warning: FigureText = """
-            \(.number(uploads, digits: 2)) uploads for each client are too few for tau to settle; use more rounds
-            """
-        return [
-            AlgorithmFigure("serverStep", size, text: "the server's step size is \(.number(size, digits: 3))"),
-            AlgorithmFigure("uploadsPerClient", uploads, text: uploads < 5 ? warning : nil, isRemark: true),
+        if silent == 0 && mean < 5 {
+            remarks.append("clients have uploaded too rarely for tau to settle; use more rounds")
+        }
+        if plan.options.pausesDelayClients {
+            remarks.append("each evaluation has waited for the slowest client; \(Setting.clock) virtual avoids that")
+        }
+        let remark = remarks.isEmpty ? nil : FigureText(stringLiteral: remarks.joined(separator: "; "))
+        return federation.serverStep.figures(text: "the server's step size is \(.number(size, digits: 3))") + [
+            AlgorithmFigure("uploadsPerClient", mean, text: remark, isRemark: true),
+            AlgorithmFigure("silentClients", silent),
         ]
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let server = communicator.window(.parameters, on: worker.server)
         let (y, seat, buffered) = (state.y, worker.rank, server.serverState)
-        var uploads: UInt64 = 0
         while try worker.nextStep() != nil {
             let read = try server.pull(into: y)
             try federation.local.train(y, of: worker, seat: seat, stepSize: worker.stepSize(ofUpdate: read))
             if worker.schedule.stop.isRequested { continue }
             let bytes = try federation.uplink.encode(
-                y, residual: state.residual, seat: seat, round: uploads, over: communicator)
+                y, residual: state.residual, seat: seat, round: state.uploads, over: communicator)
             try federation.uplink.decodeOwn(y, seat: seat, over: communicator)
-            uploads += 1
             var part = 0
             let (t, _) = try server.post(byteCount: bytes) { x, t in
                 let factor = 1 / Float(1 + t - read).squareRoot()
@@ -93,6 +102,7 @@ public struct FedBuff: FederationMember, ServerAlgorithm, StatefulAlgorithm {
                 return true
             }
             worker.recordUpdate(read: read, t: t, part: part)
+            state.uploads += 1
         }
     }
 }

@@ -1,6 +1,7 @@
 // scaffold: fedavg with control variates against the drift of clients (Karimireddy et al. 2020). The thread of each rank
 // runs it.
 
+public import Measurement
 public import Messaging
 public import Platform
 
@@ -32,6 +33,7 @@ public struct Scaffold: FederationMember, StatefulAlgorithm {
     public func ranks(workers: Int) -> Int { workers + 1 }
     public var serverEnds: Bool { true }
     public var exchange: ExchangeShape { rounds.exchange }
+    public func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { federation.serverStep.figures() }
 
     public struct State {
         /// c_n, or on the server c.

@@ -62,8 +62,12 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
         try exchange.attack?.check(workers: run.workers)
         let liars = exchange.attack?.liars ?? 0
         let asked = exchange.aggregate ?? .mean
-        let made = try asked.make(workers: clients, liars: (liars * clients + run.workers - 1) / run.workers)
-        rule = asked == .mean ? nil : made
+        do {
+            let made = try asked.make(workers: clients, liars: (liars * clients + run.workers - 1) / run.workers)
+            rule = asked == .mean ? nil : made
+        } catch {
+            throw InputError(at: error.place, found: error.found + " in a round", expected: error.expected)
+        }
         (attack, firstLiar, seed) = (exchange.attack, run.workers - liars, run.options.seed)
         vectors = try (0..<clients).map { _ throws(InputError) in try Vector(count: d) }
         (result, scratch) = try (Vector(count: d), Vector(count: d))

@@ -14,11 +14,10 @@ final class Federation: Sendable {
     let clientsPerRound: Int
     let plan: RunPlan
     private let mean: any ClientMean
-    /// The rows behind the changes that wait for the next step, the rows behind all steps so far, and these steps. Relaxed: messages
-    /// or a lock order the writers, and other threads only show the count.
+    /// The rows behind the changes that wait for the next step, and behind all steps so far. Relaxed: messages or a lock
+    /// order the writers, and other threads only show the count.
     private let waitingRows = PaddedCounter()
     private let usedRows = PaddedCounter()
-    private let steps = PaddedCounter()
 
     /// `seats` clients train at the same time, and each uploads `parts` vectors. For `damping`, see `ServerStep`.
     init(
@@ -35,7 +34,8 @@ final class Federation: Sendable {
 
     var exchange: ExchangeShape {
         var shape = uplink.exchange
-        (shape.note, shape.weighsModels) = (plan.options.exchange.robustNote, true)
+        let notes = ["an iteration is a round of the server", plan.options.exchange.robustNote]
+        (shape.note, shape.weighsModels) = (notes.compactMap(\.self).joined(separator: "; "), true)
         return shape
     }
 
@@ -48,7 +48,6 @@ final class Federation: Sendable {
     /// Moves x along the mean of the changes that were added.
     func step(_ x: Vector, round: UInt64, by worker: RankWorker) {
         serverStep.move(x, along: mean.finish(round: round, by: worker))
-        steps.value.add(1, ordering: .relaxed)
         usedRows.value.add(waitingRows.value.exchange(0, ordering: .relaxed), ordering: .relaxed)
     }
 
@@ -56,8 +55,6 @@ final class Federation: Sendable {
         Double(clientsPerRound) * local.visited(of: Double(plan.rowCount) / Double(plan.workers))
     }
 
-    /// The steps of the server so far.
-    var rounds: UInt64 { steps.value.load(ordering: .relaxed) }
     var visitedRows: UInt64 { usedRows.value.load(ordering: .relaxed) }
 }
 

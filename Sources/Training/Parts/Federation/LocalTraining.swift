@@ -54,7 +54,11 @@ struct LocalTraining: Sendable {
             throw InputError(at: settings.place, found: "period and local-epochs", expected: "only one of them")
         }
         length = passes > 0 ? .passes(passes) : .steps(period > 0 ? period : 8)
-        prox = !takesProx || settings.word("prox", "0") ? 0 : try settings.positiveFloat("prox") ?? 0
+        let text = takesProx ? settings.take("prox") ?? "0" : "0"
+        guard let prox = Float(text), prox >= 0, prox.isFinite else {
+            throw InputError(at: settings.place, found: "prox=\(text)", expected: "prox to be a number of at least 0")
+        }
+        self.prox = prox
         plan = run
         let attack = run.options.exchange.attack
         firstLiar = run.workers - (attack?.liars ?? 0)

@@ -1,6 +1,7 @@
 // Moves the model of a server along the mean change of its clients. One thread at a time uses it: the server's, or the
 // holder of its lock.
 
+internal import Measurement
 internal import Messaging
 internal import Platform
 
@@ -32,6 +33,7 @@ final class ServerStep: @unchecked Sendable {
     private let beta1, beta2, epsilon: Float
     private let mean, meanSquare: Vector
     private var isFirst = true
+    private let isLargerThanUsual: Bool
 
     /// If changes are stale, the default step size is `damping` times the usual one, and momentum does not enlarge it.
     init(_ settings: inout NamedSettings, parameters: Int, damping: Float? = nil) throws(InputError) {
@@ -46,8 +48,19 @@ final class ServerStep: @unchecked Sendable {
         (self.kind, beta1, beta2, epsilon) = (kind, given.0 ?? 0.9, given.1 ?? 0.99, given.2 ?? 1e-3)
         let usual: Float = kind == .adam ? 0.01 : kind == .momentum && damping != nil ? 1 - beta1 : 1
         size = try settings.positiveFloat("server-step") ?? usual * (damping ?? 1)
+        isLargerThanUsual = size > usual * (damping ?? 1)
         mean = try Vector(count: kind == .sgd ? 0 : parameters)
         meanSquare = try Vector(count: kind == .adam ? parameters : 0)
+    }
+
+    /// eta for the record, with `text` for tables.
+    func figures(text: FigureText? = nil) -> [AlgorithmFigure] {
+        // By way of its decimal digits, 0.01 stays 0.01.
+        let value = Double("\(size)") ?? Double(size)
+        return [
+            AlgorithmFigure(
+                "serverStep", value, text: text, advice: isLargerThanUsual ? "try a smaller server-step" : nil)
+        ]
     }
 
     func move(_ x: Vector, along delta: Vector) {

@@ -27,8 +27,13 @@ struct Fragments: Sendable {
 
     /// Nil if none of the settings is given.
     init?(_ settings: inout NamedSettings, _ average: PeriodicAverage, parameters d: Int) throws(InputError) {
-        let count = try settings.integer("fragments", default: 0, in: 1...min(average.period, d))
-        let delay = try settings.integer("delay", default: -1, in: 0...average.period - 1)
+        let count = try settings.integer("fragments", default: 0, in: 1...d)
+        let delay = try settings.integer("delay", default: -1, in: 0...1_000_000)
+        guard count <= average.period && delay < average.period else {
+            throw InputError(
+                at: settings.place, found: count > average.period ? "fragments=\(count)" : "delay=\(delay)",
+                expected: "\(count > average.period ? "at most" : "less than") the period, \(average.period)")
+        }
         let mix = try settings.share("mix")
         if count == 0 && delay < 0 && mix == nil { return nil }
         let parts = max(1, count)
