@@ -153,3 +153,27 @@ def test_a_sparse_matrix_equals_its_file(tmp_path):
 def test_bad_arrays_are_named(data):
     with pytest.raises(ValueError, match="^data"):
         train(data)
+
+
+@pytest.mark.parametrize("keyword", ["json", "csv", "svg", "trace"])
+@pytest.mark.parametrize("value", [True, False, 1])
+def test_a_file_needs_a_path(keyword, value, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(ValueError, match=f"{keyword}: found {value}, expected a path"):
+        train(LOGISTIC.problem(), **{keyword: value})
+    assert not list(tmp_path.iterdir())
+
+
+def test_a_report_has_one_path(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    runs = train(LOGISTIC.problem())
+    with pytest.raises(ValueError, match="out cannot be combined with path"):
+        runs.report("a.html", out="b.html")
+    with pytest.raises(ValueError, match="path: found None"):
+        runs.report(None)
+    assert not list(tmp_path.iterdir())
+
+
+def test_a_sweep_of_something_that_is_no_name_is_refused():
+    with pytest.raises(ValueError, match="sweep"):
+        train(LOGISTIC.problem(), sweep={1: [2, 3]})

@@ -198,3 +198,20 @@ def test_jax_arrays_are_gradients():
 def test_a_bad_argument_is_named(changes):
     with pytest.raises(ValueError, match=f"^{next(iter(changes))}"):
         LOGISTIC.problem(**changes)
+
+
+def test_labels_that_float32_cannot_tell_apart_still_sort_the_rows():
+    def parameters(labels):
+        return train(LOGISTIC.problem(labels=labels), partition="sorted")[0].parameters
+
+    classes = np.arange(64) % 2
+    assert np.array_equal(parameters(1.7e9 + classes), parameters(classes))
+
+
+@pytest.mark.parametrize(
+    ("keyword", "value"),
+    [("labels", [None, "a"] * 32), ("shapes", 6), ("shapes", {"w": (2, 3)})],
+)
+def test_labels_and_shapes_of_another_kind_are_refused(keyword, value):
+    with pytest.raises(ValueError, match=f"{keyword}: found (values|int|dict)"):
+        LOGISTIC.problem(**{keyword: value})

@@ -58,10 +58,14 @@ def _words_of(option: Option, keyword: str, value: Any) -> list[str]:
     if name == "sweep":
         if isinstance(value, Mapping):
             return [
-                _sweep(key, _items(v, keyword), keyword) for key, v in value.items()
+                _sweep(str(key), _items(v, keyword), keyword)
+                for key, v in value.items()
             ]
         return [f"--sweep={_text(item, keyword)}" for item in _items(value, keyword)]
     items = _items(value, keyword)
+    if option["value"] == "file" and isinstance(items[0], (numbers.Real, np.bool_)):
+        # json=True would write a file named "yes".
+        raise ValueError(f"{keyword}: found {value!r}, expected a path")
     if name in ("seed", "seeds") and _is_list(value):
         # --seeds 7 would be seven seeds.
         return [f"--{'seeds' if len(items) > 1 else 'seed'}={_text(items, keyword)}"]

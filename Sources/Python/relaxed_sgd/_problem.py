@@ -103,10 +103,19 @@ class Problem:
                 f"labels: found the shape {array.shape},"
                 f" expected one label for each of {self._rows} rows"
             )
-        if array.dtype.kind != "f":
-            # Names, and whole numbers that float32 cannot tell apart, become classes.
-            array = np.unique(array, return_inverse=True)[1]
-        return as_floats(array, "labels").flatten()
+        try:
+            values, classes = np.unique(array, return_inverse=True)
+        except TypeError:
+            raise ValueError(
+                "labels: found values that cannot be sorted, such as None next to text,"
+                " expected numbers or names"
+            ) from None
+        if values.dtype.kind == "f":
+            distinct = np.unique(as_floats(values, "labels"))
+            if len(distinct) == len(values) or not np.isfinite(values).all():
+                return as_floats(array, "labels").flatten()
+        # Names, and numbers that float32 cannot tell apart, become classes.
+        return as_floats(classes, "labels").flatten()
 
     def _computer(self, *, is_alone: bool) -> Computer:
         """A computer for one thread. `is_alone` says that no other thread computes."""
@@ -115,6 +124,10 @@ class Problem:
     def _during_job(self) -> contextlib.AbstractContextManager[None]:
         """Surrounds all computations of a call of train or staleness, on its thread."""
         return contextlib.nullcontext()
+
+    def _explained(self, error: ValueError) -> ValueError | None:
+        """A clearer error for one that a computation has raised, if there is one."""
+        return None
 
     def _on_worker_thread(self) -> None:
         """Prepares a thread that serves one worker."""
@@ -188,6 +201,10 @@ def _number(value: Any, keyword: str) -> float:
 def _sizes(shapes: Iterable[Any] | None, count: int) -> list[int]:
     if shapes is None:
         return [count]
+    if isinstance(shapes, (Mapping, str)) or not isinstance(shapes, Iterable):
+        raise ValueError(  # noqa: TRY004
+            f"shapes: found {type(shapes).__name__}, expected a list with the shape of each layer"
+        )
     sizes = [
         math.prod(as_count(extent, "shapes") for extent in np.atleast_1d(shape))
         for shape in shapes

@@ -155,6 +155,10 @@ class Runs(Sequence[Run]):
             path: The file to write.
             **options: The command's options, such as `figure="loss-epochs"` or `title`.
         """
+        if not isinstance(path, (str, os.PathLike)):
+            raise ValueError(f"path: found {path!r}, expected a path")  # noqa: TRY004
+        if options.get("out") is not None:
+            raise ValueError("out cannot be combined with path, its other name")
         words = _options.words("report", {**options, "out": path})
         with tempfile.TemporaryDirectory(prefix="relaxed-") as folder, Job() as job:
             records = Path(folder, "runs.json")

@@ -49,19 +49,35 @@ def _is_same(a: torch.Tensor, b: torch.Tensor) -> bool:
 def evaluate(
     model: torch.nn.Module, loss: Loss, rows: Rows, batch_size: int
 ) -> Figures:
-    total, right, judged = 0.0, 0, 0
+    total, weights, right, judged = 0.0, 0.0, 0, 0
     for indices in rows.in_order(batch_size):
         batch = rows.batch(indices)
         output = batch.output_of(model)
-        total += float(loss(output, batch.target)) * len(indices)
+        weight = _weight(batch.target, loss, len(indices))
+        # The mean over no targets is NaN.
+        if weight > 0:
+            total += float(loss(output, batch.target)) * weight
+            weights += weight
         hits = _hits(output, batch.target, loss)
         if hits is not None:
             right += int(hits.sum())
             judged += hits.numel()
-    figures = {"loss": total / rows.count}
+    figures = {"loss": total / weights if weights else math.nan}
     if judged:
         figures["accuracy"] = right / judged
     return figures
+
+
+def _weight(target: Any, loss: Any, rows: int) -> float:
+    """The weight of a minibatch's mean loss in the mean over all rows."""
+    is_module = type(loss) in (torch.nn.CrossEntropyLoss, torch.nn.NLLLoss)
+    is_function = loss is functional.cross_entropy or loss is functional.nll_loss
+    if not (is_module or is_function) or target.is_floating_point():
+        return rows
+    # These losses divide by the class weights of the targets that they do not ignore.
+    counted = target[target.long() != getattr(loss, "ignore_index", -100)].long()
+    by_class = getattr(loss, "weight", None)
+    return float(counted.numel() if by_class is None else by_class[counted].sum())
 
 
 def _hits(output: Any, target: Any, loss: Any) -> torch.Tensor | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from ._arrays import Floats, as_count
@@ -75,16 +75,38 @@ class TorchProblem(Problem):
         """Writes a flat vector of parameters, and buffers that suit it, into the model."""
         self._objective.load(parameters, model)
 
-    def _labels(self) -> Floats:
+    def _labels(self) -> Floats | None:
         if self._given_labels is None:
-            self._given_labels = self._checked_labels(self._objective.labels())
+            targets = self._objective.labels()
+            # Sequences and vectors are no labels, but "iid" and "consecutive" need none.
+            if tuple(targets.shape[1:]) in ((), (1,)):
+                self._given_labels = self._checked_labels(targets)
         return self._given_labels
 
     def _computer(self, *, is_alone: bool) -> Computer:
         return self._objective.computer(is_alone=is_alone)
 
-    def _during_job(self) -> contextlib.AbstractContextManager[None]:
-        return self._objective.during_job()
+    @contextlib.contextmanager
+    def _during_job(self) -> Iterator[None]:
+        import torch
+
+        # Inside of the caller's autocast, the cache would keep the first weights for all steps.
+        had_cache = torch.is_autocast_cache_enabled()
+        torch.set_autocast_cache_enabled(False)
+        try:
+            with torch.inference_mode(False), self._objective.during_job():
+                yield
+        finally:
+            torch.set_autocast_cache_enabled(had_cache)
+
+    def _explained(self, error: ValueError) -> ValueError | None:
+        if not str(error).startswith("Expected more than 1 value per channel"):
+            return None
+        return ValueError(
+            "batch_size: found a minibatch of one row, expected at least two for BatchNorm."
+            " Causes are batch_size=1 (the default of asgd), a worker with one row, and one"
+            " row left over by local-epochs or max_rows. GroupNorm and LayerNorm take any size"
+        )
 
     def _on_worker_thread(self) -> None:
         self._objective.on_worker_thread()

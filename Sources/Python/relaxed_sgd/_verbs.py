@@ -82,6 +82,11 @@ def _runs_of(
                 serve(job, problem, show_progress)
             while not job.has_ended():
                 show_progress()
+        except ValueError as error:
+            clearer = None if problem is None else problem._explained(error)
+            if clearer is None:
+                raise
+            raise clearer from error
         finally:
             bar.erase()
         shape = (-1,) if problem is None else problem.x0.shape
