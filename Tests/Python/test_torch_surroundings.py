@@ -59,3 +59,16 @@ def test_one_row_under_batch_norm_names_the_keyword(run):
     with pytest.raises(ValueError, match="batch_size: .* one row") as caught:
         run(problem, batch_size=1)
     assert "per channel" in str(caught.value.__cause__)
+
+
+@pytest.mark.parametrize("indices", [range(60, 70), [True, False], [-65]])
+def test_a_subset_with_impossible_indices_is_refused(indices):
+    subset = torch.utils.data.Subset(torch.utils.data.TensorDataset(X, Y), indices)
+    with pytest.raises(ValueError, match="Subset"):
+        rs.TorchProblem(network(), LOSS, subset)
+
+
+def test_a_measurement_with_one_row_left_over_works_with_batch_norm():
+    problem = rs.TorchProblem(network(nn.BatchNorm1d(8)), LOSS, (X, Y), max_rows=21)
+    (run,) = train(problem, gradient_norm="end")
+    assert run.record["points"][-1]["gradientNormSquared"] > 0

@@ -101,6 +101,8 @@ struct TrainingSession {
         var choice: RunRecord.WorkerChoice?
         var firstSeed: TrainingOptions?
         return try all.map { job in
+            // To check thousands of runs takes seconds.
+            if console.host?.stop.isRequested == true { throw CancellationError() }
             var job = job
             job.options.files = files
             job.options.rowGroups = groups

@@ -143,6 +143,9 @@ class TorchComputer:
 
     def gradient(self, x: Floats, minibatch: Minibatch, out: Floats) -> None:
         replica, objective = self._replica, self._objective
+        if minibatch.rank < 0 and len(minibatch.indices) == 1:
+            # BatchNorm refuses one row, and a measurement must not end the run.
+            minibatch = minibatch._replace(indices=minibatch.indices.repeat(2))
         if x is not self._x:
             replica.point_at(self._views_of(x))
             self._x = x

@@ -36,7 +36,7 @@ class Rows:
         # The rows of `_dataset` that a Subset has chosen.
         self._chosen: Indices | None = None
         while type(dataset) is data.Subset:
-            inner = np.asarray(dataset.indices, np.int64) % len(dataset.dataset)
+            inner = _rows_of(dataset, keyword)
             self._chosen = inner if self._chosen is None else inner[self._chosen]
             dataset = dataset.dataset
         if isinstance(dataset, (tuple, list)) and _are_arrays(dataset):
@@ -101,6 +101,21 @@ class Rows:
                 f"{found}, expected a data set with __getitem__ and __len__,"
                 " or a pair of tensors"
             )
+
+
+def _rows_of(subset: Any, keyword: str) -> Indices:
+    """The rows that a Subset has chosen, counted from 0."""
+    indices, count = np.asarray(subset.indices), len(subset.dataset)
+    is_inside = indices.dtype.kind in "iu" and np.all(
+        (-count <= indices) & (indices < count)
+    )
+    if indices.size > 0 and not is_inside:
+        raise ValueError(
+            f"{keyword}: found a Subset with other indices,"
+            f" expected whole numbers below {count}"
+        )
+    rows: Indices = indices.astype(np.int64) % max(1, count)
+    return rows
 
 
 def _are_arrays(parts: Any) -> bool:
