@@ -155,7 +155,7 @@ class TorchComputer:
                 parameter.grad = view
             self._out = out
         out.fill(0)
-        draws, seed = self._draws, minibatch.seed
+        draws, seed = self._draws, randomness.seed_of(minibatch)
         # Different seeds, or dropout would repeat the numbers of data augmentation.
         batch = randomness.seeded(
             draws.rows, seed | 1 << 31, lambda: objective.train.batch(minibatch.indices)

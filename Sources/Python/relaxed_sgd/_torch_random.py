@@ -12,6 +12,8 @@ from typing import Any, NamedTuple, TypeVar
 import numpy as np
 import torch
 
+from ._computer import Minibatch
+
 Result = TypeVar("Result")
 
 
@@ -43,6 +45,24 @@ ALL = (
 
 # All threads share the generators, so only one at a time may seed them and draw.
 _lock = threading.RLock()
+
+
+def seed_of(minibatch: Minibatch) -> int:
+    """A seed of 31 bits for this minibatch alone, by multiply-shift hashing.
+
+    `Minibatch.seed` mixes better, but takes 5 to 10 microseconds longer between two
+    gradients. The generators here mix their seeds themselves.
+    """
+    indices, rank, step, run_seed = minibatch
+    # The first row tells apart the parts of a minibatch that is larger than max_rows.
+    first: int = indices.item(0)
+    mixed = (
+        0x9E3779B97F4A7C15 * run_seed
+        + 0xBF58476D1CE4E5B9 * rank
+        + 0x94D049BB133111EB * step
+        + 0xD6E8FEB86659FD93 * first
+    )
+    return (mixed >> 33) & 0x7FFFFFFF
 
 
 def seeded(
