@@ -137,3 +137,13 @@ def test_calls_release_the_interpreters_lock():
     # ctypes keeps the lock only for functions with this flag.
     for function in (library().relaxed_encode, library().relaxed_decode):
         assert not function._flags_ & ctypes._FUNCFLAG_PYTHONAPI
+
+
+def test_error_feedback_refuses_nan_that_the_codec_would_not_draw():
+    feedback = rs.ErrorFeedback("random-k:k=1")
+    values = np.ones(1000, np.float32)
+    values[500] = np.nan
+    with pytest.raises(ValueError, match="500"):
+        feedback.encode(values)
+    feedback.encode(np.ones(1000, np.float32))
+    assert np.isfinite(feedback.residual).all()

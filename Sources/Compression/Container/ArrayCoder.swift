@@ -51,6 +51,11 @@ package final class ArrayCoder {
         }
         let (codec, start) = (try codec(for: shape), head(payloadBytes: 0).count)
         if hasFeedback && feedback == nil { feedback = try ErrorFeedback(codec) }
+        // Some codecs read only the elements that they draw. The others would stay in the residual.
+        if hasFeedback && !codec.checksEveryElement, let i = values.indices.first(where: { !values[$0].isFinite }) {
+            feedback?.reset()
+            throw CodecError.notFinite(index: i, value: values[i])
+        }
         var length = 0
         if !values.isEmpty {
             var room = unsafe MutableRawSpan(
