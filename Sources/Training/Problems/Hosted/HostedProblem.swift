@@ -60,7 +60,10 @@ package final class HostedProblem: MinibatchProblem {
     package func values(ofColumn column: String?) throws(InputError) -> [Float] {
         if column == nil, let labels = facts.labels { return labels }
         throw InputError(
-            at: .partition, column == nil ? "needs the labels of the rows" : "needs a data file with that column; without one, use sorted or dirichlet")
+            at: .partition,
+            column == nil
+                ? "needs the labels of the rows"
+                : "needs a data file with that column; without one, use sorted or dirichlet")
     }
 
     package func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
