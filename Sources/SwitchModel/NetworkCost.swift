@@ -152,7 +152,7 @@ public struct Bandwidth: Sendable, Hashable {
 /// If two messages need the same port, the one that was reserved later never starts first. This holds even while the
 /// port is idle because the other port of the earlier message is busy. If pairs of ranks have different latencies and
 /// ports are `.pipelined`, the order at a receive port is that of the arrivals. With `access` or `site` lines, a
-/// message keeps this order only at the slowest port or link on its way.
+/// message can overtake one of another pair.
 @_documentation(visibility: internal)
 public struct Switch: Sendable {
     public let cost: NetworkCost

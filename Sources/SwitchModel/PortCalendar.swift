@@ -17,7 +17,7 @@ struct PortCalendar: Sendable {
 
     /// Marks the port as busy during a time in which it is idle. No later message is posted before `now`.
     mutating func book(from begin: Double, lasting seconds: Double, now: Double) {
-        gaps.removeFirst(gaps.firstIndex { $0.end > now } ?? gaps.count)
+        forgetGaps(before: now)
         let (middle, end) = (begin + seconds / 2, begin + seconds)
         if middle >= free {
             add(max(free, now), begin, at: gaps.count)
@@ -27,6 +27,39 @@ struct PortCalendar: Sendable {
             add(end, gap.end, at: index)
             add(max(gap.begin, now), begin, at: index)
         }
+        limitGaps()
+    }
+
+    /// Marks the first `seconds` of idle time from `time` on as busy, in as many pieces as it takes. Returns when a single
+    /// piece with the same end would begin. No later message is posted before `now`.
+    mutating func fill(from time: Double, lasting seconds: Double, now: Double) -> Double {
+        forgetGaps(before: now)
+        defer { limitGaps() }
+        var index = gaps.firstIndex { !Self.fits($0.end, before: time) } ?? gaps.count
+        var done = 0.0
+        while index < gaps.count {
+            let gap = gaps.remove(at: index)
+            let (begin, others) = (max(time, gap.begin), gaps.count)
+            add(gap.begin, begin, at: index)
+            index += gaps.count - others
+            let end = begin + (seconds - done)
+            if Self.fits(end, before: gap.end) {
+                add(end, gap.end, at: index)
+                return begin - done
+            }
+            done += gap.end - begin
+        }
+        let begin = max(time, free)
+        add(max(free, now), begin, at: gaps.count)
+        free = begin + (seconds - done)
+        return begin - done
+    }
+
+    private mutating func forgetGaps(before now: Double) {
+        gaps.removeFirst(gaps.firstIndex { $0.end > now } ?? gaps.count)
+    }
+
+    private mutating func limitGaps() {
         if gaps.count > Self.mostGaps {
             gaps.remove(at: gaps.indices.min { gaps[$0].end - gaps[$0].begin < gaps[$1].end - gaps[$1].begin } ?? 0)
         }

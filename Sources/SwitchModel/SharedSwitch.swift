@@ -1,11 +1,6 @@
 /// The switch for networks with `access` or `site` lines: ports have rates of their own, and groups share links.
 ///
-/// A message needs up to four parts at its start: two ports and two links of sites. It queues at the slowest of them,
-/// behind all earlier messages. At the others it takes the first idle time that is long enough. If it queued there too,
-/// a message that waits for one slow client or site would hold up the messages of all others.
-///
-/// The messages of a pair of ranks always queue at the same part, so they arrive in order. With equal rates and no
-/// site, both ports are queues, as in `Switch`.
+/// The messages of a pair of ranks arrive in order. The cost of a message is bounded, because `PortCalendar` is.
 struct SharedSwitch: Sendable {
     private let links: NetworkLinks
     private let ports: PortSemantics
@@ -18,47 +13,76 @@ struct SharedSwitch: Sendable {
         calendars = Array(repeating: PortCalendar(), count: 2 * ranks + 2 * links.groups.count)
     }
 
+    /// Returns the times of the message, and when it has left its send port.
+    mutating func reserve(at: Double, from: Int, to: Int, megabytes: Double) -> (Switch.Reservation, sent: Double) {
+        let route = links.route(from: from, to: to)
+        let (send, receive) = route.holds(megabytes: megabytes, ports)
+        let (sender, receiver) = (Claim(calendar: from, hold: send), Claim(calendar: ranks + to, hold: receive))
+        let times =
+            links.site == nil
+            ? reserveTogether(sender, receiver, on: route, at: at, megabytes: megabytes)
+            : reserveInTurn(sender, receiver, on: route, at: at, megabytes: megabytes)
+        return (times, times.start + send.seconds)
+    }
+
     private struct Claim {
         let calendar: Int
         let hold: Route.Hold
-        let queues: Bool
     }
 
-    /// Returns the times of the message, and when it has left its send port.
-    mutating func reserve(at: Double, from: Int, to: Int, megabytes: Double) -> (Switch.Reservation, sent: Double) {
-        let (route, ranks) = (links.route(from: from, to: to), ranks)
-        let (send, receive) = route.holds(megabytes: megabytes, ports)
-        let isAtSite = route.site == route.slowest && (route.exit != nil || route.entry != nil)
-        func site(_ calendar: Int, lead: Double, queues: Bool) -> Claim {
-            let hold = Route.Hold(lead: lead, latency: 0, transfer: megabytes * route.site)
-            return Claim(calendar: 2 * ranks + calendar, hold: hold, queues: queues)
+    /// Without sites, a message needs both ports at its start. It queues at the slower one, behind all earlier messages.
+    /// At the other it takes the first idle time that is long enough. If it queued there too, a message that waits for
+    /// one slow client would hold up the messages of all others.
+    ///
+    /// A pair always queues at the same port, which keeps its order. With equal rates both ports are queues, as in `Switch`.
+    private mutating func reserveTogether(
+        _ sender: Claim, _ receiver: Claim, on route: Route, at: Double, megabytes: Double
+    ) -> Switch.Reservation {
+        func earliest(_ claim: Claim, from start: Double, queues: Bool) -> Double {
+            let begin = start + claim.hold.lead
+            let found =
+                queues
+                ? calendars[claim.calendar].free
+                : calendars[claim.calendar].firstIdleTime(from: begin, lasting: claim.hold.seconds)
+            return found > begin ? max(start, found - claim.hold.lead) : start
         }
-        let claims: InlineArray<4, Claim?> = [
-            Claim(calendar: from, hold: send, queues: !isAtSite && route.send == route.slowest),
-            Claim(calendar: ranks + to, hold: receive, queues: !isAtSite && route.receive == route.slowest),
-            route.exit.map { site(2 * $0, lead: 0, queues: isAtSite) },
-            route.entry.map { site(2 * $0 + 1, lead: receive.lead, queues: isAtSite && route.exit == nil) },
-        ]
-
         var (start, tried) = (at, -Double.infinity)
-        // Each round that moves the start passes an idle time of some part, and their number is bounded.
+        // Each round that moves the start passes an idle time of a port, and their number is bounded.
         while start > tried {
             tried = start
-            for index in claims.indices {
-                guard let claim = claims[index] else { continue }
-                let begin = start + claim.hold.lead
-                let found =
-                    claim.queues
-                    ? calendars[claim.calendar].free
-                    : calendars[claim.calendar].firstIdleTime(from: begin, lasting: claim.hold.seconds)
-                if found > begin { start = max(start, found - claim.hold.lead) }
-            }
+            start = earliest(sender, from: start, queues: route.send == route.slowest)
+            start = earliest(receiver, from: start, queues: route.receive == route.slowest)
         }
-        for index in claims.indices {
-            guard let claim = claims[index] else { continue }
-            calendars[claim.calendar].book(from: start + claim.hold.lead, lasting: claim.hold.seconds, now: at)
+        calendars[sender.calendar].book(from: start, lasting: sender.hold.seconds, now: at)
+        calendars[receiver.calendar].book(from: start + receiver.hold.lead, lasting: receiver.hold.seconds, now: at)
+        return Switch.Reservation(start: start, end: start + (route.latencySeconds + megabytes * route.slowest))
+    }
+
+    /// With sites, a message passes its ports and links in turn, and waits in a buffer before each. It fills their idle
+    /// times, however short. If it needed all four at once, they would idle while messages wait, and one more byte could
+    /// change the time of a collective by half.
+    ///
+    /// A message leaves no idle time behind it at any part, so a later one of its pair finishes later at each of them.
+    private mutating func reserveInTurn(
+        _ sender: Claim, _ receiver: Claim, on route: Route, at: Double, megabytes: Double
+    ) -> Switch.Reservation {
+        var (time, end) = (at, at)
+        func pass(_ calendar: Int, _ hold: Route.Hold) {
+            let begin = time + hold.lead
+            let found = calendars[calendar].fill(from: begin, lasting: hold.seconds, now: at)
+            if found > begin { time = max(time, found - hold.lead) }
+            end = max(end, time + (route.latencySeconds + hold.transfer))
         }
-        let end = start + (route.latencySeconds + megabytes * route.slowest)
-        return (Switch.Reservation(start: start, end: end), start + send.seconds)
+        func link(lead: Double) -> Route.Hold { Route.Hold(lead: lead, latency: 0, transfer: megabytes * route.site) }
+        if let exit = route.exit {
+            // The message waits at its sender, so a rank that waits for its send port cannot flood the link.
+            time = max(time, calendars[sender.calendar].free)
+            pass(2 * (ranks + exit), link(lead: 0))
+        }
+        pass(sender.calendar, sender.hold)
+        let start = time
+        if let entry = route.entry { pass(2 * (ranks + entry) + 1, link(lead: receiver.hold.lead)) }
+        pass(receiver.calendar, receiver.hold)
+        return Switch.Reservation(start: start, end: end)
     }
 }

@@ -31,7 +31,8 @@ struct SharedSwitchTests {
         let cost = try network("group 0-3\nwithin 0 10Gbps\nbetween 0 10Gbps\nsite 1Gbps")
         let (out, back) = ((0..<4).map { ($0, $0 + 4) }, (0..<4).map { ($0 + 4, $0) })
         let inTurn: [[Double]] = [[0, 1], [1, 2], [2, 3], [3, 4]]
-        #expect(times(out + back, megabytes: 125, over: cost) == inTurn + inTurn)
+        // The messages to the site start at once, and wait before its link.
+        #expect(times(out + back, megabytes: 125, over: cost) == inTurn + inTurn.map { [0, $0[1]] })
         // Messages within the site, and between ranks in no group, use neither.
         #expect(times([(0, 4), (1, 2), (5, 6)], megabytes: 125, over: cost) == [[0, 1], [0, 0.1], [0, 0.1]])
     }
@@ -44,7 +45,39 @@ struct SharedSwitchTests {
             ])
         let sites = try network("group 0-1\ngroup 2-3\ngroup 4-5\nbetween 0 8MB/s\nsite 1MB/s")
         #expect(times([(0, 2), (1, 4), (2, 5), (3, 0)], over: sites) == [[0, 1], [1, 2], [0, 1], [1, 2]])
-        #expect(times([(6, 0), (6, 1), (6, 2)], over: sites) == [[0, 1], [1, 2], [0.125, 1.125]])
+        #expect(times([(6, 0), (6, 1), (6, 2)], over: sites) == [[0, 1], [0.125, 2], [0.25, 1.25]])
+    }
+
+    @Test(arguments: PortSemantics.allCases)
+    func `a message that waits before one site does not block the link out of another`(ports: PortSemantics) throws {
+        let cost = try network("group 0-1\ngroup 2-3\ngroup 4-5\ngroup 6-7\nbetween 0 8MB/s\nsite 1MB/s", ports)
+        var switched = Switch(ranks: 8, cost: cost)
+        let ends = [(0, 2, 8.0), (4, 3, 0.25), (5, 6, 8)].map {
+            switched.reserve(at: 0, from: $0, to: $1, megabytes: $2).end
+        }
+        #expect(ends == [8, 8.25, 8.25])
+    }
+
+    @Test func `a link uses an idle time that is shorter than the message`() throws {
+        let cost = try network("group 0-1\ngroup 2-3\ngroup 4-5\nbetween 0 8MB/s\nsite 1MB/s")
+        var switched = Switch(ranks: 7, cost: cost)
+        // The second message enters its site from 1 s to 2 s. The third has the link before and after that.
+        let ends = [(0, 6, 1.0), (1, 2, 1), (4, 3, 1.5)].map {
+            switched.reserve(at: 0, from: $0, to: $1, megabytes: $2).end
+        }
+        #expect(ends == [1, 2, 2.5])
+    }
+
+    /// With 32 million floats the links of the sites limit the exchange, and with one million the latency does.
+    @Test(arguments: [32_000_000, 1_000_000], PortSemantics.allCases)
+    func `slightly unequal chunks hardly change the time between sites`(floats: Int, ports: PortSemantics) throws {
+        let groups = (0..<8).map { "group \(2 * $0)-\(2 * $0 + 1)\n" }.joined()
+        let cost = try network(groups + "within 50us 100Gbps\nbetween 50ms 10Gbps\nsite 1Gbps", ports)
+        let seconds = [0, 1, 5, 11].map { extra in
+            PatternPrograms(.multiServer, workers: 16, chunks: VectorChunks(elements: floats + extra, count: 16))
+                .timeline(over: cost).makespan
+        }
+        #expect(seconds.allSatisfy { abs($0 / seconds[0] - 1) < 0.05 }, "\(seconds)")
     }
 
     @Test func `the latency holds the slower port, unless ports are pipelined`() throws {
@@ -83,36 +116,60 @@ struct SharedSwitchTests {
         #expect(hierarchy.closedForm(megabytes: 8, over: cost) == nil)
     }
 
-    @Test(arguments: PortSemantics.allCases)
-    func `no port or link carries two messages at once, and each pair keeps its order`(ports: PortSemantics) throws {
-        let cost = try network(
-            "group 0-2\ngroup 3-5\nwithin 0.1s 90MB/s\nbetween 0.3s 70MB/s\nsite 3MB/s\naccess 1,4,7-30 1MB/s 7MB/s",
-            ports)
+    /// Reserves 1,500 random messages, checks that each pair keeps its order, and returns them.
+    private func randomTraffic(over cost: NetworkCost) -> [(
+        from: Int, to: Int, megabytes: Double, times: Switch.Reservation
+    )] {
         var state = UInt64(1)
         func draw(_ bound: Int) -> Int {
             state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
             return Int(state >> 33) % bound
         }
-        var (switched, busy, arrived) = (Switch(ranks: 31, cost: cost), [String: [Range<Double>]](), [Int: Double]())
-        for index in 0..<1_500 {
+        var (switched, arrived) = (Switch(ranks: 31, cost: cost), [Int: Double]())
+        return (0..<1_500).map { index in
             // Rank 6 gets most messages, so that its port has more gaps than it remembers.
             let (at, from, megabytes) = (Double(index) / 100, draw(31), Double(draw(9)) / 7)
             let to = from != 6 && draw(3) > 0 ? 6 : (from + 1 + draw(30)) % 31
             let found = switched.reserve(at: at, from: from, to: to, megabytes: megabytes)
             #expect(found.start >= at && found.end >= arrived[31 * from + to, default: 0] - 1e-9)
+            #expect(found.end - found.start >= cost.between(from, to).messageSeconds(megabytes: megabytes) - 1e-9)
             arrived[31 * from + to] = found.end
+            return (from, to, megabytes, found)
+        }
+    }
+
+    private static let mixed = "within 0.1s 90MB/s\nbetween 0.3s 70MB/s\naccess 1,4,7-30 1MB/s 7MB/s\n"
+
+    @Test(arguments: PortSemantics.allCases)
+    func `no port carries two messages at once, and each pair keeps its order`(ports: PortSemantics) throws {
+        let cost = try network(Self.mixed + "group 0-2\ngroup 3-5", ports)
+        var busy: [String: [Range<Double>]] = [:]
+        for (from, to, megabytes, found) in randomTraffic(over: cost) {
             let (send, receive) = try #require(cost.links).route(from: from, to: to).holds(megabytes: megabytes, ports)
             func note(_ part: String, _ lead: Double, _ seconds: Double) {
                 if seconds > 0 { busy[part, default: []].append(found.start + lead..<found.start + lead + seconds) }
             }
             note("send \(from)", 0, send.seconds)
             note("receive \(to)", receive.lead, receive.seconds)
-            if from / 3 != to / 3 && from < 6 { note("out \(from / 3)", 0, megabytes / 3) }
-            if from / 3 != to / 3 && to < 6 { note("in \(to / 3)", receive.lead, megabytes / 3) }
         }
         for (part, times) in busy {
             let sorted = times.sorted { $0.lowerBound < $1.lowerBound }
             #expect(zip(sorted, sorted.dropFirst()).allSatisfy { $0.upperBound <= $1.lowerBound + 1e-9 }, "\(part)")
+        }
+    }
+
+    @Test(arguments: PortSemantics.allCases)
+    func `no link of a site exceeds its rate, and each pair keeps its order`(ports: PortSemantics) throws {
+        let traffic = randomTraffic(over: try network(Self.mixed + "group 0-3\ngroup 4-7\nsite 3MB/s", ports))
+        for site in 0..<2 {
+            let crossing = traffic.filter { $0.from / 4 != $0.to / 4 }
+            for link in [crossing.filter { $0.from / 4 == site }, crossing.filter { $0.to / 4 == site }] {
+                var megabytes = 0.0
+                for message in link.sorted(by: { $0.times.end < $1.times.end }) {
+                    megabytes += message.megabytes
+                    #expect(message.times.end >= megabytes / 3 - 1e-9)
+                }
+            }
         }
     }
 

@@ -4,7 +4,7 @@ internal import SwitchModel
 
 /// The arrival times of messages on the wall clock, for networks with `access` or `site` lines. All ranks use it at once.
 ///
-/// A message needs up to four ports and links at the same time, so one lock guards them all. A rank holds it for a
+/// A message reserves up to four ports and links, so one lock guards them all. A rank holds it for a
 /// bounded time, whatever N. Messages reserve in the order in which their ranks get the lock, and keep their times: a
 /// late message takes an idle time if there is one, but displaces no other.
 final class SharedBook: Sendable {

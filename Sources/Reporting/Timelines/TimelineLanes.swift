@@ -97,19 +97,26 @@ struct TimelineLanes {
         let holds = passages.map {
             links.route(from: $0.from, to: $0.to).holds(megabytes: $0.megabytes, timeline.cost.ports)
         }
-        func add(_ hold: Route.Hold, of index: Int, to lane: Int) {
-            let begin = passages[index].start + hold.lead + hold.latency
-            lanes[lane].append(.latency, from: passages[index].start, to: begin, index: index)
+        func add(_ hold: Route.Hold, of index: Int, from start: Double, to lane: Int) {
+            let begin = start + hold.lead + hold.latency
+            lanes[lane].append(.latency, from: start, to: begin, index: index)
             lanes[lane].append(.transfer, from: begin, to: begin + hold.transfer, index: index)
         }
         for (index, passage) in passages.enumerated() {
             let lane = 4 * passage.from + Place.send.rawValue
             lanes[lane].append(.waiting, from: passage.at, to: passage.start, index: index)
-            add(holds[index].send, of: index, to: lane)
+            add(holds[index].send, of: index, from: passage.start, to: lane)
         }
-        func reaches(_ index: Int) -> Double { passages[index].start + holds[index].receive.lead }
+        // With sites, a message can also wait after its start. The receiver's lane shows it later by that time.
+        let starts = passages.map {
+            let seconds = timeline.cost.between($0.from, $0.to).messageSeconds(megabytes: $0.megabytes)
+            return links.site == nil ? $0.start : max($0.start, $0.end - seconds)
+        }
+        func reaches(_ index: Int) -> Double { starts[index] + holds[index].receive.lead }
         for index in passages.indices.sorted(by: { reaches($0) < reaches($1) }) {
-            add(holds[index].receive, of: index, to: 4 * passages[index].to + Place.receive.rawValue)
+            add(
+                holds[index].receive, of: index, from: starts[index],
+                to: 4 * passages[index].to + Place.receive.rawValue)
         }
     }
 }
