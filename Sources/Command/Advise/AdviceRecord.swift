@@ -60,6 +60,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
     private let tooCloseToCall: [Int]
     /// The recommended `relaxed train` command with its virtual time. Nil if no candidate reaches the target loss.
     var run: AdvisedRun?
+    /// The same for `shownTier`. The text has this command instead of `run`, whose candidate no tier may name.
+    var tierRun: AdvisedRun?
 
     struct Line: JSONRecord {
         let row: Advisor.Row
@@ -151,14 +153,15 @@ struct AdviceRecord: AdviceText, JSONRecord {
         [
             "asked": asked, "workers": workers, "bitsPerSecond": bitsPerSecond, "candidates": lines,
             "advised": advised, "tooCloseToCall": tooCloseToCall, "command": run?.command.description,
-            "commandSeconds": run?.seconds, "tiers": tiers,
+            "commandSeconds": run?.seconds, "tiers": tiers, "tierCommand": tierRun?.command.description,
+            "tierCommandSeconds": tierRun?.seconds,
         ]
     }
 
     // MARK: Text
 
     /// The advice, the recommended command, and a table of the candidates. With `isDetailed` the table has all columns
-    /// and the candidates with long periods, and remarks follow.
+    /// and all candidates with long periods, and remarks follow.
     func text(isDetailed: Bool) -> String {
         let rate = asked.network == nil ? "\(Quantity.bitRate(bitsPerSecond)), " : ""
         let head = asked.line("\(workers) workers, \(rate)") + (asked.targetLoss.map(advice) ?? adviceInTiers) + "\n"
@@ -187,15 +190,27 @@ struct AdviceRecord: AdviceText, JSONRecord {
         return text + codingNote(([advised] + tooCloseToCall).map { lines[$0] })
     }
 
-    /// The advice without data: a line for each tier. Gossip and asynchrony get one if they gain more than the slack,
-    /// or if there is nothing else.
-    private var adviceInTiers: String {
-        var chosen = tiers.compactMap { tier in tier.chosen.map { (name: tier.tier.rawValue, line: $0) } }
-        let others = lines.filter { Tier($0.row.candidate.relaxation) == nil }
-        if let best = others.max(by: { $0.speedUp < $1.speedUp }), best.speedUp > NetworkAdvice.slack || chosen.isEmpty
-        {
-            chosen.append((best.row.candidate.relaxation.rawValue, best))
+    /// The advice without data: the mildest fast candidate of each tier. Gossip and asynchrony get one if they gain more
+    /// than the slack, or if there is nothing else. Empty with data.
+    private var named: [(name: String, line: Line)] {
+        if asked.isWithData { return [] }
+        let chosen = tiers.compactMap { tier in tier.chosen.map { (name: tier.tier.rawValue, line: $0) } }
+        let others = lines.filter {
+            Tier($0.row.candidate.relaxation) == nil && ($0.speedUp > NetworkAdvice.slack || chosen.isEmpty)
         }
+        if others.isEmpty { return chosen }
+        let other = others[NetworkAdvice.choice(others.map(\.row.price.secondsPerGradient))]
+        return chosen + [(other.row.candidate.relaxation.rawValue, other)]
+    }
+
+    /// The advice whose command the text shows: the first of `named` that is about as fast as the fastest of them.
+    var shownTier: (name: String, line: Line)? {
+        let named = named
+        return named.isEmpty ? nil : named[NetworkAdvice.choice(named.map(\.line.row.price.secondsPerGradient))]
+    }
+
+    private var adviceInTiers: String {
+        let chosen = named
         let rows = chosen.map { name, line in
             "\n\(name): \(line.title), \(Quantity.seconds(line.row.price.seconds))"
                 + (line.isSynchronous ? "" : ", speed-up \(Quantity.number(line.speedUp, digits: 3))")
@@ -217,15 +232,18 @@ struct AdviceRecord: AdviceText, JSONRecord {
     }
 
     private var command: String {
-        guard let run else { return "" }
-        let takes = "takes \(Quantity.seconds(run.seconds))"
-        let what = asked.isWithData ? "\(takes) to reach that loss" : "runs one candidate, and \(takes) per iteration"
+        guard let run = asked.isWithData ? run : tierRun else { return "" }
+        let time = Quantity.seconds(run.seconds)
+        let what =
+            shownTier.map { "runs the advice for \($0.name): \(time) per iteration" }
+            ?? "takes \(time) to reach that loss"
         return "\n\(run.command.wrapped(to: Terminal.shortWidth))\n\(what) in virtual time\n"
     }
 
     private var shortTable: TextTable {
-        TextTable(
-            lines,
+        let titles = named.map(\.line.title)
+        return TextTable(
+            lines + further.filter { titles.contains($0.title) },
             [
                 .text("algorithm") { $0.algorithm }, .text("exchange") { $0.row.candidate.exchange },
                 .number("per iteration") { Quantity.seconds($0.row.price.seconds) },

@@ -102,8 +102,17 @@ struct AdviseCommand: VerbCommand {
             var record = AdviceRecord(header, found, further: further, workers: workers, over: sweep.networks[0])
             // The recommended command can fail, for instance on the bundled data. The advice is then printed without
             // it.
-            record.run = try? AdvisedRun(
-                found[record.advised], header, workers: workers, given, data: data, rows: rows?.rows, team: team)
+            func run(_ row: Advisor.Row) -> AdvisedRun? {
+                try? AdvisedRun(row, header, workers: workers, given, data: data, rows: rows?.rows, team: team)
+            }
+            let advised = record.lines[record.advised]
+            let shown = record.shownTier?.line
+            record.tierRun = shown.flatMap { run($0.row) }
+            if shown?.title == advised.title {
+                record.run = record.tierRun
+            } else if shown == nil || given.json != nil {
+                record.run = run(advised.row)
+            }
             line.clear()
             try write(record, environment, output)
         }

@@ -70,8 +70,15 @@ import Testing
         let outcome = try workspace.relaxed(
             "advise \(asked) --workers 4 --compute 1ms --bandwidth 1Gbps --codec-time 0.1ms --json advice.json")
         #expect(outcome.code == 0, "\(outcome.errors)")
-        struct Promise: Decodable { let command: String, commandSeconds: Double }
-        let promise = try decode(Promise.self, workspace.text("advice.json"))
+        struct Promise: Decodable {
+            let command: String, commandSeconds: Double, tierCommand: String?, tierCommandSeconds: Double?
+        }
+        let record = try decode(Promise.self, workspace.text("advice.json"))
+        #expect((record.tierCommand != nil) == data.isEmpty)
+        let promise = (
+            command: record.tierCommand ?? record.command,
+            commandSeconds: record.tierCommandSeconds ?? record.commandSeconds
+        )
         // The screen shows the same command, broken into lines that a shell joins.
         let shown = outcome.output.replacing(#/ \\\n +/#, with: " ")
         #expect(shown.contains(promise.command), "\(shown)")

@@ -17,7 +17,8 @@ import Testing
         }
         let candidates: [Line]
         let tiers: [Tier]
-        let command: String?
+        let command, tierCommand: String?
+        let tierCommandSeconds: Double?
     }
 
     private let workspace = try! Workspace()
@@ -53,6 +54,32 @@ import Testing
                 "compressed: ec-sgd with top-k:fraction=0.01, 821 ms, speed-up 58.6",
                 "local steps: diloco:period=512 with quantize:bits=8, 124 ms, speed-up 389",
             ], "\(text)")
+    }
+
+    @Test func `the printed command and the table have a candidate that a tier names`() throws {
+        let (record, text) = try advice(
+            slow.replacing("1Mbps", with: "100Mbps").replacing("latency 0", with: "latency 100ms"))
+        let local = record.tiers[2].candidates[try #require(record.tiers[2].advised)]
+        try #require(local.algorithm.hasPrefix("diloco"), "\(text)")
+        #expect(text.contains("relaxed train --algorithm \(local.algorithm) "), "\(text)")
+        #expect(text.contains("\nruns the advice for local steps: ") && text.contains("\n\(local.algorithm) "))
+        #expect(record.tierCommand?.contains(local.algorithm) == true && record.command?.contains("local-sgd") == true)
+        #expect(abs(try #require(record.tierCommandSeconds) / local.secondsPerIteration - 1) < 0.05)
+    }
+
+    @Test func `asynchrony names the candidate that its command runs`() throws {
+        // Four servers are a little faster here, but by less than the slack.
+        let (record, text) = try advice(
+            "--parameters 1e6 --compute 100ms --workers 4 --bandwidth 1Gbps --latency 0 --algorithm asgd")
+        #expect(record.candidates[1].speedUp > record.candidates[0].speedUp, "\(text)")
+        #expect(text.contains("\nasynchrony: asgd, ") && text.contains("--algorithm asgd --workers"), "\(text)")
+    }
+
+    @Test func `fragments that travel during the steps cost no time`() throws {
+        let (record, _) = try advice(
+            slow.replacing("1Mbps", with: "1Gbps") + " --algorithm diloco:period=32,fragments=4,delay=4")
+        #expect(record.candidates.allSatisfy { abs($0.secondsPerIteration - 0.1) < 1e-6 })
+        #expect(abs(try #require(record.tierCommandSeconds) - 0.1) < 1e-3)
     }
 
     @Test func `the members of a site share its link`() throws {
@@ -115,6 +142,9 @@ import Testing
 
     @Test(arguments: [
         ("--parameters 9 --algorithm hogwild", "a candidate for 8 workers: gradient-aggregation, csgd"),
+        ("--parameters 9 --algorithm fedavg", "found fedavg, expected a candidate"),
+        ("--parameters 9 --algorithm scaffold", "found scaffold, expected a candidate"),
+        ("--parameters 9 --algorithm csgd,fedbuff", "found fedbuff, expected a candidate"),
         ("--parameters 9 --algorithm dilco", "diloco"), ("--parameters 9 --algorithm diloco:period=0", "period"),
         ("--gradient-megabytes 1 --model-megabytes 2 --algorithm csgd", "cannot be combined with --algorithm"),
     ])
