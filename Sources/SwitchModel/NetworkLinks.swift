@@ -130,17 +130,19 @@ public struct NetworkLinks: Sendable, Hashable {
     /// The ports and links that messages from one rank to another occupy.
     package func route(from: Int, to: Int) -> Route {
         func group(_ rank: Int) -> Int? { rank < groupOfRank.count && groupOfRank[rank] >= 0 ? groupOfRank[rank] : nil }
-        func ports(_ rank: Int) -> Access? { rank < access.count ? access[rank] : nil }
         let link = link(from: from, to: to)
         let shared = group(from) == group(to) ? nil : site
         return Route(
-            latencySeconds: link.latencySeconds, send: ports(from)?.up ?? link.secondsPerMegabyte,
-            receive: ports(to)?.down ?? link.secondsPerMegabyte, site: shared ?? 0,
+            latencySeconds: link.latencySeconds, send: rates(of: from)?.up ?? link.secondsPerMegabyte,
+            receive: rates(of: to)?.down ?? link.secondsPerMegabyte, site: shared ?? 0,
             exit: shared == nil ? nil : group(from), entry: shared == nil ? nil : group(to))
     }
 
     /// The rates of the ranks that `access` names, in the order of the ranks.
     package var accesses: [Access] { access.compactMap(\.self) }
+
+    /// The rates of a rank's ports; nil if `access` does not name it.
+    package func rates(of rank: Int) -> Access? { rank < access.count ? access[rank] : nil }
 
     /// The ranks that any line names.
     package var namedRanks: Set<Int> { linkedRanks.union(access.indices.filter { access[$0] != nil }) }

@@ -195,6 +195,15 @@ extension NetworkCost {
                 "\(name) names ranks up to \(last), but the run has \(Quantity.plural(workers, "worker"))"
                     + (servers == 0 ? "" : "; servers take the ranks from \(workers) on"))
         }
+        // A server with rates that no worker has was given them on purpose.
+        let ofWorkers = Set((0..<workers).compactMap(links.rates))
+        if let server = (workers..<workers + servers).first(where: {
+            links.rates(of: $0).map(ofWorkers.contains) == true
+        }) {
+            notes.append(
+                "an access line of \(name) covers the server (rank \(server)), so it is as slow as a worker; "
+                    + "to avoid that, end the line's ranks at \(workers - 1)")
+        }
         return notes
     }
 }

@@ -60,6 +60,32 @@ struct AccessTests {
         #expect(simulated.predicted == nil && run.exchange.links == simulated.links)
     }
 
+    @Test func `the lane of a receiver shows a message after its wait before the site`() throws {
+        try workspace.write("net", "group 2\nbetween 0 4MB/s\nsite 1MB/s")
+        let events = (0..<2).map { #"{"at": 0, "from": \#($0), "to": 2, "megabytes": 1}"# }
+        try workspace.write("events", "[\(events.joined(separator: ","))]")
+        #expect(try workspace.relaxed("simulate --events events --network net --trace trace").code == 0)
+        struct Trace: Decodable {
+            struct Event: Decodable { let ts, dur: Double? }
+            let traceEvents: [Event]
+        }
+        let trace: Trace = try decode(workspace.text("trace"))
+        let starts: [Double] = trace.traceEvents.filter { $0.dur != nil }.compactMap(\.ts)
+        #expect(starts.sorted() == [0, 0, 0, 1e6])
+    }
+
+    @Test(arguments: [
+        ("0-99", true), ("0-4", true), ("0-3", false), ("0-99 1Mbps 1Mbps\naccess 4 1Gbps 1Gbps #", false),
+    ])
+    func `a note says if the workers' access line covers the server`(ranks: String, isNoted: Bool) throws {
+        try workspace.write("net", "access \(ranks) 1Mbps 1Mbps")
+        let outcome = try workspace.relaxed(
+            "simulate --pattern parameter-server --workers 4 --megabytes 1 --network net")
+        let note = "covers the server (rank 4), so it is as slow as a worker; to avoid that, end the line's ranks at 3"
+        let errors = outcome.errors.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        #expect(outcome.code == 0 && errors.contains(note) == isNoted, "\(errors)")
+    }
+
     @Test func `simulate names the rates, and draws a fast port only while it is busy`() throws {
         try workspace.write("net", "group 0-1\nbetween 0 4MB/s\nsite 2MB/s\naccess 0 1MB/s 3MB/s\naccess 1 5MB/s 3MB/s")
         try workspace.write("events", #"[{"at": 0, "from": 0, "to": 2, "megabytes": 1}]"#)
