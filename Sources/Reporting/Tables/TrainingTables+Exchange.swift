@@ -58,8 +58,16 @@ extension TrainingTables {
 
     /// The lines below a table of runs: notes on each algorithm, and what seconds mean.
     public static func notes(below records: [RunRecord]) -> String {
-        SeedNotes.lines(on: records) { [$0.exchange?.note, lag(of: $0)] }
+        SeedNotes.lines(on: records) { [$0.exchange?.note, lag(of: $0)] } + rounds(among: records)
             + (records.first?.exchange.map { clock($0) + "\n" } ?? "")
+    }
+
+    /// A line for tables in which some algorithms count rounds of a server, and others count steps.
+    private static func rounds(among records: [RunRecord]) -> String {
+        let federated = records.filter { $0.figures.all.contains { $0.name == "serverStep" } }
+        guard !federated.isEmpty, federated.count < records.count else { return "" }
+        let names = Set(federated.map { $0.settings.algorithm.prefix { $0 != ":" } }).sorted()
+        return "\(names.joined(separator: ", ")): an update or iteration is a whole round\n"
     }
 
     /// The injected faults, and how the algorithm reacted to them.

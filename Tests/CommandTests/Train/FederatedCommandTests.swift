@@ -86,6 +86,13 @@ import Testing
         #expect(run.errors.contains("try a smaller server-step first"))
     }
 
+    @Test func `a table says once that rounds are not steps, if it has both`() throws {
+        let line = "train \(virtual) --workers 4 --rounds 2 --algorithm fedavg,scaffold"
+        let remark = "fedavg, scaffold: an update or iteration is a whole round"
+        #expect(try workspace.relaxed("\(line),diloco").output.contains(remark))
+        #expect(try !workspace.relaxed(line).output.contains("whole round"))
+    }
+
     @Test func `rounds need local steps, and replace the epochs`() throws {
         try expectRefusal("train data --algorithm fedavg,asgd --rounds 3", in: workspace, ["--rounds", "asgd"])
         try expectRefusal(

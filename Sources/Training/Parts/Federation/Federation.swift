@@ -34,8 +34,7 @@ final class Federation: Sendable {
 
     var exchange: ExchangeShape {
         var shape = uplink.exchange
-        let notes = ["an iteration is a round of the server", plan.options.exchange.robustNote]
-        (shape.note, shape.weighsModels) = (notes.compactMap(\.self).joined(separator: "; "), true)
+        (shape.note, shape.weighsModels) = (plan.options.exchange.robustNote, true)
         return shape
     }
 
