@@ -66,8 +66,8 @@ final class Rounds: @unchecked Sendable {
         while let step = try server.nextStep() {
             let clients = draw.clients(inRound: step.t)
             self.step = step
-            for (seat, client) in clients.enumerated() {
-                seatOfClient[client] = seat
+            for (seat, client) in clients.enumerated() { seatOfClient[client] = seat }
+            for client in clients {
                 for vector in vectors { _ = try communicator.post(vector, to: client) }
             }
             try communicator.completeAll()
