@@ -21,7 +21,7 @@ extension TrainingSession {
             if groups.count > 256 && plan.given.clockKind == .native {
                 notes.append(
                     "each of the \(Quantity.grouped(groups.count)) values of column \(column) gets a thread; "
-                        + "\(Options.clock.clock) virtual simulates so many workers much faster")
+                        + "\(Options.clock.clock) virtual needs only one, and is much faster")
             }
             if groups.heldOutValues > 0 {
                 notes.append(

@@ -43,7 +43,7 @@ extension RunPlan {
         }
     }
 
-    /// What combines the vectors of a round with so many `clients`.
+    /// The mean or robust rule for a round in which `clients` clients each send a vector.
     func clientMean(of clients: Int) throws(InputError) -> any ClientMean {
         if options.exchange.robustSetting != nil { return try InspectedMean(for: self, clients: clients) }
         return try WeightedMean(count: problem.parameterCount)

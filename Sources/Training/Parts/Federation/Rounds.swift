@@ -8,7 +8,8 @@ internal import Platform
 /// In each round the server, rank N, draws m clients and sends them its vectors. Each answers with as many vectors. The
 /// other clients do nothing, and have no buffers.
 ///
-/// The server adds the answers in the order of the ranks, so the result does not depend on the clock.
+/// The server adds the answers in the order of the ranks, so the result does not depend on the clock. Its work in a
+/// round grows with m, as that of a real server does.
 final class Rounds: @unchecked Sendable {
     // Sendable: the server writes `step` and `seatOfClient` while all clients wait for it, and they read them after its
     // message. A client stops using its seat before the server can have its whole answer. Only the coordinator writes
