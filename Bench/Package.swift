@@ -43,15 +43,12 @@ let package = Package(
             name: "BenchSupport",
             dependencies: [library, .product(name: "ArgumentParser", package: "swift-argument-parser")],
             path: "Support", swiftSettings: strict),
-        // These two share files with the library's tests, through symbolic links to Tests/Fixtures.
-        .target(name: "RatingExperiments", dependencies: [library], path: "RatingExperiments", swiftSettings: hot),
+        // It shares files with the library's tests, through a symbolic link to Tests/Fixtures.
         .target(name: "RateExperiments", dependencies: [library], path: "RateExperiments", swiftSettings: hot),
         benchmark("sparse-sgd", in: "SparseSGD", strict),
         benchmark("staleness", in: "Staleness", hot),
         benchmark("collectives", in: "Collectives", strict),
         benchmark("codecs", in: "Codecs", strict),
-        benchmark("parsing", in: "Parsing", hot),
-        benchmark("ratings", in: "Ratings", with: ["RatingExperiments"], hot),
         benchmark("rates", in: "Rates", with: ["RateExperiments"], strict),
         .testTarget(name: "BenchSupportTests", dependencies: ["BenchSupport"], swiftSettings: tests),
     ])

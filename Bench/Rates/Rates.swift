@@ -7,6 +7,5 @@ import BenchSupport
 @main struct Rates: Benchmark {
     static let configuration = CommandConfiguration(
         commandName: "bench-rates", abstract: "Rates of convergence on problems with known noise.",
-        subcommands: [Theorems.self, Bounds.self, Sorted.self, Advice.self],
-        defaultSubcommand: Theorems.self)
+        subcommands: [Bounds.self, Advice.self])
 }

@@ -4,8 +4,7 @@ import Testing
 
 @testable import Training
 
-/// The rates of chapters 2 and 3, as slopes and ratios on a quadratic with known noise. `bench-rates` measures more of
-/// them.
+/// The rates of chapters 2 and 3, as slopes and ratios on a quadratic with known noise.
 @Suite struct RateTests {
     static let seeds: [UInt64] = [1, 2, 3, 4, 5, 6]
 

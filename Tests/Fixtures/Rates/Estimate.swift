@@ -30,11 +30,3 @@ public func logLogSlope(_ x: [Double], runs: [[Double]]) -> Estimate {
     return Estimate(
         runs.map { run in zip(logs, run).reduce(0) { $0 + ($1.0 - center) * log($1.1) } / spread })
 }
-
-/// The x at which y equals `value`, on the straight line through two points on log-log axes.
-public func interpolate(
-    _ value: Double, from: (x: Double, y: Double), to: (x: Double, y: Double)
-) -> Double {
-    let share = (log(from.y) - log(value)) / (log(from.y) - log(to.y))
-    return exp(log(from.x) + share * (log(to.x) - log(from.x)))
-}
