@@ -221,8 +221,10 @@ def test_instance_norm_gets_the_statistics_of_the_rows():
     train(rs.TorchProblem(model, LOSS, (3 * X + 5, Y), eval_batch_size=16))[
         0
     ].load_into(model)
-    assert norm.running_mean.item() == pytest.approx((3 * X + 5).mean(), rel=1e-5)
-    assert norm.running_var.item() == pytest.approx((3 * X).var(1).mean(), rel=1e-5)
+    # pytest 9.2 iterates over an expected tensor, which fails if it has no dimensions.
+    mean, variance = (3 * X + 5).mean().item(), (3 * X).var(1).mean().item()
+    assert norm.running_mean.item() == pytest.approx(mean, rel=1e-5)
+    assert norm.running_var.item() == pytest.approx(variance, rel=1e-5)
 
 
 def mask(parameter):
