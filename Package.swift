@@ -119,7 +119,8 @@ let package = Package(
         .target(
             name: "Measurement",
             dependencies: ["Platform", .product(name: "Histogram", package: "hdrhistogram-swift")],
-            swiftSettings: strict),
+            // Optimised in debug builds, too, where it otherwise takes five times as long to compile.
+            swiftSettings: strict + [.unsafeFlags(["-O"])]),
         .target(name: "SwitchModel", dependencies: ["Platform"], swiftSettings: strict),
         .target(
             name: "Graphs", dependencies: ["Kernels", "Platform", "COpenBLAS"], swiftSettings: hot),
@@ -263,7 +264,7 @@ let package = Package(
     ] + wide
 )
 
-/// With `ONLY_TESTS_OF`, the package has only the tests of the named modules and what they need. `.ci/run` uses this to
+/// With `ONLY_TESTS_OF`, the package has only the tests of the named modules and what they need. CI uses this to
 /// build them with each sanitizer. `WITHOUT_FILES` lists test files to leave out.
 if let only = Context.environment["ONLY_TESTS_OF"] {
     func needs(_ target: Target) -> [String] {

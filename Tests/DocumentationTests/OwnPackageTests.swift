@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// The articles about packages of one's own must show the code of `Tests/OwnPackage`, which `.ci/run` builds and tests.
+/// The articles about packages of one's own must show the code of `Tests/OwnPackage`, which `.ci/release` builds and tests.
 @Suite struct OwnPackageTests {
     @Test func `code of a file, as an article shows it, stands in that file`() throws {
         var count = 0
