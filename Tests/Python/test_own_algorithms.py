@@ -94,6 +94,29 @@ def test_messages_are_copies_that_take_the_time_of_their_bytes():
     assert run.record["points"][-1]["bytesSent"] == 15
 
 
+@pytest.mark.parametrize(
+    ("message", "size"),
+    [
+        (torch.zeros(2, 3, dtype=torch.int8), 6),
+        (torch.zeros(2, 3, dtype=torch.bfloat16), 12),
+        (torch.zeros(2, 3), 24),
+        (torch.zeros(4, 3, dtype=torch.float64)[::2], 48),
+        ((torch.arange(5), torch.zeros(5, dtype=torch.float16)), 50),
+        (np.zeros(7, dtype=bool), 7),
+        (np.float16(1), 2),
+        (1.5, 8),
+    ],
+)
+def test_a_message_costs_the_bytes_of_its_type(message, size):
+    async def body(worker):
+        await (worker.send(message, 0) if worker.rank else worker.receive(1))
+        return worker.seconds
+
+    (arrival, _), run = once(body, 2, **SLOW)
+    assert run.record["points"][-1]["bytesSent"] == size
+    assert arrival == pytest.approx(1 + size)
+
+
 def test_neighbours_have_the_weights_of_mix():
     async def body(worker):
         graph, own = await worker.neighbours(), np.float32([worker.rank**2])

@@ -1,7 +1,8 @@
 import Foundation
 import Measurement
-import Reporting
 import Testing
+
+@testable import Reporting
 
 /// The summary of several runs.
 @Suite struct RunSummaryTests {
@@ -68,5 +69,25 @@ import Testing
         let (layout, mass): ([String: [Double]]?, Double?) = (read.figures["layout"], read.figures["mass"])
         #expect(layout == ["rates": [1, 2.5]] && mass == 2 && read.figures == run.figures)
         #expect(try JSONOutput.text(of: read) == JSONOutput.text(of: run))
+    }
+
+    @Test func `a figure that only some seeds have gets no mean`() throws {
+        var runs = try knownSeeds()
+        let (whole, first) = (try #require(RunSummary(of: runs)), try #require(runs[0].points[2].accuracy))
+        #expect(abs((whole.accuracy?.mean ?? 0) - (first + 0.008)) < 1e-12)
+        runs[1].points[2].accuracy = nil
+        let partial = try #require(RunSummary(of: runs))
+        #expect(partial.accuracy == nil && partial.loss == whole.loss)
+    }
+
+    @Test func `the share of lost updates is the mean of the seeds that measured it`() throws {
+        var runs = try knownSeeds()
+        for (seed, rate) in [0.02, nil, 0.06].enumerated() { runs[seed].staleness.lostUpdateRate = rate }
+        let groups = try figures(files: [("runs.json", file(runs))]).groups
+        let lost = try #require(groups.first?.mean(\.staleness.lostUpdateRate))
+        #expect(groups.count == 1 && abs(lost.mean - 0.04) < 1e-12)
+        #expect(abs((lost.standardError ?? 0) - 0.02) < 1e-12)
+        var table = StalenessTable(first: runs[0], workers: [2])
+        #expect(table.line(runs).hasSuffix(" 4.0%\n"))
     }
 }

@@ -13,8 +13,9 @@ import Testing
             [UInt64(1), 2].map { seed in
                 var run = record(algorithm, seed: seed)
                 let recorder = StalenessRecorder()
-                recorder.record(seed * tau(workers), count: 990)
-                recorder.record(seed * tau(workers) * 11, count: 10)
+                // The median, p90, p99, p99.9 and the maximum all differ.
+                let counts: [UInt64: UInt64] = [1: 700, 3: 270, 7: 25, 9: 4, 11: 1]
+                for (factor, count) in counts { recorder.record(seed * tau(workers) * factor, count: count) }
                 run.staleness = StalenessSummary(method: .exact, every: 1, recorders: [recorder])
                 (run.settings.workers, run.settings.cpus) = (workers, Array(0..<workers))
                 run.speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: 1)
@@ -58,9 +59,9 @@ import Testing
         let findings = try report().findings
         #expect(
             findings.map(\.text) == [
-                "With 192 workers, a Hogwild gradient misses 79.2 updates on average (tau). Under asynchronous SGD with a lock it misses 106.",
+                "With 192 workers, a Hogwild gradient misses 125 updates on average (tau). Under asynchronous SGD with a lock it misses 166.",
                 "Use 64 workers for Hogwild: they reach the loss of one worker 12 times as fast.",
-                "Hogwild's tau has a median of 96, a 99th percentile of 96 and a maximum of 1,056.",
+                "Hogwild's tau has a median of 96, a 99th percentile of 672 and a maximum of 1,056.",
                 "The fastest AllReduce of 192 workers is direct for 64 B (3 us) and ring-allreduce for 4.00 MiB (2 ms).",
                 "A codec saves time on links slower than this, in Gbit/s: 20.0 for sign, 12.0 for bf16.",
                 "A cache line passes from core to core in 25.0 ns within an L3 and 200 ns between sockets.",
@@ -68,6 +69,11 @@ import Testing
         #expect(findings.allSatisfy { $0.figure?.isEmpty == false })
         let curve = try #require(findings[1].figure?.curves.first { $0.label == "hogwild:layout=auto" })
         #expect(curve.points.map(\.x) == [1, 8, 64, 128] && abs(curve.points[1].y - 4) < 1e-12)
+        // The seeds have 0.9 and 1.1 times the mean, so the standard error is a tenth of it.
+        for (point, gain) in zip(curve.points.dropFirst(), [4, 12, 12.3]) {
+            #expect(abs((point.low ?? 0) - 0.9 * gain) < 1e-9)
+            #expect(abs((point.high ?? 0) - 1.1 * gain) < 1e-9)
+        }
     }
 
     @Test func `one worker is advised if more gain nothing`() throws {

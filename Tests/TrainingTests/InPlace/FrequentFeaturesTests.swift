@@ -65,11 +65,11 @@ enum SkewedProblem: CaseIterable {
 
     /// Trains N workers for some epochs. They take turns after each row. Returns the model and the trainer.
     private func takingTurns(
-        _ problem: any InPlaceProblem, workers: Int, _ settings: String, epochs: Int = 2,
+        _ problem: any InPlaceProblem, workers: Int, _ settings: String, epochs: Int = 2, batchSize: Int = 1,
         stepSize: StepSize = StepSize(nil, decay: 0.3)
     ) throws -> (loss: Double, model: [Float], trainer: InPlaceWorkers) {
         var options = TrainingOptions(Algorithm(Hogwild.self, settings: settings))
-        (options.order, options.stepSize) = (.shuffled, stepSize)
+        (options.order, options.stepSize, options.batchSize) = (.shuffled, stepSize, batchSize)
         let runner = try trainingRun(problem, workers: workers, options).runner as! InPlaceRunner
         let trainer = runner.trainer as! InPlaceWorkers
         for epoch in 0..<epochs {
@@ -113,6 +113,22 @@ enum SkewedProblem: CaseIterable {
         let (shared, merged) = (try change("layout=shared"), try change("layout=frequent,merge=1"))
         #expect(shared.contains { abs($0) > 1e-3 })
         #expect(zip(shared, merged).allSatisfy { abs($0 - $1) <= 0.01 * abs($0) + 2e-5 })
+    }
+
+    /// All rows are equal and have a curvature of 1. Each worker merges once, after its 8 rows.
+    @Test(arguments: [1, 2, 4], [2, 5])
+    func `a merge is damped by the sum of the step sizes of its updates`(batchSize: Int, workers: Int) throws {
+        let rows = try SparseDataset(rows: Array(repeating: (1, [(0, 1)]), count: 8 * workers))
+        let problem = LinearProblem(objective: LinearObjective(loss: .squared, intercept: false), train: rows)
+        let model = try takingTurns(
+            problem, workers: workers, "layout=frequent,merge=1000", epochs: 1, batchSize: batchSize,
+            stepSize: StepSize(0.1)
+        ).model
+        let (updates, n) = (Double(8 / batchSize), Double(workers))
+        let y: Double = n * 0.1 * updates / 2 - 0x1p-8
+        let divisor: Double = 1 + y + y * y / 2
+        let shares: Double = 1 + (n - 1) / divisor
+        #expect(abs(Double(model[0]) - shares * (1 - pow(0.9, updates))) < 1e-5)
     }
 
     @Test func `the merge delay counts the updates that others have merged since a worker's last merge`() throws {

@@ -1,4 +1,5 @@
 import Foundation
+import Messaging
 import Platform
 import Testing
 
@@ -49,5 +50,22 @@ struct PlainAdam {
                 ($0.stepRule.optimizer, $0.stepRule.momentum) = (.init(AdamMoments.adam), 0.5)
             }
         }
+    }
+
+    @Test(arguments: ["adam", "adamw", "adam:bias-correction=no", "momentum", "nesterov"])
+    func `after a reset, an optimizer makes the steps of a new one`(name: String) throws {
+        let optimizer = try OptimizerConfiguration(parsing: name).makeOptimizer(OptimizerSetup(parameters: 0..<2))
+        func steps() throws -> [Float] {
+            let (x, gradient) = (try Vector(count: 2), try Vector(count: 2))
+            for slope: Float in [1, -3, 0.5] {
+                (gradient[0], gradient[1]) = (slope, 2)
+                optimizer.descend(x, along: gradient, 0.1, share: 1, in: 0..<2)
+            }
+            return [x[0], x[1]]
+        }
+        let first = try steps()
+        #expect(try steps() != first)
+        optimizer.reset()
+        #expect(try steps() == first)
     }
 }

@@ -173,13 +173,21 @@ import Testing
         #expect(try distance("scaffold") < 1e-4 && distance("fedavg") > 0.05)
     }
 
-    @Test(arguments: 1...9) func `fedbuff matches its iteration, and reports its staleness`(rounds: Int) throws {
-        let result = try problem.run("fedbuff:buffer=3,local-epochs=1,server-step=0.8", rounds: rounds) {
+    /// The default eta is (1 - mu) sqrt(K / N).
+    static let serverSteps: [(settings: String, eta: Double, mu: Double)] = [
+        ("server-step=0.8", 0.8, 0), ("server=sgd", 0.8660254, 0),
+        ("server=momentum,server-momentum=0.6", 0.34641016, 0.6), ("server=momentum,server-step=0.5", 0.5, 0.9),
+    ]
+
+    @Test(arguments: 1...9, serverSteps) func `fedbuff matches its iteration, and reports its staleness`(
+        rounds: Int, server: (settings: String, eta: Double, mu: Double)
+    ) throws {
+        let result = try problem.run("fedbuff:buffer=3,local-epochs=1,\(server.settings)", rounds: rounds) {
             $0.keepsUpdateLog = true
         }
         let clients = Clients(problem)
         var (x, buffer, t, seconds, rows) = (problem.start, [[Double]](), 0, 0.0, 0)
-        var taus: [Int] = []
+        var (taus, velocity) = ([Int](), problem.start)
         // A client needs half a second for each row.
         var running = problem.sizes.map { (end: Double($0) / 2, read: 0, x: problem.start) }
         while t < rounds {
@@ -187,7 +195,10 @@ import Testing
             let delta = clients.train(n, from: running[n].x, steps: steps(n, passes: 1)).adding(-1, running[n].x)
             taus.append(t - running[n].read)
             buffer.append(delta.map { $0 / Double(1 + taus.last!).squareRoot() })
-            if buffer.count == 3 { (x, buffer, t) = (buffer.reduce(x) { $0.adding(0.8 / 3, $1) }, [], t + 1) }
+            if buffer.count == 3 {
+                velocity = buffer.reduce(velocity.map { server.mu * $0 }) { $0.adding(1.0 / 3, $1) }
+                (x, buffer, t) = (x.adding(server.eta, velocity), [], t + 1)
+            }
             (seconds, rows) = (running[n].end, rows + problem.sizes[n])
             running[n] = (seconds + Double(problem.sizes[n]) / 2, t, x)
         }
