@@ -7,20 +7,13 @@ import CommandOptions
 import Glibc
 import Measurement
 import Platform
-import Synchronization
 import Training
 
 enum Interruption {
     private static let request = StopRequest()
     /// The signals that end a run. SIGQUIT and SIGHUP are among them because terminals send them.
     private static let signals = [SIGINT, SIGTERM, SIGQUIT, SIGHUP]
-    /// The first signal received, or 0.
-    private static let firstSignal = Atomic<Int32>(0)
-    /// When the first signal was received, in nanoseconds, or 0.
-    private static let firstNanoseconds = Atomic<UInt64>(0)
-    /// A second signal within this time counts as the first one, because `timeout` sends every signal twice: to its
-    /// command and to the process group.
-    private static let sameSignalNanoseconds: UInt64 = 500_000_000
+    private static let received = ReceivedSignals()
 
     /// Makes signals end the process at once, until `stopRequest` is called. The exit codes are the same as after that
     /// call.
@@ -39,25 +32,20 @@ enum Interruption {
     static func stopRequest() -> StopRequest {
         // The first use of a static variable initialises it, which must not happen in a signal handler.
         let request = request
-        (_, _) = (firstSignal.load(ordering: .relaxed), firstNanoseconds.load(ordering: .relaxed))
+        _ = received.first
         handle { signal in Interruption.take(signal) }
         return request
     }
 
     /// The signal handler. It may only call async-signal-safe functions.
     private static func take(_ signal: Int32) {
-        let now = max(1, monotonicNanoseconds())
         // Stored before the request is set, because `endOfRuns` reads the signal after it has seen the request.
-        let isFirst = firstSignal.compareExchange(
-            expected: 0, desired: signal, ordering: .sequentiallyConsistent
-        ).exchanged
-        // Relaxed: the time publishes no other data.
-        let first = firstNanoseconds.compareExchange(expected: 0, desired: now, ordering: .relaxed).original
-        if first != 0 && now > first + sameSignalNanoseconds {
+        let arrival = received.take(signal, atNanoseconds: monotonicNanoseconds())
+        if arrival == .later {
             Glibc.signal(signal, SIG_DFL)
             raise(signal)
         }
-        if isFirst && isatty(STDERR_FILENO) == 1 {
+        if arrival == .first && isatty(STDERR_FILENO) == 1 {
             say("\nstopping at the next safe point; press Ctrl-C again to stop at once\n")
         }
         request.request()
@@ -90,7 +78,7 @@ enum Interruption {
     static func endOfRuns(_ records: [RunRecord], stop: StopRequest) throws {
         if stop.isRequested {
             // Without a signal here, another process of `--clock mpi` has had one.
-            let signal = firstSignal.load(ordering: .sequentiallyConsistent)
+            let signal = received.first
             throw ExitCode(128 + (signal == 0 ? SIGTERM : signal))
         }
         func distinct(_ records: [RunRecord], _ name: (RunRecord.Settings) -> String) -> [String] {

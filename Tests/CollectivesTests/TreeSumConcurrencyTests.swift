@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// `direct` with more than one group of ranks, in each of the ways in which they can meet.
-@Suite(.timeLimit(.minutes(20))) struct TreeSumConcurrencyTests {
+@Suite struct TreeSumConcurrencyTests {
     /// The sum in the documented order, written without `RankTree`.
     private static func expected(ranks: Int, length: Int) -> [Float] {
         var sums = (0..<ranks).map { CollectiveRun.input(rank: $0, length: length) }

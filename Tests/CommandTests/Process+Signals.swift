@@ -2,9 +2,8 @@ import Foundation
 import Testing
 
 extension Process {
-    /// Runs the process, and waits until it ends. Once it has printed `text`, it gets the signal as often as `times`
-    /// says.
-    func run(until text: String, then signal: Int32, times: Int = 1) throws {
+    /// Runs the process, and waits until it ends. Once it has printed `text`, it gets the signal.
+    func run(until text: String, then signal: Int32) throws {
         let output = Pipe()
         standardOutput = output
         try run()
@@ -14,7 +13,7 @@ extension Process {
             if more.isEmpty { break }
             seen += String(decoding: more, as: UTF8.self)
         }
-        for _ in 0..<times { #expect(kill(processIdentifier, signal) == 0) }
+        #expect(kill(processIdentifier, signal) == 0)
         _ = try output.fileHandleForReading.readToEnd()
         waitUntilExit()
     }

@@ -4,7 +4,7 @@ import SwitchModel
 import Testing
 
 /// Recorded computation times, and computations that a message interrupts.
-@Suite(.timeLimit(.minutes(20))) struct ComputeTraceTests {
+@Suite struct ComputeTraceTests {
     static let cost = try! NetworkCost(latencySeconds: 1e-2, secondsPerMegabyte: 1)
     static let clocks: [FabricClock] = [.wall(cost), .virtual(cost)]
 

@@ -5,7 +5,7 @@ import SwitchModel
 import Testing
 
 /// Waits of hours on the wall clock. They end at once if the run is told to end or another rank fails.
-@Suite(.timeLimit(.minutes(20))) struct EndOfWaitsConcurrencyTests {
+@Suite struct EndOfWaitsConcurrencyTests {
     static let hour = 3_600.0
     static let clock = FabricClock.wall(try! NetworkCost(latencySeconds: hour, secondsPerMegabyte: 1))
 

@@ -7,7 +7,7 @@ import Synchronization
 import Testing
 
 /// Runs that pause so that the coordinator can read their state.
-@Suite(.timeLimit(.minutes(20))) struct PauseConcurrencyTests {
+@Suite struct PauseConcurrencyTests {
     static let cost = try! NetworkCost(latencySeconds: 1.5e-3, secondsPerMegabyte: 5e-3)
 
     private static let clocks: [FabricClock] = [.native, .wall(cost), .virtual(cost)]

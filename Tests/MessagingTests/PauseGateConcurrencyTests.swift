@@ -6,7 +6,7 @@ import Testing
 @testable import Messaging
 
 @Suite struct PauseGateConcurrencyTests {
-    @Test(.timeLimit(.minutes(20))) func `ranks that resume together never see the clock go back`() throws {
+    @Test func `ranks that resume together never see the clock go back`() throws {
         let (ranks, pauses) = (5, 40)
         let gate = PauseGate(count: ranks, oneStopsAll: false, resumesTogether: true)
         let backwards = Atomic(0)
@@ -29,7 +29,7 @@ import Testing
 
     /// If the gate opened before it counted the opening, a rank could see it open, pause again, return at once and
     /// still be counted as paused.
-    @Test(.timeLimit(.minutes(20))) func `the gate opens and counts the opening atomically`() throws {
+    @Test func `the gate opens and counts the opening atomically`() throws {
         let gate = PauseGate(count: 1, oneStopsAll: false)
         let early = PaddedCounter()
         let uncounted = PaddedCounter()

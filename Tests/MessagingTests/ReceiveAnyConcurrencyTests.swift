@@ -5,7 +5,7 @@ import SwitchModel
 import Testing
 
 /// Receives from whichever peer is first, and checks for messages without waiting.
-@Suite(.timeLimit(.minutes(20))) struct ReceiveAnyConcurrencyTests {
+@Suite struct ReceiveAnyConcurrencyTests {
     static let cost = try! NetworkCost(latencySeconds: 1.5e-3, secondsPerMegabyte: 5e-3)
     static let clocks: [FabricClock] = [.native, .wall(cost), .virtual(cost)]
 

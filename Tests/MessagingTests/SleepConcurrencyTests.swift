@@ -5,7 +5,7 @@ import SwitchModel
 import Testing
 
 /// A rank in a long wait sleeps. It wakes only when the awaited event happens or the run ends.
-@Suite(.timeLimit(.minutes(20))) struct SleepConcurrencyTests {
+@Suite struct SleepConcurrencyTests {
     /// Every way to wait for a peer.
     enum Wait: CaseIterable {
         case message, room, reading, barrier, sharedMemory

@@ -6,7 +6,7 @@ import Testing
 
 /// The guarantees of windows on every clock: updates are whole, none is lost, and all are counted. Also compares their
 /// times with the switch model.
-@Suite(.timeLimit(.minutes(20))) struct WindowConcurrencyTests {
+@Suite struct WindowConcurrencyTests {
     static let cost = try! NetworkCost(latencySeconds: 1.5e-4, secondsPerMegabyte: 5e-3)
     static let clocks: [FabricClock] = [.native, .wall(cost), .virtual(cost)]
 

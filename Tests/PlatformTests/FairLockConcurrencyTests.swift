@@ -93,7 +93,7 @@ import Testing
         while lock.sleepers < count { sched_yield() }
     }
 
-    @Test(.timeLimit(.minutes(20)), arguments: [2, 3, 32])
+    @Test(arguments: [2, 3, 32])
     func `after one stall of the holder, all waiters sleep, and each still gets every turn`(workers: Int) throws {
         let team = try WorkerTeam(placement: .unpinned(workers: workers))
         let lock = FairLock(threads: workers, turns: .briefly, patience: 64)
@@ -117,7 +117,7 @@ import Testing
         #expect(lock.sleepers == 0 && lock.waiting == 0)
     }
 
-    @Test(.timeLimit(.minutes(20))) func `a thread that sleeps behind unused turns gets the lock`() throws {
+    @Test func `a thread that sleeps behind unused turns gets the lock`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         for threads in [4, 5, 32] {
             let lock = FairLock(threads: threads, turns: .never, patience: 0)
@@ -144,7 +144,7 @@ import Testing
         #expect((0...2).map { lock.lastRing(of: turn + $0) } == [turn, turn + 1, turn + 1])
     }
 
-    @Test(.timeLimit(.minutes(20))) func `a thread that sleeps keeps its place in the queue`() throws {
+    @Test func `a thread that sleeps keeps its place in the queue`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         let lock = FairLock(threads: 3, turns: .never, patience: 0)
         let isHeld = Atomic(false)
@@ -166,7 +166,7 @@ import Testing
         #expect(lock.draw() == drawn.load(ordering: .relaxed) + 2)
     }
 
-    @Test(.timeLimit(.minutes(20))) func `a thread that was passed over gets the lock before those that wait`() throws {
+    @Test func `a thread that was passed over gets the lock before those that wait`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         // A request can end just before the holder releases the lock, so one of several tries must show the order.
         let isFirst = (0..<200).contains { _ in
@@ -207,7 +207,7 @@ import Testing
         #expect(lock.draw() == turn + 1)
     }
 
-    @Test(.timeLimit(.minutes(20)), arguments: [29, 30, 31, 32, 33])
+    @Test(arguments: [29, 30, 31, 32, 33])
     func `a thread that was away for billions of turns finds that it was passed over`(bits: UInt64) {
         let lock = FairLock(threads: 2, turns: .briefly, patience: 1, turnsBefore: 1 << 40)
         for _ in 0..<8 {

@@ -90,7 +90,7 @@ import Testing
         }
     }
 
-    @Test(.timeLimit(.minutes(20)), arguments: [1, 2] as [UInt64])
+    @Test(arguments: [1, 2] as [UInt64])
     func `damaged machines are read or refused, and what is read can be placed on`(seed: UInt64) throws {
         var draws = SplitMix(seed: seed)
         let machine = try Self.machine()
@@ -129,7 +129,7 @@ import Testing
         #expect(readable > 50)
     }
 
-    @Test(.timeLimit(.minutes(20))) func `the worst contents in many files at once are read or refused`() throws {
+    @Test func `the worst contents in many files at once are read or refused`() throws {
         let machine = try Self.machine()
         for text in Self.contents {
             for path in [

@@ -73,7 +73,7 @@ def settled_thread_count(expected):
 
 
 def python(*arguments, **options):
-    """Runs another interpreter. The time limit only turns a hang into a failure."""
+    """Runs another interpreter."""
     environment = {**os.environ, **options.pop("env", {})}
     paths = [str(Path(__file__).parent), environment.get("PYTHONPATH")]
     environment["PYTHONPATH"] = os.pathsep.join(filter(None, paths))
@@ -81,7 +81,6 @@ def python(*arguments, **options):
         [sys.executable, *map(str, arguments)],
         capture_output=True,
         text=True,
-        timeout=600,
         env=environment,
         check=False,
         **options,

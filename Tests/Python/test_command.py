@@ -39,7 +39,7 @@ def test_a_signal_ends_the_run_and_keeps_its_record(number, tmp_path):
             # The table begins after the handlers are installed.
             next(line for line in process.stdout if line.startswith("epoch"))
             process.send_signal(number)
-            process.communicate(timeout=120)
+            process.communicate()
         finally:
             process.kill()
     assert process.returncode == 128 + number

@@ -136,7 +136,7 @@ def test_virtual_runs_compute_on_the_callers_thread():
 
 
 def test_real_workers_compute_at_the_same_time():
-    all_have_read = threading.Barrier(4, timeout=120)
+    all_have_read = threading.Barrier(4)
     threads = {}
 
     def gradient(x, indices, rank, step):

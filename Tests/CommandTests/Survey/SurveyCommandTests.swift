@@ -1,10 +1,11 @@
 import Foundation
 import Testing
 
-/// `relaxed survey`, on a budget so small that every part makes its fewest iterations.
+/// `relaxed survey`, on the smallest budget. Each row gets one iteration even if the time has run out, and budgets
+/// below 20 s have one round. So the rows do not depend on the speed of the machine.
 @Suite struct SurveyCommandTests {
     private let workspace: Workspace
-    private let survey = "survey data.csv --label class --ignore price --workers 2 --budget 0.1s"
+    private let survey = "survey data.csv --label class --ignore price --workers 2 --budget 1ms"
 
     init() throws {
         workspace = try Workspace()
@@ -29,7 +30,7 @@ import Testing
 
     @Test func `tau is that of the shared model, and the gain is that of the fastest layout`() throws {
         #expect(try workspace.relaxed("data generate sparse --rows 20000 --features 500 --out rows.libsvm").code == 0)
-        #expect(try workspace.relaxed("survey rows.libsvm --workers 2 --budget 0.1s").code == 0)
+        #expect(try workspace.relaxed("survey rows.libsvm --workers 2 --budget 1ms").code == 0)
         let runs = try #require(try record("survey.json")["runs"] as? [[String: Any]])
         let layouts = runs.compactMap { ($0["layout"] as? [String: Any])?["name"] as? String }
         #expect(layouts == ["shared", "shared", "shared", "per-core"])

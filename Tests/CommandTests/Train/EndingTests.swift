@@ -2,29 +2,39 @@ import Foundation
 import Glibc
 import Testing
 
+@testable import Command
+
 /// How runs end: by themselves, by a signal, or because they diverge.
 struct EndingTests {
-    /// Some signals are sent twice, as `timeout` does.
+    @Test func `a signal within half a second of the first is its echo`() {
+        let received = ReceivedSignals()
+        let signals: [(Int32, milliseconds: UInt64)] = [
+            (SIGTERM, 7_000), (SIGTERM, 7_001), (SIGINT, 7_500), (SIGINT, 7_501),
+        ]
+        let arrivals = signals.map { received.take($0, atNanoseconds: $1 * 1_000_000) }
+        let first = received.first
+        #expect(arrivals == [.first, .echo, .echo, .later] && first == SIGTERM)
+    }
+
     @Test(arguments: [
-        (SIGINT, 1, 130, "asgd", ""), (SIGTERM, 2, 143, "asgd", ""),
-        (SIGQUIT, 1, 131, "asgd", ""), (SIGHUP, 1, 129, "asgd", ""), (SIGINT, 2, 130, "asgd", ",sgd"),
-        (SIGINT, 1, 130, "ssp:bound=0 --workers 64 --placement none", ""),
-        (SIGTERM, 1, 143, "rennala-sgd:batch=3 --workers 9 --placement none", ""),
+        (SIGINT, 130, "asgd", ""), (SIGTERM, 143, "asgd", ""), (SIGQUIT, 131, "asgd", ""), (SIGHUP, 129, "asgd", ""),
+        (SIGINT, 130, "asgd", ",sgd"), (SIGINT, 130, "ssp:bound=0 --workers 64 --placement none", ""),
+        (SIGTERM, 143, "rennala-sgd:batch=3 --workers 9 --placement none", ""),
     ])
     func `a signal ends training with record and model of what was reached`(
-        signal: Int32, times: Int, code: Int, algorithm: String, others: String
+        signal: Int32, code: Int, algorithm: String, others: String
     ) throws {
         let workspace = try Workspace()
         try workspace.write("data", sampleRows(300))
-        // The run would take far longer than the test waits. If the signal does not end it, the time limit does.
+        // Only the signal can end this run.
         let process = try workspace.process(
-            "train data\(algorithm.contains("--workers") ? "" : " --workers 2") --algorithm \(algorithm)\(others) --epochs 100000000 --max-seconds 60 --json record.json"
+            "train data\(algorithm.contains("--workers") ? "" : " --workers 2") --algorithm \(algorithm)\(others) --epochs 100000000 --json record.json"
                 + (others.isEmpty ? " --model-out model.txt" : ""))
         // Under `nohup` the command would inherit SIGHUP as ignored, and rightly keep ignoring it.
         process.arguments = ["--default-signal=HUP", Workspace.command.path] + (process.arguments ?? [])
         process.executableURL = URL(fileURLWithPath: "/usr/bin/env")
         // This line is printed once the handlers are in place.
-        try process.run(until: "read in", then: signal, times: times)
+        try process.run(until: "read in", then: signal)
         #expect(process.terminationReason == .exit && Int(process.terminationStatus) == code)
         if others.isEmpty {
             let record: Record = try decode(workspace.text("record.json"))

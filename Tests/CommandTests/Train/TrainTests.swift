@@ -226,7 +226,7 @@ struct TrainTests {
         let isList = options.contains(",")
         let line = isList ? "--algorithm sgd,hogwild,sgd,sgd,sgd,sgd,sgd,sgd --evaluations-per-epoch 5" : options
         let process = try workspace.process(
-            "train data \(line) --epochs 100000000 --max-seconds \(isList ? 0.2 : 60) --details --json record.json")
+            "train data \(line) --epochs 100000000 --max-seconds \(isList ? 0.2 : 1e6) --details --json record.json")
         try process.run(until: isList ? "time limit" : "\n 3.00 ", then: SIGINT)
         #expect(process.terminationStatus == 130)
         if isList {

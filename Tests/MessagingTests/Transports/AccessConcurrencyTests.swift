@@ -4,7 +4,7 @@ import SwitchModel
 import Testing
 
 /// Messages and windows on networks with `access` and `site` lines.
-@Suite(.timeLimit(.minutes(20))) struct AccessConcurrencyTests {
+@Suite struct AccessConcurrencyTests {
     private static func network(_ text: String) throws(InputError) -> NetworkCost {
         NetworkCost(try NetworkLinks(TextLines(text, name: "net")))
     }

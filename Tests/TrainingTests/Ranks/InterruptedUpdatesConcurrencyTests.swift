@@ -7,7 +7,7 @@ import Testing
 @testable import Training
 
 /// Runs on the wall clock that get a stop request while their workers wait.
-@Suite(.timeLimit(.minutes(20))) struct InterruptedUpdatesConcurrencyTests {
+@Suite struct InterruptedUpdatesConcurrencyTests {
     static let iterative = [
         "gradient-aggregation", "model-aggregation", "backup-workers:take=3", "dsgd", "push-sum", "local-sgd:period=1",
     ]

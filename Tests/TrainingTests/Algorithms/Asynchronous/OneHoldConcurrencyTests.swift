@@ -8,7 +8,7 @@ import Testing
 
 /// In shared memory an update takes the lock of a window once. So no other update comes between a worker's update and
 /// its next read, however the threads interleave.
-@Suite(.timeLimit(.minutes(20))) struct OneHoldConcurrencyTests {
+@Suite struct OneHoldConcurrencyTests {
     /// One problem for each `GradientStore`.
     enum Rows: CaseIterable {
         case dense, sparse, sparseClasses

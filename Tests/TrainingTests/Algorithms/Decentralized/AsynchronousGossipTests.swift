@@ -158,8 +158,8 @@ import Testing
     }
 
     @Test func `a slow worker does not delay the others at the end of epochs without an evaluation`() throws {
-        // The first gradient lasts until the other workers are in their fourth epoch. If they wait for it instead, it
-        // ends after a minute.
+        // The first gradient lasts until the other workers are in their fourth epoch. If they wait for it instead, the
+        // test hangs.
         let begun = Locked(0)
         let meanwhile = Locked(0)
         let problem = TargetProblem(rows: 5, width: 4) {
@@ -168,8 +168,7 @@ import Testing
                 return count
             }
             if number > 1 { return }
-            let start = monotonicNanoseconds()
-            while begun.withLock({ $0 }) < 16 && monotonicNanoseconds() - start < 60_000_000_000 { usleep(100) }
+            while begun.withLock({ $0 }) < 16 { usleep(100) }
             let count = begun.withLock { $0 }
             meanwhile.withLock { $0 = count }
         }

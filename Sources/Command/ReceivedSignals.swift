@@ -1,0 +1,27 @@
+// Tells a second Ctrl-C from an echo of the first. Signal handlers use it, on any thread.
+
+import Synchronization
+
+/// The first signal that a process has received, and its time.
+struct ReceivedSignals: ~Copyable, Sendable {
+    enum Arrival { case first, echo, later }
+
+    /// A second signal within this time is an echo, because `timeout` sends every signal twice: to its command and to
+    /// the process group.
+    private static var echoNanoseconds: UInt64 { 500_000_000 }
+
+    private let firstSignal = Atomic<Int32>(0)
+    private let firstNanoseconds = Atomic<UInt64>(0)
+
+    /// The first signal, or 0.
+    var first: Int32 { firstSignal.load(ordering: .sequentiallyConsistent) }
+
+    /// Records a signal. It is async-signal-safe.
+    func take(_ signal: Int32, atNanoseconds now: UInt64) -> Arrival {
+        let isFirst = firstSignal.compareExchange(expected: 0, desired: signal, ordering: .sequentiallyConsistent)
+            .exchanged
+        // Relaxed: the time publishes no other data.
+        let first = firstNanoseconds.compareExchange(expected: 0, desired: max(1, now), ordering: .relaxed).original
+        return isFirst ? .first : first != 0 && now > first + Self.echoNanoseconds ? .later : .echo
+    }
+}
