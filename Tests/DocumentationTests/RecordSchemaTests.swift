@@ -27,6 +27,7 @@ import Training
         let workerChoice: RunRecord.WorkerChoice?
         let stepLimit: RunRecord.StepLimit?
         let replayedRun: String?
+        let mostUsefulWorkers: Int?
     }
     /// Only machines with two CPUs have this figure of benchmarks, and only disturbed ones have warnings.
     private struct Probed: Decodable {

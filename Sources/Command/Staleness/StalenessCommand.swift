@@ -174,7 +174,7 @@ private final class StalenessDisplay {
         showPending()
         guard let running, let first = records.first else { return }
         if isDetailed { running.show("\n" + ComparisonTable(.shared, first: first).rendered(records)) }
-        running.show(StalenessSpeedUps(records).table)
+        running.show(StalenessSpeedUps(records).table + TrainingTables.warning(on: records))
         running.show(TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }).wrapped())
         running.show((StalenessRemarks.text(on: records) + StalenessRemarks.stepSizes(of: records)).wrapped())
         running.show(StalenessRemarks.tunedStepSizes(of: records).wrapped())

@@ -125,6 +125,7 @@ final class TrainingDisplay {
         showSummary()
         if isOneTable { running.show(experiment.table(swept: swept, isDetailed: isDetailed)) }
         running.show(evaluationTable?.rest ?? comparison?.rest ?? seedsTable?.rest ?? "")
+        if comparison != nil || seedsTable != nil { running.show(TrainingTables.warning(on: records)) }
         running.show(!swept.isEmpty ? sweepNote : isDetailed ? details(first) : outline(first))
         if isDetailed {
             var shown: Set<[String?]> = []

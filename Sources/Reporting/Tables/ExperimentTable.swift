@@ -64,7 +64,9 @@ package struct ExperimentTable {
             }
         }
         let table = TextTable(shown, columns.map(\.field))
-        let head = [best].filter { !$0.isEmpty } + RunWarnings.unfairDefaults(of: rows.map { $0.runs[0] })
+        let head =
+            [best, RunWarnings.worseThanConstant(rows.flatMap(\.runs)) ?? ""].filter { !$0.isEmpty }
+            + RunWarnings.unfairDefaults(of: rows.map { $0.runs[0] })
         let hidesSteps = showsSteps && !columns.contains { $0.field.column.header == Self.stepHeader }
         let steps = shown.map { (shared.removed(from: $0.label), $0.runs[0].settings.stepSize) }
         return head.map { $0.printable.wrapped() + "\n" }.joined()

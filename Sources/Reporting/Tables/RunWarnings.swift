@@ -16,6 +16,7 @@ enum RunWarnings {
         let interrupted = Estimate(any: runs.compactMap(\.staleness.interruptedShare))?.mean ?? 0
         let all: [String?] = [
             diverged == 0 ? nil : runs.count == 1 ? "it diverged" : "\(diverged) of \(runs.count) seeds diverged",
+            worseThanConstant(runs),
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
             takesTurns || interrupted < largeInterruptedShare
                 ? nil : busyMachine,
@@ -23,6 +24,22 @@ enum RunWarnings {
                 ? "the loss is that of a sample of the rows" : nil,
         ]
         return all.compactMap(\.self)
+    }
+
+    /// Says how many of the runs have ended above the loss of a model that ignores the features; nil if none has.
+    static func worseThanConstant(_ runs: [RunRecord]) -> String? {
+        let constants = runs.compactMap { run -> Double? in
+            guard let constant: Double = run.figures["constantLoss"], run.status != .diverged,
+                run.status != .interrupted, !run.isSampled(run.kept)
+            else { return nil }
+            // The margin covers the rounding of a model that is this constant.
+            return run.kept.loss > 1.0001 * constant + 1e-9 ? constant : nil
+        }
+        guard let first = constants.first else { return nil }
+        let loss =
+            constants.allSatisfy { abs($0 - first) <= 1e-9 * first } ? QualityFields.lossText(runs[0].kept)(first) : nil
+        return (runs.count == 1 ? "the run" : "\(constants.count) of \(runs.count) runs")
+            + " ended worse than the best constant prediction" + (loss.map { " (\($0))" } ?? "")
     }
 
     /// The lines on defaults that could decide a comparison of algorithms.

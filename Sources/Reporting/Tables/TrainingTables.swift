@@ -68,6 +68,11 @@ public enum TrainingTables {
         return ComparisonTable(.exchange, first: first).rendered(records) + notes(below: records)
     }
 
+    /// A line if runs have ended worse than a constant prediction, for tables that grow while the runs are made.
+    package static func warning(on records: [RunRecord]) -> String {
+        RunWarnings.worseThanConstant(records).map { "warning: \($0)".wrapped() + "\n" } ?? ""
+    }
+
     /// The lines on the step sizes of a comparison whose table does not show them.
     package static func stepSizes(of records: [RunRecord]) -> String {
         stepSizes(of: records.map { ($0.settings.algorithm, $0.settings.stepSize) })
@@ -97,6 +102,7 @@ public enum TrainingTables {
     private static func lines(of record: RunRecord) -> [String] {
         let settings = record.settings
         let lines = [
+            RunWarnings.worseThanConstant([record]).map { "warning: " + $0 },
             "\(settings.algorithm), \(settings.objective), step size \(settings.stepSize), order \(settings.order), "
                 + "batch \(settings.batchSize), seed \(settings.seed)",
             record.modelIn.map { "started from the model \($0.printable)" }, end(of: record), keptModel(of: record),

@@ -24,6 +24,8 @@ internal import SwitchModel
     var flippingLabels: (@Sendable () throws(InputError) -> any MinibatchProblem)?
     /// Frees the memory of training rows, which must never be read again.
     var releaseRows: (@Sendable (Range<Int>) -> Void)?
+    /// Computes the loss of the best constant prediction, on the rows that evaluations report.
+    var constantLoss: (@Sendable () -> Double)?
     /// The probabilities with which rows are drawn, if they are not equal.
     var rowDistribution: AliasTable?
     /// The problem, if a host program computes the gradients. The work for a row is then unknown, and is taken to be d.
@@ -40,7 +42,8 @@ extension LinearProblem {
             linearRows: LinearRows(self, sparse: train, outputs: 1, loss: objective.loss),
             flippingLabels: { [self] () throws(InputError) in
                 LinearProblem(objective: objective, train: try train.relabelled { -$0 })
-            }, releaseRows: { [self] in train.release(rows: $0) })
+            }, releaseRows: { [self] in train.release(rows: $0) },
+            constantLoss: { [self] in train.constantLoss(objective.loss, on: test) })
     }
 }
 
@@ -53,7 +56,8 @@ extension SoftmaxProblem {
             flippingLabels: { [self] () throws(InputError) in
                 try SoftmaxProblem(
                     l2: objective.l2, intercept: objective.intercept, train: train.relabelled { last - $0 })
-            }, releaseRows: { [self] in train.release(rows: $0) })
+            }, releaseRows: { [self] in train.release(rows: $0) },
+            constantLoss: { [self] in train.constantLoss(nil, classes: objective.classes, on: test) })
     }
 }
 
@@ -68,7 +72,9 @@ extension DenseProblem {
             layers: LayerSizes(widths: [network.inputs] + network.hidden + [network.outputs]),
             flippingLabels: { [self] () throws(InputError) in
                 try DenseProblem(network: network, train: train.relabelled { last - $0 })
-            }, releaseRows: { [self] in train.release(rows: $0) })
+            }, releaseRows: { [self] in train.release(rows: $0) },
+            constantLoss: { [self] in train.constantLoss(isSoftmax ? nil : .squared, classes: network.outputs, on: test)
+            })
         if !isSoftmax && !network.hidden.isEmpty {
             capabilities.networkCurvature = { [self] () throws(InputError) in
                 try NetworkCurvature(network, LinearRows(self, dense: train, outputs: network.outputs, loss: .squared))
@@ -80,7 +86,9 @@ extension DenseProblem {
 
 extension RatingsProblem {
     public var capabilities: ProblemCapabilities {
-        ProblemCapabilities(inPlace: self, sparseRows: self, releaseRows: { [self] in train.release(rows: $0) })
+        ProblemCapabilities(
+            inPlace: self, sparseRows: self, releaseRows: { [self] in train.release(rows: $0) },
+            constantLoss: { [self] in train.constantLoss(.squared, on: test) })
     }
 }
 

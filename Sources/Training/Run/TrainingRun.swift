@@ -214,6 +214,10 @@ public final class TrainingRun {
         let limit = step.limit?.figure(isAssumed: plan.run.capabilities.isHosted)
         for figure in result.figures + [limit].compactMap(\.self) { record.add(figure) }
         for figure in plan.run.capabilities.figures { record.add(figure) }
+        // With a file for each process, this one does not know all labels.
+        if options.files == nil, let loss = plan.run.capabilities.constantLoss?(), loss.isFinite {
+            record.add(AlgorithmFigure("constantLoss", loss))
+        }
         record.estimatedMemoryBytes = estimatedMemoryBytes
         return TrainingResult(
             record: record, parameters: result.parameters, updateLog: result.updateLog, order: result.order,

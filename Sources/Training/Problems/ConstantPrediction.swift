@@ -1,0 +1,45 @@
+// Computes the loss of a model that ignores its features. The coordinator uses it after a run.
+
+internal import Datasets
+internal import Glibc
+internal import Objectives
+
+/// Rows with a class or a target each.
+protocol RowLabels {
+    var rowCount: Int { get }
+    func label(ofRow row: Int) -> Float
+}
+
+extension SparseDataset: RowLabels {}
+extension DenseDataset: RowLabels {}
+extension RatingsDataset: RowLabels {
+    func label(ofRow row: Int) -> Float { unsafe rows[row].value }
+}
+
+extension RowLabels {
+    /// The loss of the constant prediction that is best for these rows: on `test`, or else on these rows. `loss` is nil
+    /// for softmax. Infinite if `test` has a class that these rows lack.
+    func constantLoss(_ loss: LossKind?, classes: Int = 2, on test: Self?) -> Double {
+        if loss == .squared {
+            let best = mean { $0 }
+            return (test ?? self).mean { SquaredLoss.value(best, $0) }
+        }
+        let own = shares(of: classes)
+        let tested = test?.shares(of: classes) ?? own
+        if loss == .hinge { return 2 * tested[own[0] < own[1] ? 0 : 1] }
+        return zip(own, tested).reduce(0) { $1.1 > 0 ? $0 - $1.1 * log($1.0) : $0 }
+    }
+
+    private func mean(_ value: (_ label: Double) -> Double) -> Double {
+        (0..<rowCount).reduce(0) { $0 + value(Double(label(ofRow: $1))) } / Double(rowCount)
+    }
+
+    /// The share of the rows in each class. The label -1 is class 0.
+    private func shares(of classes: Int) -> [Double] {
+        var counts = [Int](repeating: 0, count: classes)
+        for row in 0..<rowCount {
+            counts[Int(Float.minimum(Float.maximum(label(ofRow: row), 0), Float(classes - 1)))] += 1
+        }
+        return counts.map { Double($0) / Double(rowCount) }
+    }
+}
