@@ -39,4 +39,6 @@ extension InPlaceProblem {
     var hasSparseSteps: Bool { true }
     var sparseFeatures: (any SparseFeatures)? { nil }
     func largestCurvature() throws(InputError) -> Double? { try capabilities.linearRows?.largestCurvature() }
+
+    var hasDominantClass: Bool { capabilities.linearRows?.hasDominantClass ?? false }
 }

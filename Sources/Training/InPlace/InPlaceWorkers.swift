@@ -99,11 +99,12 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
     }
 
     /// Makes the workers update these copies from now on. Returns the seconds that count as training. Must not be called during a segment.
-    func use(_ copies: any ModelCopies) -> Double {
+    func use(_ copies: any ModelCopies) throws(InputError) -> Double {
         self.copies = copies
         // The delay of copies is computed from counts of merged updates.
         observation = nil
-        for worker in workers { worker.probe = nil }
+        let rows = run.problem.capabilities.linearRows
+        for worker in workers { (worker.probe, worker.meter) = (nil, try CurvatureMeter(rows)) }
         return copies.join(workers, team: run.team, usual: step)
     }
 

@@ -14,6 +14,11 @@ extension SharedParameters {
     /// One thread reads a shorter model faster than a team wakes up.
     private static let fewestForTeam = 1 << 18
 
+    /// The coordinates, for a caller that is the only one to touch its part of them. Atomic<Float> has the layout of a Float.
+    var floats: UnsafeMutablePointer<Float> {
+        unsafe UnsafeMutableRawPointer(pointer).assumingMemoryBound(to: Float.self)
+    }
+
     /// Calls `body` for parts of the coordinates that together cover all.
     private func inParts(_ team: WorkerTeam, _ body: @Sendable (Range<Int>) -> Void) {
         let (count, ranks) = (count, team.count)

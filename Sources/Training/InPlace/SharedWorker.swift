@@ -36,6 +36,8 @@ final class SharedWorker: @unchecked Sendable {
     var interruptionBits = UInt64.max
     /// Merges its copy of the parameters; nil if it updates the model itself.
     var copy: (any WorkerCopy)?
+    /// Measures the curvature for the merges of its copy; nil if they need none.
+    var meter: CurvatureMeter?
     /// Its step on the model or on its copy. `InPlaceWorkers` sets it.
     var step: ProblemStep!
     /// Coordinate updates that were checked for lost updates, how many of them overwrote another worker's, and the sum of the overwritten values.

@@ -84,6 +84,6 @@ extension LayoutChoice {
             }
         if workers == 1 { return "there is one worker" }
         if looksAtUpdates || run.options.needsStaleness { return "staleness is measured on one model" }
-        return LayoutEstimate.isShort(run, problem) ? "the run is too short to gain from copies" : nil
+        return LayoutEstimate.isShort(run, problem, workers: workers) ? "the run is too short to gain from copies" : nil
     }
 }

@@ -9,10 +9,10 @@ internal import Platform
 
 /// The time of a run as a function of the layout and the number of workers, from a sample of rows.
 final class LayoutEstimate {
-    /// Runs that take one worker less than this many seconds gain nothing from more workers or from copies.
+    /// Runs that take less than this many seconds gain nothing from more workers or from copies.
     private static let shortestSeconds = 0.004
     /// The most workers that usually share a last-level cache. More get no replicas of a sparse model.
-    private static let coresPerCache = 8
+    static let coresPerCache = 8
     /// The seconds in which a cache line moves to another core: within one last-level cache, and beyond it.
     private static let (nearSeconds, farSeconds) = (25e-9, 150e-9)
     /// How many such moves overlap: in the step along a row, and in a merge.
@@ -26,6 +26,7 @@ final class LayoutEstimate {
 
     private let problem: any InPlaceProblem
     private let epochs: Int
+    private let hasDominantClass: Bool
     private let sample: FeatureSample
 
     /// Nil if the rows are dense, or if workers have no rows of their own.
@@ -34,7 +35,7 @@ final class LayoutEstimate {
         let perRow = Double(problem.summary.train.nonzeros) / Double(max(1, problem.rowCount))
         sample = try FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow)
         self.problem = problem
-        epochs = run.options.epochs
+        (epochs, hasDominantClass) = (run.options.epochs, problem.hasDominantClass)
     }
 
     /// The seconds that one worker takes for a row.
@@ -45,9 +46,15 @@ final class LayoutEstimate {
         Double(run.options.epochs) * Double(problem.rowCount) * rowSeconds(problem)
     }
 
-    static func isShort(_ run: RunPlan, _ problem: any InPlaceProblem) -> Bool {
-        serialSeconds(run, problem) < shortestSeconds
+    /// Whether N `workers` on the shared model end so soon that nothing else pays.
+    static func isShort(_ run: RunPlan, _ problem: any InPlaceProblem, workers: Int = 1) -> Bool {
+        // The steps of several workers pass through the line of the intercept one after the other.
+        let queueing = workers == 1 ? 0 : moveSeconds(workers: workers) / rowSeconds(problem)
+        return serialSeconds(run, problem) * max(1, queueing) < shortestSeconds
     }
+
+    /// The seconds to change a cache line that another worker has. A worker reads it and then writes it, so it moves twice.
+    private static func moveSeconds(workers: Int) -> Double { 2 * (workers > coresPerCache ? farSeconds : nearSeconds) }
 
     /// Whether a replica for each worker fits into memory, and takes less time to merge than to train.
     static func suitsReplicas(_ problem: any InPlaceProblem, workers: Int) -> Bool {
@@ -69,7 +76,7 @@ final class LayoutEstimate {
 
     /// The features that N `workers` keep copies of; nil if there are none.
     func frequentFeatures(workers: Int) -> FrequentFeatures? {
-        let frequent = sample.frequent(period: period(workers: workers).typicalRows)
+        let frequent = sample.frequent(period: period(workers: workers).typicalRows, workers: workers)
         return frequent.features.isEmpty ? nil : frequent
     }
 
@@ -80,15 +87,15 @@ final class LayoutEstimate {
         let (tables, period) = (sample.source.tables, period(workers: workers))
         let (frequent, rarePerRow) = sample.split(period: period.typicalRows)
         let rows = period.rows(atShareOfFirstStep: 0.5)
-        // A worker reads a line and then writes it, so the line moves twice.
-        let move = 2 * (workers > Self.coresPerCache ? Self.farSeconds : Self.nearSeconds)
+        let move = Self.moveSeconds(workers: workers)
         let rareLines = rarePerRow * Double(tables.lines) * (1 - 1 / count)
         let sharing = move * (min(1, rareLines) + rareLines / Self.overlapInStep)
         let floatSeconds = Self.floatSeconds + move / (Self.overlapInMerge * Double(lineFloats))
         let merging = Double(frequent * tables.width) * floatSeconds / Double(rows)
         // Merges pass through each line of the common copy one after the other.
         let split = max((alone + sharing + merging) / count, frequent > 0 ? move / Double(rows) : 0)
-        guard workers <= Self.coresPerCache, Self.suitsReplicas(problem, workers: workers) else {
+        // Replicas have no common weight along the mean row, so they learn less from rare labels.
+        guard !hasDominantClass, workers <= Self.coresPerCache, Self.suitsReplicas(problem, workers: workers) else {
             return (.frequent, split)
         }
         // After a merge, a replica must also return to its worker's cache.

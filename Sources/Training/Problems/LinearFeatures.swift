@@ -29,9 +29,9 @@ internal import Platform
     func append(row: Int, to entries: inout [FeatureEntry]) {
         let rows = unsafe data.rows
         for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
-            unsafe entries.append(FeatureEntry(feature: rows.indices[k], size: abs(rows.values[k])))
+            unsafe entries.append(FeatureEntry(feature: rows.indices[k], value: rows.values[k]))
         }
-        if hasIntercept { entries.append(FeatureEntry(feature: UInt32(data.featureCount), size: 1)) }
+        if hasIntercept { entries.append(FeatureEntry(feature: UInt32(data.featureCount), value: 1)) }
     }
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }

@@ -54,6 +54,19 @@ struct LinearRows: Sendable {
     /// The largest second derivative of the loss along the scores; 1 for the hinge loss, which has no bound.
     var curvature: Double { loss == nil ? 0.5 : loss == .logistic ? 0.25 : 1 }
 
+    var predictsProbabilities: Bool { loss == nil || loss == .logistic }
+
+    /// Whether four fifths of a sample of the rows are of one class.
+    var hasDominantClass: Bool {
+        guard loss != .squared else { return false }
+        let sample = min(count, 1_021)
+        var counts: [Float?: Int] = [:]
+        for row in (0..<sample).map({ $0 * count / sample }) {
+            counts[sparse?.label(ofRow: row) ?? dense?.label(ofRow: row), default: 0] += 1
+        }
+        return counts.values.contains { 5 * $0 >= 4 * sample }
+    }
+
     /// The index in the model of a column's parameter for score k.
     @inline(__always) func parameter(_ column: Int, _ k: Int) -> Int {
         isDense && column < features ? k &* features &+ column : column &* outputs &+ k

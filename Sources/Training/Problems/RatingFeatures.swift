@@ -18,8 +18,8 @@ struct RatingFeatures: SparseFeatures {
 
     func append(row: Int, to entries: inout [FeatureEntry]) {
         let rating = unsafe data.rows[row]
-        entries.append(FeatureEntry(feature: rating.user, size: 1))
-        entries.append(FeatureEntry(feature: UInt32(shape.users) + rating.item, size: 1))
+        entries.append(FeatureEntry(feature: rating.user, value: 1))
+        entries.append(FeatureEntry(feature: UInt32(shape.users) + rating.item, value: 1))
     }
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }

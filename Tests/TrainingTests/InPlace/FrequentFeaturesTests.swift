@@ -55,37 +55,21 @@ enum SkewedProblem: CaseIterable {
         }
     }
 
+    @Test func `rare features are copied, too, if many workers would queue for their cache line`() throws {
+        // Each feature is in two rows of 1,000. The first 16 share a line, and each other one has its own.
+        let features = (0..<UInt32(500)).map { (j: UInt32) -> UInt32 in j < 16 ? j : 16 * j }
+        let data = try SparseDataset(rows: (features + features).map { (1, [($0, 1)]) })
+        let sample = try sample(LinearProblem(objective: LinearObjective(intercept: false), train: data))
+        #expect(sample.frequent(period: 12, workers: 4).features == [])
+        #expect(sample.frequent(period: 12, workers: 128).features == Array(0..<16))
+    }
+
     @Test func `the period gives 32 rounds an epoch, unless workers would queue, and grows as steps shrink`() {
         let cases = [(262_144, 2), (262_144, 32), (262_144, 128), (65_536, 128), (32_768, 128), (1_000, 200)]
         #expect(cases.map { FrequentPeriod(rows: $0, workers: $1).firstRows } == [1_024, 256, 64, 64, 32, 8])
         let period = FrequentPeriod(rows: 262_144, workers: 128)
         #expect([2, 1, 0.5, 0.01].map(period.rows(atShareOfFirstStep:)) == [64, 64, 128, 256])
         #expect(FrequentPeriod(rows: 262_144, workers: 128, given: 5).rows(atShareOfFirstStep: 0.1) == 5)
-    }
-
-    /// Trains N workers for some epochs. They take turns after each row. Returns the model and the trainer.
-    private func takingTurns(
-        _ problem: any InPlaceProblem, workers: Int, _ settings: String, epochs: Int = 2, batchSize: Int = 1,
-        stepSize: StepSize = StepSize(nil, decay: 0.3)
-    ) throws -> (loss: Double, model: [Float], trainer: InPlaceWorkers) {
-        var options = TrainingOptions(Algorithm(Hogwild.self, settings: settings))
-        (options.order, options.stepSize, options.batchSize) = (.shuffled, stepSize, batchSize)
-        let runner = try trainingRun(problem, workers: workers, options).runner as! InPlaceRunner
-        let trainer = runner.trainer as! InPlaceWorkers
-        for epoch in 0..<epochs {
-            _ = try trainer.prepare(epoch: epoch, stepSize: runner.run.stepSize.during(epoch: epoch))
-            let step = (trainer.ownStep?.size ?? runner.run.stepSize).during(epoch: epoch)
-            for worker in trainer.workers { worker.copy?.begin(stepSize: worker.rowStep(step)) }
-            for block in 0..<trainer.workers.map(\.schedule.blockCount).max()! {
-                for worker in trainer.workers where block < worker.schedule.blockCount {
-                    trainer.train(worker, blocks: block..<block + 1, stepSize: step)
-                }
-            }
-            for worker in trainer.workers { worker.copy?.finish(updates: worker.updates) }
-            _ = trainer.copies?.settle(team: runner.run.team)
-        }
-        let figures = try runner.figures(.training, ofKept: false)
-        return (figures.train!.loss, runner.run.model.values, trainer)
     }
 
     @Test(arguments: SkewedProblem.allCases, [3, 50])

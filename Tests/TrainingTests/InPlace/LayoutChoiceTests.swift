@@ -45,6 +45,8 @@ import Testing
         let problem = linear(try skewedRows(2_000))
         #expect(try choice(problem, workers: 1).contains("one worker"))
         #expect(try choice(problem, workers: 32) { $0.epochs = 1 }.contains("too short"))
+        // One worker would need about 1 ms, but 48 would queue for the intercept.
+        #expect(try choice(problem, workers: 48) { $0.epochs = 20 } == "frequent")
         #expect(try choice(problem, workers: 32) { $0.staleness = .exact }.contains("measured"))
         #expect(try choice(problem, workers: 32) { $0.needsStaleness = true }.contains("measured"))
         let apart = try SparseDataset(
@@ -80,5 +82,17 @@ import Testing
         }
         #expect(try contention("layout=shared", workers: 2) == expected)
         #expect(try contention("layout=shared", workers: 1) == nil && contention("layout=frequent", workers: 2) == nil)
+    }
+
+    @Test func `a run with copies says if its rows are too few for its workers`() throws {
+        func most(_ layout: String, workers: Int) throws -> Int? {
+            try train(skewedRows(400), workers: workers) {
+                ($0.algorithm, $0.order) = (Algorithm(Hogwild.self, settings: "layout=\(layout)"), .shuffled)
+            }.record.figures["mostUsefulWorkers"]
+        }
+        #expect(
+            try [most("frequent", workers: 6), most("frequent", workers: 5), most("shared", workers: 6)] == [
+                5, nil, nil,
+            ])
     }
 }

@@ -10,11 +10,16 @@ struct FrequentFeatures {
     let features: [UInt32]
     /// For each of them, the curvature of the mean loss if that of a row's loss is 1.
     let weights: [Float]
+    /// The mean of the rows in these features, scaled to length 1, and the same weight along it.
+    let meanRow: (direction: [Float], weight: Float)
 
     /// The curvature of the mean loss along a parameter of a feature. Together they bound the curvature in any direction of these features.
-    func curvatures(in table: Int) -> [Float] {
+    func curvatures(in table: Int) -> [Float] { weights.map(curvature(in: table)) }
+
+    /// Turns a weight into a curvature.
+    func curvature(in table: Int) -> (_ weight: Float) -> Float {
         let (scale, penalty) = (source.curvatures[table], source.penaltyCurvature)
-        return weights.map { scale * $0 + penalty }
+        return { scale * $0 + penalty }
     }
 }
 
@@ -64,19 +69,32 @@ struct FeatureSample: ~Copyable {
         return (histogram[least...].reduce(0, +), Double(rare) / Double(max(1, ends.count)))
     }
 
-    /// The features that are frequent if copies are merged every `period` rows.
+    /// The cache lines whose rare features together are in so many rows that N `workers` would queue for them. That
+    /// happens if features are numbered by their frequency, or by their first row.
+    private func crowdedLines(least: UInt32, perLine: UInt32, workers: Int) -> Set<UInt32> {
+        let (counts, most) = unsafe (counts.pointer, max(16, Int(0.7 * Double(ends.count) / Double(workers))))
+        var rows: [UInt32: Int] = [:]
+        for entry in entries where unsafe counts[Int(entry.feature)] < least {
+            rows[entry.feature / perLine, default: 0] += 1
+        }
+        return Set(rows.filter { $0.value > most }.keys)
+    }
+
+    /// The features that are frequent if copies are merged every `period` rows, and those on crowded cache lines.
     ///
     /// The curvature along feature j is c E(|x_j| sum_k |x_k| u_k) / u_j, with the sum over the frequent features. By Gershgorin's theorem these
     /// bound the second derivative, for any weights u > 0. Its diagonal does not: features that occur together would overshoot together.
     ///
     /// u_j = E(x_j^2)^(-1/4) moves the damping towards the most frequent features, which converge early anyway.
-    func frequent(period: Int) -> FrequentFeatures {
+    func frequent(period: Int, workers: Int = 1) -> FrequentFeatures {
         let (least, counts) = unsafe (UInt32(leastCount(period: period)), counts.pointer)
+        let perLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
+        let crowded = crowdedLines(least: least, perLine: perLine, workers: workers)
         var places: [UInt32: Int] = [:]
         var squares: [Float] = []
         // The place of each entry's feature; -1 for a rare one.
         let placed = entries.map { entry in
-            if unsafe counts[Int(entry.feature)] < least { return -1 }
+            if unsafe counts[Int(entry.feature)] < least && !crowded.contains(entry.feature / perLine) { return -1 }
             let place = places[entry.feature] ?? squares.count
             if place == squares.count {
                 places[entry.feature] = place
@@ -94,8 +112,26 @@ struct FeatureSample: ~Copyable {
         }
         let ascending = places.sorted { $0.key < $1.key }
         let rows = Float(max(1, ends.count))
+        let (direction, weight) = meanRow(placed, count: weights.count)
         return FrequentFeatures(
             source: source, features: ascending.map(\.key),
-            weights: ascending.map { sums[$0.value] / weights[$0.value] / rows })
+            weights: ascending.map { sums[$0.value] / weights[$0.value] / rows },
+            meanRow: (ascending.map { direction[$0.value] }, weight))
+    }
+
+    /// The unit vector u along the mean of the rows in `count` frequent features, and the mean of (u x)^2. Both are 0
+    /// if the mean is.
+    private func meanRow(_ placed: [Int], count: Int) -> (direction: [Float], weight: Float) {
+        var sums = [Double](repeating: 0, count: count)
+        for (entry, place) in zip(entries, placed) where place >= 0 { sums[place] += Double(entry.value) }
+        let length = max(1e-300, sums.reduce(0) { $0 + $1 * $1 }.squareRoot())
+        let direction = sums.map { Float($0 / length) }
+        var squares: Float = 0
+        for (start, end) in zip([0] + ends, ends) {
+            var product: Float = 0
+            for k in start..<end where placed[k] >= 0 { product += entries[k].value * direction[placed[k]] }
+            squares += product * product
+        }
+        return (direction, squares / Float(max(1, ends.count)))
     }
 }

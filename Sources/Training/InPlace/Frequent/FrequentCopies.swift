@@ -40,6 +40,12 @@ internal import Platform
     let common: SharedParameters
     /// The curvature along each parameter of a copy, in the format of `MergeShares`.
     let curvatures: PageBuffer<UInt16>
+    /// For each parameter of a copy, its feature's entry in the direction of the mean row.
+    let direction: PageBuffer<Float>
+    /// For each worker, an equal part for its `RacingMerge`.
+    let scratch: PageBuffer<Float>
+    /// The memory of the `MergeTurns`; empty if merges take none.
+    let turns: PageBuffer<UInt32>
     /// For each worker, its copy after its last merge.
     let bases: PageBuffer<Float>
     /// For each worker, the damped changes that it had not merged at the end of the segment.
@@ -56,7 +62,7 @@ internal import Platform
     /// Lays out the copies of `model` for N `workers`, still empty: `join` fills them.
     init(
         _ frequent: FrequentFeatures, of model: SharedParameters, workers: Int, period: FrequentPeriod,
-        recordsDelay: Bool
+        takesTurns: Bool, recordsDelay: Bool
     ) throws(InputError) {
         (self.frequent, self.model, self.workers) = (frequent, model, workers)
         (self.period, self.recordsDelay) = (period, recordsDelay)
@@ -79,6 +85,9 @@ internal import Platform
         wide = try SharedParameters(count: wideTables.features * tables.width)
         common = try SharedParameters(count: floats)
         curvatures = try PageBuffer(count: floats)
+        direction = try PageBuffer(count: floats)
+        scratch = try PageBuffer(count: workers * Self.aligned(RacingMerge.scratchCount(width: tables.width)))
+        turns = try PageBuffer(count: takesTurns ? MergeTurns.wordCount(floats: floats) : 0)
         bases = try PageBuffer(count: workers * floats)
         remainders = try PageBuffer(count: workers * floats)
         places = try PageBuffer(count: tables.features, touching: min(tables.features, 1_024 * copyTables.features))
@@ -103,6 +112,7 @@ internal import Platform
         let byTable = tables.widths.indices.map(frequent.curvatures(in:))
         forEachFrequentParameter { table, place, inCopy, inModel in
             common[inCopy] = model[inModel]
+            unsafe direction.pointer[inCopy] = frequent.meanRow.direction[place]
             unsafe curvatures.pointer[inCopy] = MergeShares.stored(curvature: byTable[table][place])
         }
         for worker in workers {
@@ -122,22 +132,35 @@ internal import Platform
     }
 
     func settle(team: WorkerTeam) -> Double {
-        let seconds = team.run { rank in
-            let part = lines(of: rank, among: self.workers, floats: self.common.count)
-            let total = unsafe UnsafeMutableRawPointer(self.common.pointer).assumingMemoryBound(to: Float.self)
-            for worker in 0..<self.workers where !part.isEmpty {
-                let remainder = unsafe self.remainders.pointer + worker * self.common.count
-                unsafe add(into: total + part.lowerBound, from: remainder + part.lowerBound, count: part.count)
-            }
-            for span in self.spans {
-                let own = span.part(of: rank, among: self.workers)
-                let inWide = own.lowerBound + span.shift..<own.upperBound + span.shift
-                self.model.copy(inWide, from: self.wide, shift: -span.shift)
+        // The ranks get only pointers, because all of them would count references to the same objects.
+        nonisolated(unsafe) let (total, wide, whole) = unsafe (common.floats, wide.floats, model.floats)
+        nonisolated(unsafe) let remainders = unsafe remainders.pointer
+        let (workers, count) = (workers, common.count)
+        let seconds = unsafe spans.withUnsafeBufferPointer { spans in
+            nonisolated(unsafe) let spans = unsafe spans
+            return team.run { rank in
+                let part = lines(of: rank, among: workers, floats: count)
+                for first in stride(from: part.lowerBound, to: part.upperBound, by: lineFloats) {
+                    unsafe Self.addLines(into: total + first, from: remainders + first, stride: count, count: workers)
+                }
+                for k in unsafe spans.indices {
+                    let (own, shift) = unsafe (spans[k].part(of: rank, among: workers), spans[k].shift)
+                    unsafe (whole + own.lowerBound).update(from: wide + own.lowerBound + shift, count: own.count)
+                }
             }
         }
         let start = monotonicNanoseconds()
         forEachFrequentParameter { _, _, inCopy, inModel in model[inModel] = common[inCopy] }
         return seconds + Double(monotonicNanoseconds() - start) / 1e9
+    }
+
+    /// Adds `count` cache lines that are `stride` floats apart. Each comes from another core, and in so short a loop their moves overlap.
+    private static func addLines(
+        into total: UnsafeMutablePointer<Float>, from first: UnsafePointer<Float>, stride: Int, count: Int
+    ) {
+        var sum = unsafe UnsafeRawPointer(total).loadUnaligned(as: SIMD16<Float>.self)
+        for k in 0..<count { unsafe sum += UnsafeRawPointer(first + k &* stride).loadUnaligned(as: SIMD16<Float>.self) }
+        unsafe UnsafeMutableRawPointer(total).storeBytes(of: sum, as: SIMD16<Float>.self)
     }
 
     /// Calls `body` with a table, the position of a frequent feature, and the index of each of its parameters in a copy and in the model.

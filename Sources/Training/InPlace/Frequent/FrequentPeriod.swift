@@ -19,9 +19,14 @@ struct FrequentPeriod: Equatable {
     /// The period that decides which features are frequent.
     let typicalRows: Int
     private let isFixed: Bool
+    private let startsShort: Bool
 
     /// The period of N `workers` with M `rows` in all. `given` replaces it.
-    init(rows: Int, workers: Int, given: Int? = nil) {
+    ///
+    /// With `startsShort`, the first periods are short. That is for data with a dominant class: until its first merges,
+    /// each worker learns the share of that class by itself, and the rare features would get the errors of all workers.
+    init(rows: Int, workers: Int, given: Int? = nil, startsShort: Bool = false) {
+        self.startsShort = startsShort && given == nil
         // A cache line passes through about 3 million merges a second. Below N / 2 rows, that limits the speed.
         let unqueued = min(workers / 2, rows / (Self.fewestRounds * workers))
         let usual = max(MergePeriod.fewestRows, unqueued, min(Self.mostRows, rows / (Self.wantedRounds * workers)))
@@ -38,4 +43,7 @@ struct FrequentPeriod: Equatable {
     func rows(atShareOfFirstStep share: Double) -> Int {
         isFixed || !(share < 1) ? firstRows : Int(Double(firstRows) * min(Self.mostGrowth, 1 / share))
     }
+
+    /// The longest period of a worker that has trained on `rows` rows so far.
+    func mostRows(after rows: Int) -> Int { startsShort ? max(2, rows / 2) : .max }
 }

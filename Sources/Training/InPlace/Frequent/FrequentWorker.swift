@@ -17,6 +17,7 @@ internal import Synchronization
         /// Where the table begins in the common copy.
         let start: Int
         let count: Int
+        let merge: RacingMerge
     }
 
     private let tables: [Table]
@@ -28,11 +29,13 @@ internal import Synchronization
     /// The owner of the count of merged updates; nil if the merge delay is not recorded.
     private let counter: Unmanaged<FrequentCopies>?
     private let period: FrequentPeriod
+    private let turns: MergeTurns?
+    private let meter: CurvatureMeter?
     private let (rank, workers, rowsPerUpdate): (Int, Int, Int)
     private let clock = StampClock.best
     /// The step size per row: the largest so far, and the current one.
     private var (firstStep, rowStep) = (0.0, 0.0)
-    private var updatesUnmerged = 0
+    private var (updatesUnmerged, rowsMerged) = (0, 0)
     /// The count of merged updates when this worker last read the common copy.
     private var seen: UInt64 = 0
     /// When the last merge ended, or the segment began.
@@ -47,16 +50,22 @@ internal import Synchronization
 
     init(_ copies: FrequentCopies, _ worker: SharedWorker) {
         (rank, workers, rowsPerUpdate) = (worker.rank, worker.workers, worker.batchSize)
-        (period, staleness) = (copies.period, worker.staleness)
+        (period, staleness, meter) = (copies.period, worker.staleness, worker.meter)
         let (own, first) = (copies.copyTables, copies.firstFeature(of: worker.rank))
-        unsafe wide = UnsafeMutableRawPointer(copies.wide.pointer).assumingMemoryBound(to: Float.self)
-        tables = own.widths.indices.map {
-            Table(
-                own: copies.wideTables.start(of: first, in: $0), start: own.start(of: 0, in: $0),
-                count: (copies.frequent.features.count * own.widths[$0] + lineFloats - 1) / lineFloats * lineFloats)
+        let wide = unsafe copies.wide.floats
+        let base = unsafe copies.bases.pointer + worker.rank * copies.common.count
+        let scratch = unsafe copies.scratch.pointer + worker.rank * (copies.scratch.count / copies.workers)
+        let (direction, frequent) = unsafe (copies.direction.pointer, copies.frequent)
+        tables = own.widths.enumerated().map { table, width in
+            let (inWide, start) = (copies.wideTables.start(of: first, in: table), own.start(of: 0, in: table))
+            let count = (frequent.features.count * width + lineFloats - 1) / lineFloats * lineFloats
+            let merge = unsafe RacingMerge(
+                from: wide + inWide, since: base + start, count: count, width: width, direction: direction + start,
+                curvature: frequent.curvature(in: table)(frequent.meanRow.weight), scratch: scratch)
+            return Table(own: inWide, start: start, count: count, merge: merge)
         }
-        unsafe common = copies.common.pointer
-        unsafe base = copies.bases.pointer + worker.rank * copies.common.count
+        unsafe (self.wide, self.base, common) = (wide, base, copies.common.pointer)
+        turns = unsafe copies.turns.count == 0 ? nil : MergeTurns(copies.turns.pointer)
         unsafe remainder = copies.remainders.pointer + worker.rank * copies.common.count
         unsafe curvatures = UnsafePointer(copies.curvatures.pointer)
         unsafe counter = copies.recordsDelay ? .passUnretained(copies) : nil
@@ -75,7 +84,8 @@ internal import Synchronization
 
     private func plan(_ stepSize: Double) {
         (firstStep, rowStep, updatesUnmerged) = (max(firstStep, stepSize), stepSize, 0)
-        updatesUntilMerge = max(1, period.rows(atShareOfFirstStep: stepSize / firstStep) / rowsPerUpdate)
+        let rows = min(period.rows(atShareOfFirstStep: stepSize / firstStep), period.mostRows(after: rowsMerged))
+        updatesUntilMerge = max(1, rows / rowsPerUpdate)
         tally.rowsBetween = updatesUntilMerge * rowsPerUpdate
     }
 
@@ -86,7 +96,7 @@ internal import Synchronization
 
     func merge(updates: UInt64, stepSize: Double) {
         let start = clock.now()
-        unsafe mergeChanges(into: common)
+        unsafe mergeChanges(into: common, turns)
         let end = clock.now()
         tally.merges += 1
         tally.ticks.merging &+= end &- start
@@ -98,17 +108,18 @@ internal import Synchronization
     /// All workers end at about the same time, and their merges would overwrite each other. So `settle` adds the last changes.
     func finish(updates: UInt64) {
         for table in tables { unsafe (remainder + table.start).update(repeating: 0, count: table.count) }
-        unsafe mergeChanges(into: atomics(remainder))
+        unsafe mergeChanges(into: atomics(remainder), nil)
         tally.ticks.training &+= clock.now() &- begin
     }
 
-    private func mergeChanges(into total: ParameterPointer) {
-        let steps = Float(rowStep * Double(updatesUnmerged * rowsPerUpdate))
-        let shares = unsafe MergeShares(curvatures: curvatures, replicas: workers, steps: steps)
+    private func mergeChanges(into total: ParameterPointer, _ turns: MergeTurns?) {
+        let rows = updatesUnmerged * rowsPerUpdate
+        rowsMerged += rows
+        let shares = unsafe MergeShares(
+            curvatures: curvatures, replicas: workers, steps: Float(rowStep * Double(rows)),
+            measured: meter?.take(rows: rows) ?? MeasuredCurvature())
         for table in tables {
-            unsafe mergeRacingChanges(
-                into: total + table.start, from: wide + table.own, since: base + table.start, count: table.count,
-                shares: shares.from(table.start))
+            unsafe table.merge.merge(into: total + table.start, shares: shares.from(table.start), turns: turns)
         }
         guard let counter = unsafe counter, updatesUnmerged > 0 else { return }
         let own = UInt64(updatesUnmerged)

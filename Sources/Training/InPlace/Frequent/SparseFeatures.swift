@@ -17,10 +17,12 @@ protocol SparseFeatures: Sendable {
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows
 }
 
-/// A feature of a row, and the absolute value that the row has for it.
+/// A feature of a row, and the value that the row has for it.
 struct FeatureEntry {
     let feature: UInt32
-    let size: Float
+    let value: Float
+
+    var size: Float { abs(value) }
 }
 
 /// Where a model has the parameters of its features: in one table after the other, each with an entry for every feature.

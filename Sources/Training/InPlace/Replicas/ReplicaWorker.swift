@@ -40,6 +40,9 @@ final class ReplicaWorker: WorkerCopy {
     private var updatesBetween = 0 { didSet { tally.rowsBetween = updatesBetween * rowsPerUpdate } }
     /// Updates since the last merge of the whole replica.
     private var updatesUnmerged = 0
+    private let meter: CurvatureMeter?
+    /// The mean curvature of these updates.
+    private var unmerged = MeasuredCurvature()
     private let common: [(chunk: Int, places: [Int])]
     /// When the current measurement of `rowTicks` began, and the updates since then.
     private var begin: UInt64 = 0
@@ -60,7 +63,8 @@ final class ReplicaWorker: WorkerCopy {
     /// This worker's position among those that update the same replica.
     private let place: Int
 
-    init(_ replicas: Replicas, rank: Int, rowsPerUpdate: Int, rows: Int?) {
+    init(_ replicas: Replicas, rank: Int, rowsPerUpdate: Int, rows: Int?, meter: CurvatureMeter? = nil) {
+        self.meter = meter
         self.replicas = replicas
         self.rank = rank
         self.rowsPerUpdate = rowsPerUpdate
@@ -118,11 +122,23 @@ final class ReplicaWorker: WorkerCopy {
         updatesUnmerged &+= updates
     }
 
+    /// Returns the curvature since the last call, and includes it in `unmerged`.
+    private func measureCurvature() -> MeasuredCurvature {
+        guard let latest = meter?.take(rows: updatesTimed * rowsPerUpdate) else { return unmerged }
+        let share = Float(updatesTimed) / Float(max(1, updatesUnmerged))
+        unmerged = MeasuredCurvature(
+            ratio: share * latest.ratio + (1 - share) * unmerged.ratio, penalty: latest.penalty)
+        return latest
+    }
+
     /// Merges the common coordinates, and the whole replica if that is due.
     @inline(never) func merge(updates: UInt64, stepSize: Double) {
         let start = clock.now()
+        let latest = measureCurvature()
         // The common coordinates are merged first, even if the whole replica follows, because they were last merged at another time than the rest.
-        if !common.isEmpty { replicas.merge(rank: rank, coordinates: common, steps: steps(updatesTimed)) }
+        if !common.isEmpty {
+            replicas.merge(rank: rank, coordinates: common, steps: steps(updatesTimed), measured: latest)
+        }
         let middle = clock.now()
         if !common.isEmpty { commonTicks = min(1.05 * commonTicks, Double(middle &- start)) }
         if updatesTimed > 0 {
@@ -132,7 +148,7 @@ final class ReplicaWorker: WorkerCopy {
         let isWhole =
             isDue
             && replicas.merge(
-                rank: rank, updates: updates, from: firstChunk, steps: steps(updatesUnmerged),
+                rank: rank, updates: updates, from: firstChunk, steps: steps(updatesUnmerged), measured: unmerged,
                 isUrgent: updatesUnmerged >= latestUpdates)
         let end = clock.now()
         tally.ticks.merging &+= end &- start
@@ -152,7 +168,8 @@ final class ReplicaWorker: WorkerCopy {
 
     func finish(updates: UInt64) {
         replicas.publish(updates, rank: rank)
-        if place == 0 { copy.stepsUnmerged = steps(updatesUnmerged) }
+        _ = measureCurvature()
+        if place == 0 { (copy.stepsUnmerged, copy.lastCurvature) = (steps(updatesUnmerged), unmerged) }
         tally.ticks.training &+= clock.now() &- begin
     }
 

@@ -55,6 +55,8 @@ final class ReplicaCopy: @unchecked Sendable {
         get { steps.load(ordering: .relaxed) }
         set { steps.store(newValue, ordering: .relaxed) }
     }
+    /// The curvature of those rows at the end of a segment. Only the first member of a replica sets it.
+    var lastCurvature = MeasuredCurvature(ratio: 0)
 
     private struct Shape {
         let chunks: Int
@@ -92,12 +94,6 @@ final class ReplicaCopy: @unchecked Sendable {
         // Atomic<UInt8> has the layout of a byte.
         marks.count == 0
             ? nil : unsafe UnsafeMutableRawPointer(marks.pointer).assumingMemoryBound(to: Atomic<UInt8>.self)
-    }
-
-    /// The values, for a caller that is the only one to touch them.
-    fileprivate var plainValues: UnsafeMutablePointer<Float> {
-        // Atomic<Float> has the layout of a Float.
-        unsafe UnsafeMutableRawPointer(values.pointer).assumingMemoryBound(to: Float.self)
     }
 }
 
@@ -179,9 +175,9 @@ final class ReplicaCopy: @unchecked Sendable {
     /// Copies the model to the copies that `rank` owns. Must run on the rank's thread, which places them on its memory
     /// node, and while no worker trains.
     private func copyModel(rank: Int) {
-        let (model, count) = unsafe (copies[0].plainValues, copies[0].values.count)
+        let (model, count) = unsafe (copies[0].values.floats, copies[0].values.count)
         for copy in copies.dropFirst() where copy.plan.owner == rank {
-            let (values, base, marks) = unsafe (copy.plainValues, copy.base.pointer, copy.marks.pointer)
+            let (values, base, marks) = unsafe (copy.values.floats, copy.base.pointer, copy.marks.pointer)
             unsafe values.update(from: model, count: count)
             unsafe base.update(from: model, count: count)
             unsafe marks.update(repeating: 0, count: copy.marks.count)
@@ -191,17 +187,18 @@ final class ReplicaCopy: @unchecked Sendable {
     func join(_ workers: [SharedWorker], team: WorkerTeam, usual: StepMaker) -> Double {
         let seconds = team.run { rank in if rank < workers.count { self.copyModel(rank: rank) } }
         for worker in workers {
-            worker.copy = ReplicaWorker(self, rank: worker.rank, rowsPerUpdate: worker.batchSize, rows: fixedRows)
+            worker.copy = ReplicaWorker(
+                self, rank: worker.rank, rowsPerUpdate: worker.batchSize, rows: fixedRows, meter: worker.meter)
             worker.step = usual(worker, copy(of: worker.rank).values)
         }
         return seconds
     }
 
     /// How much of a copy's changes counts in a merge. `steps` is the sum of the step sizes of its rows since the last merge.
-    private func shares(_ index: Int, steps: Float) -> MergeShares {
+    private func shares(_ index: Int, steps: Float, _ measured: MeasuredCurvature) -> MergeShares {
         unsafe MergeShares(
             curvatures: period.curvatures.pointer, replicas: plan.copies[plan.copies[index].parent].children,
-            steps: steps)
+            steps: steps, measured: measured)
     }
 
     /// Merges the replica of `rank`, beginning with chunk `first`. The copy that it is merged into is then merged itself,
@@ -210,17 +207,21 @@ final class ReplicaCopy: @unchecked Sendable {
     ///
     /// `updates` is the rank's total, and `steps` the sum of the step sizes of its rows since the last merge. Must run
     /// on the rank's thread.
-    func merge(rank: Int, updates: UInt64, from first: Int, steps: Float, isUrgent: Bool) -> Bool {
+    func merge(rank: Int, updates: UInt64, from first: Int, steps: Float, measured: MeasuredCurvature, isUrgent: Bool)
+        -> Bool
+    {
         made.publish(updates, rank: rank)
-        return merge(plan.copyOfRank[rank], from: first, steps: steps, isUrgent: isUrgent)
+        return merge(plan.copyOfRank[rank], from: first, steps: steps, measured, isUrgent: isUrgent)
     }
 
-    private func merge(_ index: Int, from first: Int, steps: Float, isUrgent: Bool) -> Bool {
+    private func merge(_ index: Int, from first: Int, steps: Float, _ measured: MeasuredCurvature, isUrgent: Bool)
+        -> Bool
+    {
         let (copy, above) = (copies[index], copies[index].plan.parent)
         let parent = copies[above]
         guard isUrgent || enter(parent) else { return false }
         defer { if !isUrgent { leave(parent) } }
-        let shares = shares(index, steps: steps)
+        let shares = shares(index, steps: steps, measured)
         for chunk in (first..<first + chunks).lazy.map({ [chunks] in $0 % chunks }) {
             copy.claims.take(chunk)
             parent.claims.take(chunk)
@@ -237,7 +238,9 @@ final class ReplicaCopy: @unchecked Sendable {
         }
         // If the next copy is busy, the next worker that merges here tries again.
         let pending = parent.pending.exchange(0, ordering: .relaxed)
-        if pending >= parent.plan.children, merge(above, from: first, steps: parent.stepsUnmerged, isUrgent: isUrgent) {
+        if pending >= parent.plan.children,
+            merge(above, from: first, steps: parent.stepsUnmerged, measured, isUrgent: isUrgent)
+        {
             return true
         }
         parent.pending.add(pending, ordering: .relaxed)
@@ -258,12 +261,12 @@ final class ReplicaCopy: @unchecked Sendable {
     }
 
     /// Merges some coordinates of the replica of `rank`, chunk by chunk, all the way up to the model. Must run on the rank's thread.
-    func merge(rank: Int, coordinates: [(chunk: Int, places: [Int])], steps: Float) {
+    func merge(rank: Int, coordinates: [(chunk: Int, places: [Int])], steps: Float, measured: MeasuredCurvature) {
         var (index, steps) = (plan.copyOfRank[rank], steps)
         while index != 0 {
             let copy = copies[index]
             steps *= Float(max(1, copy.plan.children))
-            let shares = shares(index, steps: steps)
+            let shares = shares(index, steps: steps, measured)
             let parent = copies[copy.plan.parent]
             for (chunk, places) in coordinates {
                 copy.claims.take(chunk)
@@ -271,7 +274,7 @@ final class ReplicaCopy: @unchecked Sendable {
                 let base = unsafe copy.base.pointer
                 for j in places {
                     unsafe mergeSharedChanges(
-                        into: parent.plainValues + j, from: copy.values.pointer + j, since: base + j, count: 1,
+                        into: parent.values.floats + j, from: copy.values.pointer + j, since: base + j, count: 1,
                         shares: shares.from(j))
                 }
                 if copy.marks.count > 0 { noteChanged(places, of: parent, chunk) }
@@ -301,7 +304,14 @@ final class ReplicaCopy: @unchecked Sendable {
         // A copy also passes on what the copies below it have not merged yet.
         var steps = copies.map(\.stepsUnmerged)
         for index in plan.upwards.reversed() { steps[copies[index].plan.parent] += steps[index] }
-        let seconds = team.run { [steps] rank in self.settle(rank: rank, of: team.count, steps: steps) }
+        // Its curvature is the largest of theirs.
+        var measured = copies.map(\.lastCurvature)
+        for index in plan.upwards.reversed() where measured[index].ratio >= measured[copies[index].plan.parent].ratio {
+            measured[copies[index].plan.parent] = measured[index]
+        }
+        let seconds = team.run { [steps, measured] rank in
+            self.settle(rank: rank, of: team.count, steps: steps, measured)
+        }
         for copy in copies {
             copy.stepsUnmerged = 0
             copy.pending.store(0, ordering: .relaxed)
@@ -310,7 +320,7 @@ final class ReplicaCopy: @unchecked Sendable {
     }
 
     /// Makes all copies equal in the part of the vector that belongs to rank `rank` of `ranks`.
-    private func settle(rank: Int, of ranks: Int, steps: [Float]) {
+    private func settle(rank: Int, of ranks: Int, steps: [Float], _ measured: [MeasuredCurvature]) {
         let count = copies[0].values.count
         // Long vectors are merged by whole chunks. Short ones are divided more finely, so that all ranks have a part.
         let unit = count > ReplicaCopy.longestWhole ? ReplicaCopy.chunkFloats : 4 * lineFloats
@@ -322,8 +332,12 @@ final class ReplicaCopy: @unchecked Sendable {
             let floats = start..<min(ReplicaCopy.chunkFloats, start + end - first)
             first += floats.count
             // Merges towards the model first, so that the model gets all changes, and then back to the replicas.
-            for index in plan.upwards.reversed() { mergePart(index, chunk, floats, shares(index, steps: steps[index])) }
-            for index in plan.upwards { mergePart(index, chunk, floats, shares(index, steps: steps[index])) }
+            for index in plan.upwards.reversed() {
+                mergePart(index, chunk, floats, shares(index, steps: steps[index], measured[index]))
+            }
+            for index in plan.upwards {
+                mergePart(index, chunk, floats, shares(index, steps: steps[index], measured[index]))
+            }
             if copies[0].stamps.count > 0 { forgetVersions(of: chunk) }
         }
     }
@@ -357,11 +371,11 @@ final class ReplicaCopy: @unchecked Sendable {
             let count = max(0, min(floats.count, copy.values.count - first))
             if isShared {
                 unsafe mergeSharedChanges(
-                    into: parent.plainValues + first, from: copy.values.pointer + first,
+                    into: parent.values.floats + first, from: copy.values.pointer + first,
                     since: copy.base.pointer + first, count: count, shares: shares.from(first))
             } else {
                 unsafe mergeChanges(
-                    into: parent.plainValues + first, from: copy.plainValues + first,
+                    into: parent.values.floats + first, from: copy.values.floats + first,
                     since: copy.base.pointer + first, count: count, shares: shares.from(first))
             }
         }
@@ -386,7 +400,7 @@ final class ReplicaCopy: @unchecked Sendable {
             }
         }
         let merge = unsafe LineMerge(
-            into: parent.plainValues, from: copy.values.pointer, since: copy.base.pointer, marks: marks,
+            into: parent.values.floats, from: copy.values.pointer, since: copy.base.pointer, marks: marks,
             stamps: stamps, isShared: isShared, shares: shares)
         _ = unsafe merge.merge(lines, seen: seen.pointee, version: version)
         if let parentMarks = unsafe parent.lineMarks {

@@ -122,6 +122,7 @@ public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
     let workers = UInt64(worker.workers)
     let isSingleRow = step.isPlain || worker.batchSize == 1
     let derivatives = unsafe worker.batchDerivatives.pointer
+    let curvature = worker.meter?.sums
     var isFinite = true
     defer { if !isFinite { worker.sawNonFinite = true } }
     for _ in 0..<most {
@@ -134,6 +135,7 @@ public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
             if let interruption { interruptionBits &= interruption.bits }
             unsafe step.apply(row, derivatives, stepSize: gamma)
             if let marks = unsafe marks { unsafe step.mark(row, in: marks) }
+            unsafe curvature?.add(derivatives, of: step)
             isFinite = isFinite && isUsable
         } else {
             let count = takeBatch(worker, step, &cursor)
@@ -143,6 +145,7 @@ public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
             if let marks = unsafe marks {
                 for i in 0..<count { unsafe step.mark(worker.batchRows.pointer[i], in: marks) }
             }
+            if let curvature { for i in 0..<count { unsafe curvature.add(worker.derivatives(i, step), of: step) } }
         }
         updates &+= 1
     }

@@ -22,9 +22,14 @@ final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
         switch choice.copies {
         case .replicas(_, let plan): try MemoryCount.add(plan.memoryBytes(parameters: run.model.count))
         case .frequent(let features):
+            let isSkewed = run.problem.hasDominantClass
             frequent = try FrequentCopies(
                 features, of: run.model, workers: run.team.count,
-                period: FrequentPeriod(rows: run.problem.rowCount, workers: run.team.count, given: algorithm.mergeRows),
+                period: FrequentPeriod(
+                    rows: run.problem.rowCount, workers: run.team.count, given: algorithm.mergeRows,
+                    startsShort: isSkewed),
+                // A lost merge can hold several of the few clicks. Within one cache, merges are too quick to collide.
+                takesTurns: isSkewed && run.team.count > LayoutEstimate.coresPerCache,
                 recordsDelay: run.plan.options.staleness != .off)
         case nil: break
         }
@@ -43,13 +48,13 @@ final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
                 return seconds
             }
             (layout.name, layout.replicas) = (name.rawValue, plan.replicas)
-            return seconds + use(replicas)
+            return try seconds + use(replicas)
         case .frequent(let features):
             (layout.name, layout.replicas) = (HogwildLayout.frequent.rawValue, workers.count)
             layout.frequentFeatures = features.features.count
             // Only rare features are stale, and their curvature is small.
             ownStep = try run.plan.resolvedStepSize(staleness: 0)
-            return seconds + use(frequent!)
+            return try seconds + use(frequent!)
         case nil: return seconds
         }
     }
@@ -79,6 +84,12 @@ final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
         }
         if let chosen { result.figures = [chosen.figure] }
         if tallies.isEmpty && workers.count > 1 { result.figures.append(AlgorithmFigure("contention", contention)) }
+        let most = max(2, FrequentPeriod.mostWorkers(rows: run.problem.rowCount))
+        if !tallies.isEmpty && run.problem.hasSparseSteps && workers.count > most {
+            let text: FigureText =
+                "on so few rows, more than \(most) workers can learn less than one; try a lower \(Setting.workers.description)"
+            result.figures.append(AlgorithmFigure("mostUsefulWorkers", most, text: text, isRemark: true))
+        }
     }
 
     /// Why more workers on the shared model can be slower than one, and the layout that avoids it.

@@ -21,10 +21,13 @@ public let lineFloats = 16
 @_documentation(visibility: internal)
 @safe public struct MergeShares {
     /// The curvature h of each coordinate, as the upper 16 bits of a float.
-    let curvatures: UnsafePointer<UInt16>
+    private(set) var curvatures: UnsafePointer<UInt16>
     private let least: Float
     private let rest: Float
     private let pace: Float
+    /// The part of h that a penalty can explain, and the pace that this part has in addition.
+    private let penalty: Float
+    private let penaltyPace: Float
 
     private static var smallest: Float { 0x1p-8 }
 
@@ -33,10 +36,17 @@ public let lineFloats = 16
     /// - `replicas`: the number N of replicas.
     /// - `steps`: the sum of the step sizes of this replica's rows since its last merge.
     public init(curvatures: UnsafePointer<UInt16>, replicas: Int, steps: Float) {
+        unsafe self.init(curvatures: curvatures, replicas: replicas, steps: steps, measured: MeasuredCurvature())
+    }
+
+    /// The shares if the loss has had another curvature than `curvatures` assume.
+    package init(curvatures: UnsafePointer<UInt16>, replicas: Int, steps: Float, measured: MeasuredCurvature) {
         unsafe self.curvatures = unsafe curvatures
         least = 1 / Float(max(1, replicas))
         rest = 1 - least
-        pace = steps * Float(replicas) / 2
+        let assumed = steps * Float(replicas) / 2
+        pace = measured.ratio * assumed
+        (penalty, penaltyPace) = (measured.penalty, (1 - measured.ratio) * assumed)
     }
 
     /// A curvature in the format of `curvatures`.
@@ -44,40 +54,55 @@ public let lineFloats = 16
 
     /// The shares of the coordinates from `first` on.
     @inline(__always) public func from(_ first: Int) -> MergeShares {
-        unsafe MergeShares(curvatures: curvatures + first, least: least, rest: rest, pace: pace)
+        var shares = self
+        unsafe shares.curvatures += first
+        return shares
     }
 
-    private init(curvatures: UnsafePointer<UInt16>, least: Float, rest: Float, pace: Float) {
-        unsafe self.curvatures = unsafe curvatures
-        self.least = least
-        self.rest = rest
-        self.pace = pace
+    /// The share along a direction of this curvature.
+    @inline(__always) func share(curvature: Float) -> Float {
+        let excess = (-Self.smallest).addingProduct(min(curvature, penalty), penaltyPace).addingProduct(curvature, pace)
+        return excess > 0 ? least + rest / Float(1).addingProduct(Float(1).addingProduct(excess, 0.5), excess) : 1
+    }
+
+    /// The shares of eight coordinates. Damping begins at y = `slack`.
+    @inline(__always) func eight(_ index: Int, slack: Float = smallest) -> SIMD8<Float> {
+        let curvature = unsafe relaxed_float_of_halves8(curvatures + index)
+        // Uses only vectors: if scalars are mixed in, the compiler rearranges the lanes at every step.
+        let (one, most) = (SIMD8<Float>(repeating: 1), SIMD8(repeating: penalty))
+        let fixed = relaxed_fma8(
+            relaxed_where_above8(curvature, most, most, curvature), SIMD8(repeating: penaltyPace),
+            SIMD8(repeating: -slack))
+        let excess = relaxed_fma8(curvature, SIMD8(repeating: pace), fixed)
+        let divisor = relaxed_fma8(relaxed_fma8(excess, SIMD8(repeating: 0.5), one), excess, one)
+        return relaxed_where_above8(
+            excess, SIMD8(repeating: 0), SIMD8(repeating: least) + SIMD8(repeating: rest) / divisor, one)
     }
 
     /// x for one coordinate. If all of the change counts and no other replica has changed the coordinate, x is bit-identical to w.
     @inline(__always) func merged(_ total: Float, _ own: Float, _ base: Float, _ index: Int) -> Float {
-        let curvature = unsafe Float(bitPattern: UInt32(curvatures[index]) &<< 16)
-        let excess = (-Self.smallest).addingProduct(curvature, pace)
-        if !(excess > 0) { return total == base ? own : total + (own - base) }
-        let divisor = Float(1).addingProduct(Float(1).addingProduct(excess, 0.5), excess)
-        return total.addingProduct(least + rest / divisor, own - base)
+        let share = unsafe share(curvature: Float(bitPattern: UInt32(curvatures[index]) &<< 16))
+        return share == 1 && total == base ? own : total.addingProduct(share, own - base)
     }
 
     /// x for eight coordinates.
     @inline(__always) func merged(
         _ total: SIMD8<Float>, _ own: SIMD8<Float>, _ base: SIMD8<Float>, _ index: Int
     ) -> SIMD8<Float> {
-        let curvature = unsafe relaxed_float_of_halves8(curvatures + index)
-        // Uses only vectors: if scalars are mixed in, the compiler rearranges the lanes at every step.
-        let one = SIMD8<Float>(repeating: 1)
-        let excess = relaxed_fma8(curvature, SIMD8(repeating: pace), SIMD8(repeating: -Self.smallest))
-        let divisor = relaxed_fma8(relaxed_fma8(excess, SIMD8(repeating: 0.5), one), excess, one)
-        let share = relaxed_where_above8(
-            excess, SIMD8(repeating: 0), SIMD8(repeating: least) + SIMD8(repeating: rest) / divisor, one)
+        let share = eight(index)
         let sum = relaxed_fma8(share, own - base, total)
-        return relaxed_where_above8(
-            excess, SIMD8(repeating: 0), sum, relaxed_where_equal8(total, base, own, sum))
+        return relaxed_where_equal8(share, SIMD8(repeating: 1), relaxed_where_equal8(total, base, own, sum), sum)
     }
+}
+
+/// How the curvature of some rows differs from the one that was assumed before the run.
+package struct MeasuredCurvature: Sendable {
+    /// The measured curvature of the loss, divided by the assumed one.
+    package var ratio: Float
+    /// The curvature of the penalty, which never changes.
+    package let penalty: Float
+
+    package init(ratio: Float = 1, penalty: Float = 0) { (self.ratio, self.penalty) = (ratio, penalty) }
 }
 
 /// Merges `count` floats of a replica that no other thread uses meanwhile.
@@ -136,30 +161,6 @@ public func mergeSharedChanges(
         let x = unsafe shares.merged(total[i], w, base[i], i)
         if x.bitPattern != w.bitPattern { unsafe own[i].store(x, ordering: .relaxed) }
         unsafe (total[i], base[i]) = (x, x)
-    }
-}
-
-/// Merges `count` floats, a multiple of 16, into a common copy that other threads merge into at the same time.
-///
-/// If two threads merge the same cache line at once, the changes of one are lost, as in a shared model.
-package func mergeRacingChanges(
-    into total: ParameterPointer, from own: UnsafeMutablePointer<Float>, since base: UnsafeMutablePointer<Float>,
-    count: Int, shares: MergeShares
-) {
-    let ahead = 8 * lineFloats
-    for i in stride(from: 0, to: min(ahead, count), by: lineFloats) { unsafe prefetchForWriting(total + i) }
-    for i in stride(from: 0, to: count, by: lineFloats) {
-        // A line that arrives ready for writing is hardly ever taken away between its load and its store.
-        if i &+ ahead < count { unsafe prefetchForWriting(total + i + ahead) }
-        let j = i &+ 8
-        let low = unsafe shares.merged(relaxed_load8(total + i), eight(own, i), eight(base, i), i)
-        let high = unsafe shares.merged(relaxed_load8(total + j), eight(own, j), eight(base, j), j)
-        unsafe relaxed_store8(total + i, low)
-        unsafe relaxed_store8(total + j, high)
-        unsafe PlainAccess.storeEight(low, atomics(own + i))
-        unsafe PlainAccess.storeEight(high, atomics(own + j))
-        unsafe PlainAccess.storeEight(low, atomics(base + i))
-        unsafe PlainAccess.storeEight(high, atomics(base + j))
     }
 }
 

@@ -1,0 +1,106 @@
+// Merges a worker's copy of the frequent features without a lock. The worker's thread runs it.
+
+internal import CPlatformShims
+
+/// A merge into a common copy that other threads merge into at the same time. If two threads merge the same cache line
+/// at once, the changes of one are lost, as in a shared model. `MergeTurns` make that rare.
+///
+/// An error that all rows share, such as too high a click rate, moves the copy along the mean row. If each coordinate
+/// had its own share of this move, the rarer features would take over the work of the intercept, and stay wrong. So the
+/// move along the mean row gets one share s. With the unit vector u of that row, Q = 1 - u u^T, and the coordinates'
+/// shares S, the merge adds (s u u^T + Q S Q) times the change. This matrix is symmetric and positive.
+@safe package struct RacingMerge {
+    /// The features' curvatures are bounds, and mostly far too high. So their damping begins only where a round of merges
+    /// could go all the way to the optimum. A round then goes about 1.25 times that way at most, which is still stable.
+    private static let slack: Float = 0.5
+
+    private let own: UnsafeMutablePointer<Float>
+    private let base: UnsafeMutablePointer<Float>
+    private let direction: UnsafePointer<Float>
+    private let curvature: Float
+    private let (count, width): (Int, Int)
+    /// Eight features make a stripe of whole vectors. Lane i of a stripe belongs to output i % `width`.
+    private let stripe: Int
+    /// For each lane of a stripe: the change along u, and how far the damping by S moves along u.
+    private let along: UnsafeMutablePointer<Float>
+    private let leaked: UnsafeMutablePointer<Float>
+
+    /// The floats of `scratch` for features with `width` parameters.
+    package static func scratchCount(width: Int) -> Int { 16 * width }
+
+    /// The merge of `count` floats, a multiple of 16, in which each feature has `width` adjacent ones.
+    ///
+    /// - `direction`: for each float, the entry of u for its feature.
+    /// - `curvature`: the assumed curvature along u.
+    package init(
+        from own: UnsafeMutablePointer<Float>, since base: UnsafeMutablePointer<Float>, count: Int, width: Int,
+        direction: UnsafePointer<Float>, curvature: Float, scratch: UnsafeMutablePointer<Float>
+    ) {
+        unsafe (self.own, self.base, self.direction) = (own, base, direction)
+        (self.count, self.width, self.curvature) = (count, width, curvature)
+        stripe = min(count, 8 * width)
+        unsafe (along, leaked) = (scratch, scratch + 8 * width)
+    }
+
+    /// Adds the damped changes to `total`. The copy and its base then have the values of `total`.
+    package func merge(into total: ParameterPointer, shares: MergeShares, turns: MergeTurns? = nil) {
+        let (own, base, direction, along) = unsafe (own, base, direction, along)
+        let (count, stripe) = (count, stripe)
+        unsafe project(into: along) { i, _ in unsafe eight(own, i) - eight(base, i) }
+        // Computes what the damping removes, so that a change without damping is added exactly.
+        unsafe project(into: leaked) { i, lane in
+            let change = unsafe eight(own, i) - eight(base, i)
+            let across = unsafe change - eight(along, lane) * eight(direction, i)
+            let damping = (shares.eight(i, slack: Self.slack) - SIMD8(repeating: 1)) * across
+            unsafe PlainAccess.storeEight(change + damping, atomics(own + i))
+            return damping
+        }
+        let share = shares.share(curvature: curvature)
+        for lane in 0..<stripe { unsafe along[lane] = (share - 1) * along[lane] - leaked[lane] }
+
+        var lane = 0
+        @inline(__always) func change(_ i: Int) -> SIMD8<Float> {
+            defer { lane = lane &+ 8 == stripe ? 0 : lane &+ 8 }
+            return unsafe relaxed_fma8(eight(along, lane), eight(direction, i), eight(own, i))
+        }
+        let ahead = 8 * lineFloats
+        let chunk = turns == nil ? count : MergeTurns.chunkFloats
+        for first in stride(from: 0, to: count, by: chunk) {
+            let (end, hasTurn) = (min(count, first + chunk), turns?.enter(first) == true)
+            for i in stride(from: first, to: min(first + ahead, end), by: lineFloats) {
+                unsafe prefetchForWriting(total + i)
+            }
+            for i in stride(from: first, to: end, by: lineFloats) {
+                // A line that arrives ready for writing is hardly ever taken away between its load and its store.
+                if i &+ ahead < end { unsafe prefetchForWriting(total + i + ahead) }
+                let j = i &+ 8
+                var (low, high) = (change(i), change(j))
+                unsafe low += relaxed_load8(total + i)
+                unsafe high += relaxed_load8(total + j)
+                unsafe relaxed_store8(total + i, low)
+                unsafe relaxed_store8(total + j, high)
+                unsafe PlainAccess.storeEight(low, atomics(own + i))
+                unsafe PlainAccess.storeEight(high, atomics(own + j))
+                unsafe PlainAccess.storeEight(low, atomics(base + i))
+                unsafe PlainAccess.storeEight(high, atomics(base + j))
+            }
+            if hasTurn { turns?.leave(first) }
+        }
+    }
+
+    /// Writes the product of u with `vector`, for each output, to all lanes of that output.
+    @inline(__always)
+    private func project(into lanes: UnsafeMutablePointer<Float>, _ vector: (_ i: Int, _ lane: Int) -> SIMD8<Float>) {
+        let (direction, count, stripe) = unsafe (direction, count, stripe)
+        for lane in stride(from: 0, to: stripe, by: 8) {
+            var (sum, i) = (SIMD8<Float>(), lane)
+            while i < count {
+                sum = unsafe relaxed_fma8(vector(i, lane), eight(direction, i), sum)
+                i &+= stripe
+            }
+            unsafe PlainAccess.storeEight(sum, atomics(lanes + lane))
+        }
+        for lane in (width..<stripe).reversed() { unsafe lanes[lane &- width] += lanes[lane] }
+        for lane in width..<stripe { unsafe lanes[lane] = lanes[lane &- width] }
+    }
+}
