@@ -21,7 +21,7 @@ public final class DataSection: OptionSection {
 
     public let holdOut = text(
         .holdOut, "rows",
-        "Hold out training rows for testing: 5 means every fifth row, 20% a random fifth. Not for LIBSVM.",
+        "Hold out training rows for testing: 5 means every fifth row, 20% a random fifth.",
         .problems.union([.survey]),
         OptionTraits(soughtAs: ["test-split", "validation-split", "test-size"]),
         example: "5")
@@ -71,6 +71,16 @@ public final class DataSection: OptionSection {
         Columns of a CSV file whose numbers stand for categories or classes, by name or number, separated by commas.
         """, .reading, OptionTraits(rare: true, soughtAs: ["categorical"]), example: "2")
 
+    public let sparse = flag(
+        .sparse, "Read a CSV file as sparse rows. Default: only if a column has more than 1,000 categories.",
+        .reading.subtracting([.predict]),
+        OptionTraits(rare: true, soughtAs: ["one-hot"]))
+
+    public let hash = text(
+        .hash, "features",
+        "Read a CSV file as sparse rows, and hash its categories into this many features, such as 1M.",
+        .reading.subtracting([.predict]), OptionTraits(rare: true, soughtAs: ["hash-bits", "buckets"]), example: "1000")
+
     public let missing = text(
         .missing, "tokens",
         """
@@ -109,7 +119,8 @@ public final class DataSection: OptionSection {
     public var rules: [OptionRule] {
         [
             holdOut.excludes(test), testLabel.needs(test), testArray.needs(test), cache.excludes(cacheFile),
-            log.excludes(Options.output.resume),
+            log.excludes(Options.output.resume), sparse.excludes(Options.files.modelIn),
+            hash.excludes(Options.files.modelIn),
         ]
     }
 }

@@ -6,6 +6,8 @@ public import Platform
 public struct LinearModel: Sendable, Equatable {
     /// Whether the model file says that the training rows count their features from 0.
     package private(set) var countsFromZero = false
+    /// How the training rows were made from a table; nil if they were sparse rows already.
+    package private(set) var table: TableEncoding?
     public var loss: LossKind
     /// One weight per feature.
     public var weights: [Float]
@@ -90,7 +92,7 @@ extension LinearModel {
         let intercept = hasIntercept ? weights.removeLast() : nil
         self.init(
             loss: loss, weights: weights, intercept: intercept, positiveLabel: labels[0], negativeLabel: labels[1])
-        countsFromZero = text.countsFromZero
+        (countsFromZero, table) = (text.countsFromZero, text.table)
     }
 
     /// The solvers of LIBLINEAR, with the loss that gives the same predictions.

@@ -11,6 +11,8 @@ public enum SavedModel: Sendable {
 
     /// The last line of a model whose training rows count their features from 0. LIBLINEAR stops reading before it.
     package static let zeroBasedLine = "# features count from 0"
+    /// How the last line begins if the training rows were a table. The JSON of their `TableEncoding` follows.
+    package static let tablePrefix = "# table "
 
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
     public init(contentsOf path: String) throws(InputError) {
@@ -54,6 +56,7 @@ struct ModelText: ~Copyable {
     let name: String
     /// Whether `readWeights` has found the line `SavedModel.zeroBasedLine`.
     private(set) var countsFromZero = false
+    private(set) var table: TableEncoding?
     /// The text, followed by a zero byte.
     private let bytes: [UInt8]
     private var position = 0
@@ -111,6 +114,9 @@ struct ModelText: ~Copyable {
             throw InputError(
                 at: name, found: "\(weights.count) weights", expected: "\(expected), as nr_feature and bias say")
         }
+        if let count = table?.featureCount, count != features {
+            throw refusal("nr_feature", expected: "nr_feature \(count), as the list of columns says")
+        }
         if bias < 0 { return (weights, false) }
         for k in weights.indices.suffix(columns) {
             weights[k] *= bias
@@ -146,6 +152,11 @@ struct ModelText: ~Copyable {
             }
             weights.removeLast(weights.count - before)
             position = start
+            if bytes[start...].starts(with: SavedModel.tablePrefix.utf8) {
+                let json = bytes[start..<bytes.count - 1].dropFirst(SavedModel.tablePrefix.utf8.count)
+                table = try TableEncoding(json: json, at: "\(name):\(line + 1)")
+                break
+            }
             if let words = nextLine(), !words.isEmpty {
                 if words.joined(separator: " ") == SavedModel.zeroBasedLine {
                     countsFromZero = true

@@ -43,6 +43,8 @@ public struct SoftmaxObjective: Sendable, Codable, Equatable {
 public struct SoftmaxModel: Sendable, Equatable {
     /// Whether the model file says that the training rows count their features from 0.
     package private(set) var countsFromZero = false
+    /// How the training rows were made from a table; nil if they were sparse rows already.
+    package private(set) var table: TableEncoding?
     /// The labels in the data for the classes 0, 1, ….
     public var labels: [Label]
     public var features: Int
@@ -120,6 +122,6 @@ extension SoftmaxModel {
             labels: labels, features: weights.count / labels.count - (hasIntercept ? 1 : 0), intercept: hasIntercept,
             parameters: weights)
         oneVersusRest = LinearModel.losses[try text.words("solver_type", 1)[0]]
-        countsFromZero = text.countsFromZero
+        (countsFromZero, table) = (text.countsFromZero, text.table)
     }
 }

@@ -42,9 +42,18 @@ struct DataInfoCommand: VerbCommand {
             output.note(loaded.notes)
             info = try DataInfo(loaded, name: input.path, workers: workers, top: top)
         } else if input.format.isDense {
-            let loaded = try DenseReader(team: team, options: plan.denseOptions).read(input)
-            if let note = loaded.dataset.categoryNote { output.note(note) }
-            info = DataInfo(loaded, name: input.path, format: input.format, workers: workers, top: top)
+            switch try plan.readTable(input, plan.denseOptions, team: team) {
+            case .dense(let loaded):
+                if let note = loaded.dataset.categoryNote { output.note(note) }
+                info = DataInfo(loaded, name: input.path, format: input.format, workers: workers, top: top)
+            case .sparse(let table, let bytes, let seconds, _):
+                if !table.hasLabels {
+                    output.note("all rows have the label 0; \(Options.data.label) says where the labels are")
+                }
+                info = try DataInfo(
+                    table.loaded(textBytes: bytes, seconds: seconds), name: input.path, positive: rule,
+                    workers: workers, top: top)
+            }
         } else {
             let loaded = try plan.file(input).load(team: team, from: input)
             output.note(ofCache: loaded)

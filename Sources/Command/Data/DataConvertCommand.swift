@@ -14,8 +14,8 @@ struct DataConvertCommand: VerbCommand {
         more: """
             LIBSVM text leaves out zeros and numbers the columns from 1. In CSV, sparse rows get the columns label, \
             f1, f2, ... A text column becomes one 0/1 column per category, as in training. With --like, categories and \
-            classes get the same numbers as in another file. Missing values need CSV: in LIBSVM text they would read \
-            as 0.
+            classes get the same numbers as in another file. Missing values of dense rows need CSV: in LIBSVM text they \
+            would read as 0. A table that trains as sparse rows is written as these rows.
             """)
 
     @Argument(help: .init("A file, or - for standard input.", valueName: "data")) var data: String
@@ -38,7 +38,7 @@ struct DataConvertCommand: VerbCommand {
         }
         let team = try WorkerTeam(placement: Placement(.physicalFirst, workers: nil, on: .ofThisMachine()))
         var file = try RowWriter(AtomicFile(replacing: console.file(out)))
-        let rows = input.format.isDense ? try dense(input, plan, target, team) : try sparse(input, plan, target, team)
+        let rows = input.format.isDense ? try table(input, plan, target, team) : try sparse(input, plan, target, team)
         if !rows.hasLabels {
             given.note(
                 "\(data): the rows have no labels, so all get the label 0; "
@@ -57,49 +57,80 @@ struct DataConvertCommand: VerbCommand {
                 expected: "a table, because sparse rows have no categories")
         }
         let rows = try plan.file(input).load(team: team, from: input).dataset
+        return try converted(rows, hasLabels: !input.isSparseMatrix || given.label != nil, target)
+    }
+
+    private func converted(_ rows: SparseDataset, hasLabels: Bool, _ target: Target) throws -> ConvertedRows {
         if target == .csv, rows.featureCount > 100_000 {
             throw InputError(at: data, found: "\(rows.featureCount) features", expected: "at most 100000 for CSV")
         }
-        return ConvertedRows(rows, hasLabels: !input.isSparseMatrix || given.label != nil)
+        return ConvertedRows(rows, hasLabels: hasLabels)
     }
 
-    private func dense(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
-        -> ConvertedRows
-    {
-        let rows = try numbered(input, plan, target, team)
+    private func converted(_ rows: DenseDataset, _ target: Target) throws -> ConvertedRows {
         if target == .libsvm { try requireValues(rows) }
         return ConvertedRows(rows)
     }
 
-    /// Reads dense rows. With `--like`, categories and classes get the same numbers as in that file.
-    private func numbered(
-        _ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam
-    ) throws(InputError) -> DenseDataset {
-        guard let path = given.like else {
-            let rows = try DenseReader(team: team, options: plan.denseOptions).read(input).noted(given)
-            sayNumbers(of: rows, target)
-            return rows
+    private func table(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
+        -> ConvertedRows
+    {
+        if let path = given.like { return try table(input, like: path, plan, target, team) }
+        switch try plan.readTable(input, plan.denseOptions, team: team) {
+        case .dense(let loaded):
+            sayNumbers(of: loaded.noted(given), target)
+            return try converted(loaded.dataset, target)
+        case .sparse(let table, _, _, _):
+            sayNumbers(ofClasses: table.encoding.classNames ?? [])
+            given.note(howToRepeat)
+            return try converted(table.dataset, hasLabels: table.hasLabels, target)
         }
+    }
+
+    /// Reads rows whose categories and classes get the same numbers as in the file at `path`.
+    private func table(_ input: DataInput, like path: String, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam)
+        throws -> ConvertedRows
+    {
         let other = try plan.openUnchecked(path)
         guard other.format.isDense else {
             throw InputError(
                 at: "\(Options.tools.like) \(path)", found: "\(other.format.rawValue) data",
                 expected: "a table with the columns of \(data)")
         }
-        let model = try DenseReader(team: team, options: plan.denseOptions).read(other).dataset
-        var options = plan.testOptions(like: model, format: input.format)
-        // New rows may lack the column with the labels.
-        if let label = options.label, label == model.labelName { (options.label, options.usualLabel) = (nil, label) }
-        let rows = try DenseReader(team: team, options: options).read(input).noted(given)
-        return model.classNames == nil || rows.labelName == nil ? rows : try rows.classified(as: model.classNames)
+        switch try plan.readTable(other, plan.denseOptions, team: team) {
+        case .dense(let loaded):
+            let model = loaded.dataset
+            var options = plan.testOptions(like: model, format: input.format)
+            // New rows may lack the column with the labels.
+            if let label = options.label, label == model.labelName {
+                (options.label, options.usualLabel) = (nil, label)
+            }
+            let rows = try DenseReader(team: team, options: options).read(input).noted(given)
+            return try converted(
+                model.classNames == nil || rows.labelName == nil ? rows : rows.classified(as: model.classNames), target)
+        case .sparse(let model, _, _, _):
+            var options = plan.denseOptions
+            // The encoding names the column with the labels, which new rows may lack.
+            options.label = nil
+            let table = try plan.readSparseTable(input, options, like: model.encoding, team: team)
+            return try converted(table.dataset, hasLabels: table.hasLabels, target)
+        }
+    }
+
+    private var howToRepeat: String {
+        "\(data): to number another file the same way, give this one as \(Options.tools.like)"
+    }
+
+    private func sayNumbers(ofClasses names: [String]) {
+        let shown = names.prefix(10).enumerated().map { "\($0) = \($1)" } + (names.count > 10 ? ["..."] : [])
+        if !names.isEmpty { given.note("\(data): labels are numbered \(shown.joined(separator: ", "))") }
     }
 
     /// Prints the numbers of classes and categories, and how to get the same numbers for another file. CSV needs neither, because
     /// it contains the names of the classes.
     private func sayNumbers(of rows: DenseDataset, _ target: Target) {
         let names = target == .csv ? [] : rows.classNames ?? []
-        let shown = names.prefix(10).enumerated().map { "\($0) = \($1)" } + (names.count > 10 ? ["..."] : [])
-        if !names.isEmpty { given.note("\(data): labels are numbered \(shown.joined(separator: ", "))") }
+        sayNumbers(ofClasses: names)
         let categories = rows.columns.enumerated().compactMap { k, column -> String? in
             if case .indicator = column.kind { "\(k + 1) for \(column.name)" } else { nil }
         }
@@ -107,9 +138,7 @@ struct DataConvertCommand: VerbCommand {
             let more = categories.count > 20 ? ", ...; the header of \(Options.tools.to) csv lists all" : ""
             given.note("\(data): features are numbered \(categories.prefix(20).joined(separator: ", "))\(more)")
         }
-        if !names.isEmpty || !categories.isEmpty {
-            given.note("\(data): to number another file the same way, give this one as \(Options.tools.like)")
-        }
+        if !names.isEmpty || !categories.isEmpty { given.note(howToRepeat) }
     }
 
     /// Throws if a value is missing. The error names the first one.

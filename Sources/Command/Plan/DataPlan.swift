@@ -21,13 +21,8 @@ struct DataPlan {
     /// How the rows are divided among the workers; nil without --partition.
     let partition: PartitionRule?
     private let separator: UInt8?
-
-    enum HoldOut {
-        /// Every Nth row.
-        case every(Int)
-        /// A random share of the rows, above 0 and below 1.
-        case share(Double)
-    }
+    /// The number of features that a table's codes are hashed into; nil without --hash.
+    let hashedFeatures: Int?
 
     /// Throws if an option is invalid, as far as this can be checked without data.
     init(_ given: GivenOptions, path: String?) throws(InputError) {
@@ -43,6 +38,9 @@ struct DataPlan {
                     at: "\(Options.data.holdOut)", found: "\"\(text)\"", expected: "more than 0% and less than 100%")
             }
             return .every(try CountText.count(parsing: text, in: 2...1_000_000_000, at: "\(Options.data.holdOut)"))
+        }
+        hashedFeatures = try given.hash.map { text throws(InputError) in
+            try CountText.count(parsing: text, in: TableEncoding.hashableFeatures, at: "\(Options.data.hash)")
         }
         separator = try given.separator.map { text throws(InputError) in
             let named = ["tab": "\t", "space": " "][text] ?? text
@@ -113,7 +111,9 @@ struct DataPlan {
         let input = try openUnchecked(path, as: kind ?? (given.factors == nil ? nil : .ratings))
         // The labels of a sparse matrix are in a separate file, which these options name.
         let own = input.isSparseMatrix ? [Options.data.label, Options.data.testLabel].map(\.facts.name) : []
-        try check(input.format, of: input.path, except: own)
+        // Only its rows show whether a table is sparse.
+        let later = input.format == .csv ? Self.sparseOptions.map(\.name) : []
+        try check(input.format, of: input.path, except: own + later)
         return input
     }
 
@@ -149,7 +149,8 @@ struct DataPlan {
             (data.ignore.facts, [.csv]), (data.category.facts, [.csv]), (data.missing.facts, [.csv]),
             (data.decimal.facts, [.csv, .ratings]), (data.separator.facts, [.csv, .ratings]),
             (data.zeroBased.facts, [.libsvm]), (data.columns.facts, [.ratings]), (data.testLabel.facts, dense),
-            (data.testArray.facts, dense), (data.holdOut.facts, dense + [.ratings]), (data.standardise.facts, dense),
+            (data.testArray.facts, dense), (data.sparse.facts, [.csv]), (data.hash.facts, [.csv]),
+            (data.standardise.facts, dense),
             (data.positive.facts, [.libsvm]), (data.cache.facts, [.libsvm]), (data.cacheFile.facts, [.libsvm]),
             (model.hidden.facts, dense), (model.activation.facts, dense), (model.noIntercept.facts, [.libsvm]),
             (model.intercept.facts, [.libsvm]), (model.factors.facts, [.ratings]),
@@ -184,6 +185,16 @@ struct DataPlan {
         if format == .idx || format == .npy { options.label = nil }
         options.label = given.testLabel ?? options.label
         return options
+    }
+
+    /// The title of the held-out rows; nil if there are none.
+    var heldOutTitle: String? {
+        holdOut.map {
+            switch $0 {
+            case .every(let k): "one row in \(k)"
+            case .share(let share): "\(Quantity.number(100 * share))% of the rows"
+            }
+        }
     }
 
     /// How ratings are read.
@@ -258,16 +269,30 @@ struct DataPlan {
     func read(
         _ input: DataInput, like start: StartingModel? = nil, team: WorkerTeam, output: OutputPlan
     ) throws -> any TrainingRows {
+        let begin = monotonicNanoseconds()
         // Each format exchanges other messages below, so processes with different formats would wait for each other.
         try Processes.requireSame([("format", "data in the format \(input.format.rawValue)")])
         if hasOwnFile, input.format == .ratings {
             throw InputError(at: input.path, "has ratings, so its name cannot have %d")
         }
         if hasOwnFile, input.format.isDense, let group = Processes.group {
-            return try readOwnDenseFile(input, like: start?.dense, team: team, group)
+            if hashedFeatures == nil && given.sparse == nil && start?.table == nil {
+                return try readOwnDenseFile(input, like: start?.dense, team: team, group)
+            }
+            let table = try readOwnSparseTable(input, like: start?.table, team: team, group)
+            return try SparseTrainingData(input, table, self, like: start, team: team, output: output, since: begin)
         }
         if input.format == .ratings { return try RatingsTrainingData(input, self, like: start?.ratings, team: team) }
-        if input.format.isDense { return try DenseTrainingData.read(input, self, like: start?.dense, team: team) }
-        return try SparseTrainingData(input, self, like: start, team: team, output: output)
+        var table: SparseTable?
+        if input.format.isDense {
+            switch try readTable(
+                input, trainingOptions(like: start?.dense), like: start?.table, team: team, isOwn: hasOwnFile)
+            {
+            case .dense(let rows):
+                return try DenseTrainingData.make(rows, input.format, self, like: start?.dense, team: team)
+            case .sparse(let rows, _, _, _): table = rows
+            }
+        }
+        return try SparseTrainingData(input, table, self, like: start, team: team, output: output, since: begin)
     }
 }

@@ -20,34 +20,68 @@ extension PredictCommand {
         }
     }
 
+    private func tableOptions(_ plan: DataPlan) -> DenseReader.Options {
+        var options = plan.denseOptions
+        // Line k of the predictions belongs to row k of the file.
+        options.needsEveryRow = given.out != nil
+        return options
+    }
+
+    /// Throws if there is nothing to do for a table without labels.
+    private func requireOut(for name: String) throws(InputError) {
+        guard given.out == nil else { return }
+        throw InputError(
+            at: name, found: "rows without labels",
+            expected: "\(Options.output.out) for the predictions, or \(Options.data.label) for loss and accuracy")
+    }
+
     // MARK: Sparse rows
 
-    private func sparseRows(_ input: DataInput, _ plan: DataPlan, _ team: WorkerTeam, fromZero: Bool) throws
-        -> SparseDataset
+    /// The rows, and whether they have labels. A model that was trained on a table has its `encoding`.
+    private func sparseRows(
+        _ input: DataInput, _ plan: DataPlan, _ team: WorkerTeam, fromZero: Bool, _ encoding: TableEncoding?
+    ) throws
+        -> (rows: SparseDataset, hasLabels: Bool)
     {
+        if let encoding, input.format != .libsvm {
+            let table = try plan.readSparseTable(input, tableOptions(plan), like: encoding, team: team)
+            if !table.hasLabels { try requireOut(for: table.dataset.name) }
+            return (table.dataset, table.hasLabels)
+        }
         if input.format.isDense || input.format == .ratings {
             throw InputError(
                 at: data, found: "data in the format \(input.format.rawValue)",
                 expected: "sparse rows (libsvm), like the training data")
         }
         let rows = try plan.file(input, fromZero: fromZero).load(team: team, from: input).dataset
+        if let most = encoding?.featureCount, rows.featureCount > most {
+            throw InputError(
+                at: data, found: "\(rows.featureCount) features",
+                expected: "at most \(most), converted like the table that the model was trained on")
+        }
         if rows.countsFromZero {
             given.note(
                 "\(rows.name): features count from 0"
                     + (fromZero ? ", as in training" : ", but the model counts them from 1"))
         }
-        return rows
+        // A sparse matrix has labels only if `--label` names their file.
+        return (rows, !input.isSparseMatrix || given.label != nil)
     }
 
-    /// A sparse matrix has labels only if `--label` names their file.
-    private func isLabelled(_ input: DataInput) -> Bool { !input.isSparseMatrix || given.label != nil }
+    /// Replaces the number in each line with the name of its class, if the labels of the training data were texts.
+    private func named(_ lines: String, _ encoding: TableEncoding?) -> String {
+        guard form == .labels, let names = encoding?.classNames else { return lines }
+        let fields = Dictionary(
+            uniqueKeysWithValues: names.enumerated().map { (Substring("\($0)"), field($1.printable)) })
+        return lines.split(separator: "\n").map { (fields[$0] ?? String($0)) + "\n" }.joined()
+    }
 
     func predict(_ input: DataInput, by model: LinearModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction {
         let own = PositiveRule.model(positive: model.positiveLabel, negative: model.negativeLabel)
         let rule = try given.positive.map { text throws(InputError) in try PositiveRule(parsing: text) } ?? own
-        let raw = try sparseRows(input, plan, team, fromZero: model.countsFromZero)
+        let (raw, isLabelled) = try sparseRows(input, plan, team, fromZero: model.countsFromZero, model.table)
         let (rows, hasTargets) =
-            isLabelled(input)
+            isLabelled
             ? try targets(of: raw) { rows throws(InputError) in
                 model.loss.isClassification ? try rows.binary(positive: rule) : rows
             } : (raw, false)
@@ -58,7 +92,7 @@ extension PredictCommand {
             rows: rows.rowCount, lossName: "\(model.loss.rawValue) loss", evaluation: hasTargets ? evaluation : nil,
             // The loss is half the squared error.
             meanSquaredError: hasTargets && model.loss == .squared ? 2 * evaluation.loss : nil,
-            lines: given.out == nil ? "" : form.lines(evaluator.predictions, of: model))
+            lines: given.out == nil ? "" : named(form.lines(evaluator.predictions, of: model), model.table))
     }
 
     func predict(_ input: DataInput, by model: SoftmaxModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction
@@ -67,9 +101,9 @@ extension PredictCommand {
         if given.positive != nil {
             throw InputError(at: "\(Options.data.positive)", "needs a binary model; this one has \(classes) classes")
         }
-        let raw = try sparseRows(input, plan, team, fromZero: model.countsFromZero)
+        let (raw, isLabelled) = try sparseRows(input, plan, team, fromZero: model.countsFromZero, model.table)
         let (rows, hasTargets) =
-            isLabelled(input)
+            isLabelled
             ? try targets(of: raw) { rows throws(InputError) in try rows.classified(as: model.labels) } : (raw, false)
         let evaluator = try SoftmaxEvaluator(
             data: rows, objective: model.objective, features: model.features, team: team)
@@ -81,8 +115,8 @@ extension PredictCommand {
         if !isJoint { evaluation?.loss = hasProbabilities ? scores.logLoss(of: rows) : .nan }
         return Prediction(
             rows: rows.rowCount, lossName: hasProbabilities ? "log-loss" : nil, evaluation: evaluation,
-            classes: model.labels.map(\.text),
-            lines: given.out == nil ? "" : scores.lines(form))
+            classes: model.table?.classNames ?? model.labels.map(\.text),
+            lines: given.out == nil ? "" : named(scores.lines(form), model.table))
     }
 
     // MARK: Dense rows
@@ -94,17 +128,12 @@ extension PredictCommand {
                 at: data, found: "data in the format \(input.format.rawValue)",
                 expected: "dense rows, like the training data (columns: \(model.network.inputs))")
         }
-        var options = plan.denseOptions
+        try plan.refuseSparseOptions(for: input)
+        var options = tableOptions(plan)
         options.like = model.columns
         options.usualLabel = model.labelName
-        // Line k of the predictions belongs to row k of the file.
-        options.needsEveryRow = given.out != nil
         let raw = try DenseReader(team: team, options: options).read(input).noted(given)
-        if raw.labelName == nil, given.out == nil {
-            throw InputError(
-                at: raw.name, found: "rows without labels",
-                expected: "\(Options.output.out) for the predictions, or \(Options.data.label) for loss and accuracy")
-        }
+        if raw.labelName == nil { try requireOut(for: raw.name) }
         let (isSoftmax, outputs) = (model.network.loss == .softmax, model.network.outputs)
         let (labelled, hasTargets) =
             raw.labelName == nil

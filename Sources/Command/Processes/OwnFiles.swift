@@ -40,9 +40,15 @@ extension DataPlan {
     func readOwnDenseFile(
         _ input: DataInput, like start: DenseModel?, team: WorkerTeam, _ group: ProcessGroup
     ) throws -> DenseTrainingData {
+        try refuseSparseOptions(for: input)
+        func read(like model: DenseModel?) throws -> DenseTrainingData {
+            let reader = TableReader(team: team, options: trainingOptions(like: model))
+            guard case .dense(let rows) = try reader.read(input, as: .automatic) else { throw needsHash(input) }
+            return try DenseTrainingData.make(rows, input.format, self, like: model, team: team)
+        }
         var message = ControlMessage()
         if group.isLeader {
-            let rows = try DenseTrainingData.read(input, self, like: start, team: team)
+            let rows = try read(like: start)
             let model = rows.model(parameters: Array(repeating: 0, count: rows.network.parameterCount))
             message.add(all: try model.safeTensors().bytes())
             try group.broadcast(message)
@@ -51,7 +57,30 @@ extension DataPlan {
         message = try group.receive(from: 0)
         let name = "the model of process 0"
         let model = try DenseModel(SafeTensors(parsing: message.takeAll(UInt8.self)[...], name: name), name: name)
-        return try DenseTrainingData.read(input, self, like: model, team: team)
+        return try read(like: model)
+    }
+
+    private func needsHash(_ input: DataInput) -> InputError {
+        InputError(
+            at: input.path,
+            "becomes sparse rows; add \(Options.data.hash), so that the codes of all processes get the same features")
+    }
+
+    /// Reads a table as sparse rows. The file of process 0 determines the columns and their scales.
+    func readOwnSparseTable(
+        _ input: DataInput, like start: TableEncoding?, team: WorkerTeam, _ group: ProcessGroup
+    ) throws -> SparseTable {
+        guard hashedFeatures != nil || start != nil else { throw needsHash(input) }
+        var message = ControlMessage()
+        if group.isLeader {
+            let table = try readSparseTable(input, denseOptions, like: start, team: team)
+            message.add(all: try table.encoding.json())
+            try group.broadcast(message)
+            return table
+        }
+        message = try group.receive(from: 0)
+        let encoding = try TableEncoding(json: message.takeAll(UInt8.self)[...], at: "the columns of process 0")
+        return try readSparseTable(input, denseOptions, like: encoding, team: team)
     }
 }
 

@@ -30,12 +30,13 @@ struct DenseTrainingData: TrainingRows {
     let format: DataFormat
     private let testTitle: String
 
-    /// Reads the training rows from `input`, and the test rows if the plan has any.
+    /// Prepares the training rows, and reads the test rows if the plan has any.
     ///
     /// The plan or `model` sets the loss. If neither does, the labels decide: softmax if `DenseDataset.hasClassLabels`,
     /// otherwise squared. If there is a `model`, the rows get its columns and scales.
-    static func read(
-        _ input: DataInput, _ plan: DataPlan, like model: DenseModel? = nil, team: WorkerTeam
+    static func make(
+        _ loaded: DenseReader.Loaded, _ format: DataFormat, _ plan: DataPlan, like model: DenseModel? = nil,
+        team: WorkerTeam
     ) throws(InputError) -> DenseTrainingData {
         let objective = try plan.denseLoss() ?? model?.network.loss
         let layers = try plan.layers(like: model?.network)
@@ -43,15 +44,11 @@ struct DenseTrainingData: TrainingRows {
             model.map { $0.notes["standardise"].flatMap(Standardisation.Method.init) ?? .byKind }
             ?? plan.standardisation
         let start = monotonicNanoseconds()
-        var options = plan.denseOptions
-        options.like = model?.columns
-        options.usualLabel = model?.labelName
-        options.groups = plan.partition?.groupColumn
-        var train = try DenseReader(team: team, options: options).read(input).noted(plan.given, isOwn: plan.hasOwnFile)
+        var train = loaded.noted(plan.given, isOwn: plan.hasOwnFile)
         let loss = objective ?? (train.hasClassLabels ? .softmax : .squared)
         train = loss == .softmax ? try train.classified(as: model?.classNames) : try train.measured()
         var test: DenseDataset?
-        var testTitle = ""
+        var testTitle = plan.heldOutTitle ?? ""
         if let testPath = try plan.testPath() {
             let raw = try readTest(testPath, like: train, plan, team)
             test = loss == .softmax ? try raw.classified(as: train.classNames) : try raw.measured()
@@ -60,10 +57,8 @@ struct DenseTrainingData: TrainingRows {
             switch holdOut {
             case .every(let k):
                 (train, test) = try train.split(holdingOutEvery: k)
-                testTitle = "one row in \(k)"
             case .share(let share):
                 (train, test) = try train.split(holdingOut: share, seed: plan.given.seed ?? 1)
-                testTitle = "\(Quantity.number(100 * share))% of the rows"
             }
         }
         let names = train.classNames ?? []
@@ -86,7 +81,7 @@ struct DenseTrainingData: TrainingRows {
         return DenseTrainingData(
             problem: try DenseProblem(network: network, train: train, test: test), train: train, test: test,
             network: network, inputs: inputs, targets: targets, classNames: names,
-            readSeconds: Double(monotonicNanoseconds() - start) / 1e9, method: method, format: input.format,
+            readSeconds: loaded.seconds + Double(monotonicNanoseconds() - start) / 1e9, method: method, format: format,
             testTitle: testTitle)
     }
 

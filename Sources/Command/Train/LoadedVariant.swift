@@ -34,14 +34,15 @@ struct LoadedVariant {
     init(_ plan: CheckedVariant, on machine: Topology, team: WorkerTeam, workers: Int) throws {
         (self.plan, self.machine) = (plan, machine)
         let input = try plan.data.open()
-        format = input.format
-        algorithms = plan.algorithms(for: format)
         start = try plan.given.modelIn.map { path throws(InputError) in try StartingModel(path, for: input) }
         try start?.check(plan.data)
         if plan.given.workers != nil || plan.data.partition?.groupColumn == nil {
-            _ = try plan.runOptions(on: format, workers: workers)
+            _ = try plan.runOptions(on: input.format, workers: workers)
         }
         rows = try plan.data.read(input, like: start, team: team, output: plan.output)
+        // A table that has become sparse rows gets their defaults.
+        format = rows.format
+        algorithms = plan.algorithms(for: format)
         try start?.check(rows)
         groups = try rows.groups(of: plan.data)
         files = try Self.compare(rows, groups, plan.data)

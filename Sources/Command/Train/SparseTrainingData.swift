@@ -16,6 +16,19 @@ enum SparseLoss: String, CaseIterable {
     init(for rows: SparseDataset) {
         self = rows.hasManyClasses ? .softmax : rows.labelSummary().isOneMeasurement ? .squared : .logistic
     }
+
+    /// The default loss for the labels of a table. They are classes if they would be in dense rows.
+    init(for rows: SparseDataset, _ encoding: TableEncoding) {
+        let labels = rows.labelSummary()
+        guard case .distinct(let counts) = labels,
+            encoding.classNames != nil || labels.areClassesOfTable(rowCount: rows.rowCount)
+        else {
+            self = .squared
+            return
+        }
+        let isBinary = [-1, 0].contains { negative in counts.allSatisfy { [negative, 1].contains($0.label.value) } }
+        self = isBinary ? .logistic : .softmax
+    }
 }
 
 /// Sparse rows, and a linear model or a softmax to train on them.
@@ -25,19 +38,24 @@ struct SparseTrainingData: TrainingRows {
     let readSeconds: Double
     private let loss: SparseLoss
     private let countsFromZero: Bool
+    /// Nil unless the rows are from a table.
+    private let encoding: TableEncoding?
+    private let heldOutTitle: String?
+    let groups: RowGroups?
 
     let format = DataFormat.libsvm
     let notes: [String] = []
     var lossName: String? { loss.rawValue }
 
-    /// Reads the training rows from `input`, and the test rows. --objective or the model `start` sets the loss. If
-    /// neither is given, the labels decide.
-    init(_ input: DataInput, _ plan: DataPlan, like start: StartingModel?, team: WorkerTeam, output: OutputPlan) throws
-    {
+    /// Reads the training rows from `input` unless they are a `table`, and the test rows. --objective or the model `start`
+    /// sets the loss. If neither is given, the labels decide. `begin` is when reading began.
+    init(
+        _ input: DataInput, _ table: SparseTable?, _ plan: DataPlan, like start: StartingModel?, team: WorkerTeam,
+        output: OutputPlan, since begin: UInt64
+    ) throws {
         var rule: PositiveRule =
             plan.positive ?? start?.linear.map { .model(positive: $0.positiveLabel, negative: $0.negativeLabel) }
             ?? .conventional
-        let begin = monotonicNanoseconds()
         var fromZero = start?.linear?.countsFromZero ?? start?.softmax?.countsFromZero ?? false
         func rows(_ input: DataInput, labels option: DeclaredOption<String>, _ labels: String?) throws -> SparseDataset
         {
@@ -51,7 +69,8 @@ struct SparseTrainingData: TrainingRows {
             for note in loaded.notes { plan.given.note(note, isOwn: plan.hasOwnFile && input.path != plan.given.test) }
             return loaded.dataset
         }
-        var train = try rows(input, labels: Options.data.label, plan.given.label)
+        var train =
+            try table?.labelled(by: Options.data.label) ?? rows(input, labels: Options.data.label, plan.given.label)
         fromZero = train.countsFromZero
         // The rows whose labels determine the loss and the classes.
         var labelled = train
@@ -64,8 +83,13 @@ struct SparseTrainingData: TrainingRows {
             train = train.widened(to: union.featureCount)
             labelled = union.labelled ?? train
         }
-        let loss =
-            plan.sparseLoss ?? start?.sparseLoss ?? (plan.positive == nil ? SparseLoss(for: labelled) : .logistic)
+        var usual: SparseLoss { table.map { SparseLoss(for: labelled, $0.encoding) } ?? SparseLoss(for: labelled) }
+        let loss = plan.sparseLoss ?? start?.sparseLoss ?? (plan.positive == nil ? usual : .logistic)
+        if let text = table?.encoding.classNames?.first, loss == .squared || plan.positive != nil {
+            throw InputError(
+                at: train.name, found: "labels that are texts, such as \"\(text)\"",
+                expected: "numeric labels for " + (loss == .squared ? "a squared loss" : "\(Options.data.positive)"))
+        }
         self.loss = loss
         switch loss {
         case .logistic, .hinge:
@@ -80,9 +104,15 @@ struct SparseTrainingData: TrainingRows {
             train = labelled === train ? all : try train.classified(as: all.classLabels)
         case .squared: break
         }
-        if let warning = try train.scaleWarning() { output.note(warning) }
-        let test = try plan.testPath().map { path in
-            let test = try rows(DataInput(path, format: .libsvm), labels: Options.data.testLabel, plan.given.testLabel)
+        if table == nil, let warning = try train.scaleWarning() { output.note(warning) }
+        var test = try plan.testPath().map { path in
+            var options = plan.denseOptions
+            options.label = plan.given.testLabel ?? options.label
+            let test =
+                try table.map {
+                    try plan.readSparseTable(plan.openUnchecked(path), options, like: $0.encoding, team: team)
+                }?.labelled(by: Options.data.testLabel)
+                ?? rows(DataInput(path, format: .libsvm), labels: Options.data.testLabel, plan.given.testLabel)
             if input.isSparseMatrix {
                 // A matrix does not number its columns, so the test rows decide.
                 fromZero = fromZero || test.countsFromZero
@@ -95,7 +125,12 @@ struct SparseTrainingData: TrainingRows {
             case .squared: test
             }
         }
-        countsFromZero = fromZero
+        var groups = table?.groups
+        if let holdOut = plan.holdOut {
+            (train, test) = try train.split(holdOut, seed: plan.given.seed ?? 1, groups: &groups)
+        }
+        (countsFromZero, self.groups, heldOutTitle) = (fromZero, groups, plan.heldOutTitle)
+        encoding = table?.encoding ?? start?.table
         data = (train, test)
         problem = try Self.problem(loss, train, test, plan, like: start)
         readSeconds = Double(monotonicNanoseconds() - begin) / 1e9
@@ -119,22 +154,33 @@ struct SparseTrainingData: TrainingRows {
     }
 
     func describe() -> String {
-        func line(_ name: String, _ data: ProblemSummary.Rows?) -> String {
+        func line(_ name: String, _ data: ProblemSummary.Rows?, title: String? = nil) -> String {
             guard let data else { return "" }
             let perRow = Quantity.number(Double(data.nonzeros) / Double(max(1, data.rows)), digits: 3)
-            return "\(name) \(baseName(data.name).printable): \(Quantity.grouped(data.rows)) rows, "
+            return "\(name) \(title ?? baseName(data.name).printable): \(Quantity.grouped(data.rows)) rows, "
                 + "\(Quantity.grouped(data.features)) features, \(perRow) per row\n"
         }
-        return line("train ", problem.summary.train) + line("test  ", problem.summary.test)
+        return line("train ", problem.summary.train) + line("test  ", problem.summary.test, title: heldOutTitle)
     }
 
     func write(_ parameters: [Float], to path: String, option: String) throws {
-        let text =
+        var text =
             switch problem {
             case let problem as LinearProblem: try problem.model(parameters).libLinearText()
             case let problem as SoftmaxProblem: try problem.model(parameters).libLinearText()
             default: preconditionFailure("\(problem) has no model")
             }
-        try AtomicFile.write(countsFromZero ? text + SavedModel.zeroBasedLine + "\n" : text, to: path, option: option)
+        if countsFromZero { text += SavedModel.zeroBasedLine + "\n" }
+        if let encoding { text += SavedModel.tablePrefix + String(decoding: try encoding.json(), as: UTF8.self) + "\n" }
+        try AtomicFile.write(text, to: path, option: option)
+    }
+}
+
+extension SparseTable {
+    /// The rows. Throws if they have no labels, which `option` would name.
+    fileprivate func labelled(by option: DeclaredOption<String>) throws(InputError) -> SparseDataset {
+        if hasLabels { return dataset }
+        throw InputError(
+            at: dataset.name, found: "rows without labels", expected: "\(option) to say where the labels are")
     }
 }

@@ -19,7 +19,7 @@ struct StartingModel {
         model = try SavedModel(contentsOf: path)
         let own = ratings != nil ? "ratings" : dense != nil ? "dense rows" : "sparse rows"
         let wanted = input.format == .ratings ? "ratings" : input.format.isDense ? "dense rows" : "sparse rows"
-        if own != wanted {
+        if own != wanted && !(table != nil && input.format == .csv) {
             throw InputError(
                 at: place, found: "a model for \(own)",
                 expected: "a model for \(wanted), because the data have the format \(input.format.rawValue)")
@@ -30,6 +30,7 @@ struct StartingModel {
 
     var linear: LinearModel? { if case .linear(let model) = model { model } else { nil } }
     var softmax: SoftmaxModel? { if case .softmax(let model) = model { model } else { nil } }
+    var table: TableEncoding? { linear?.table ?? softmax?.table }
     var dense: DenseModel? { if case .dense(let model) = model { model } else { nil } }
     var ratings: RatingsModel? { if case .ratings(let model) = model { model } else { nil } }
 

@@ -111,7 +111,9 @@ public struct DenseReader: Sendable {
     private func readCSV(_ input: DataInput) throws(InputError) -> Result {
         let text = try WholeText(input)
         let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: chunkBytes)
-        let (dataset, notes) = unsafe try reader.read(text.text)
+        let (dataset, notes) = unsafe try reader.read(text.text) { fields throws(InputError) in
+            try fields.denseRows(isLikeOthers: options.like != nil)
+        }
         return (dataset, unsafe text.text.count, notes)
     }
 

@@ -48,8 +48,7 @@ extension DenseDataset {
     /// or 1. False if there are no labels.
     public var hasClassLabels: Bool {
         if classNames != nil { return true }
-        guard let summary = labelSummary(), !summary.isOneMeasurement else { return false }
-        return summary.areClasses(few: 2, first: 0...1, rowCount: rowCount)
+        return labelSummary()?.areClassesOfTable(rowCount: rowCount) ?? false
     }
 
     /// The same rows, after a check that their labels are numbers.

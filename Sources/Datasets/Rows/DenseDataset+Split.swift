@@ -45,11 +45,7 @@ extension DenseDataset {
     /// Throws if there are fewer than k rows.
     /// - Precondition: k is at least 2.
     public func split(holdingOutEvery k: Int) throws(InputError) -> (train: DenseDataset, test: DenseDataset) {
-        precondition(k >= 2, "every \(k)th row held out")
-        guard rowCount >= k else {
-            throw InputError(
-                at: name, found: "\(rowCount) rows", expected: "at least \(k), so that one can be held out")
-        }
+        try requireRows(toHoldOutEvery: k, of: rowCount, name: name)
         let held = rowCount / k
         return (
             try copy(rowCount - held) { $0 + $0 / (k - 1) },
@@ -62,6 +58,14 @@ extension DenseDataset {
             name: name, columns: columns, labelName: labelName, classNames: classNames,
             values: try values.copy(count, width: storedWidth, row: row), packing: packing,
             labels: try labels.copy(count, row: row), fileColumns: fileColumns, groups: groups?.copy(count, row: row))
+    }
+}
+
+/// Throws unless there is a k-th row among `count` rows.
+func requireRows(toHoldOutEvery k: Int, of count: Int, name: String) throws(InputError) {
+    precondition(k >= 2, "every \(k)th row held out")
+    guard count >= k else {
+        throw InputError(at: name, found: "\(count) rows", expected: "at least \(k), so that one can be held out")
     }
 }
 

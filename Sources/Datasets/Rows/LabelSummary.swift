@@ -74,6 +74,11 @@ extension LabelSummary {
         return ![-1, 0, 1].contains(counts[0].label.value)
     }
 
+    /// Whether these numbers in a table or an array are classes.
+    package func areClassesOfTable(rowCount: Int) -> Bool {
+        !isOneMeasurement && areClasses(few: 2, first: 0...1, rowCount: rowCount)
+    }
+
     /// Whether the labels are classes rather than counts, years or measurements.
     ///
     /// Up to `few` distinct labels are always classes. More labels are classes if they are at most 100 integers, the

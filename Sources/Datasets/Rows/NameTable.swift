@@ -1,4 +1,4 @@
-// Assigns numbers to the names of users or items. The thread that reads the names fills a table. Once a data set has
+// Assigns numbers to the names of users, items or categories. The thread that reads the names fills a table. Once a data set has
 // the table, it no longer changes.
 
 /// Distinct names and their numbers, from 0 in the order in which they first occur.
@@ -32,6 +32,11 @@ public struct NameTable: Sendable {
     /// The number of a name; nil if it is not in the table.
     public func number(of name: String) -> Int? {
         unsafe Self.withKey(of: name) { key, text in unsafe find(key, text).number }
+    }
+
+    /// The same for a text that is not empty, and after which 7 bytes are readable.
+    func number(ofPadded text: UnsafeBufferPointer<UInt8>) -> Int? {
+        unsafe find(Self.key(text.baseAddress!, text.count), text).number
     }
 
     /// The number of a name, which is added if it is new.

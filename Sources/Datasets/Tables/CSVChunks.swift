@@ -25,6 +25,18 @@ struct CSVChunk {
         rows = first..<first + rows.count
     }
 
+    /// Joins neighbours into at most `count` chunks. There must be no gaps between their rows.
+    static func joined(_ chunks: [CSVChunk], count: Int) -> [CSVChunk] {
+        let count = min(count, chunks.count)
+        return (0..<count).map { k in
+            let own = chunks[chunks.count * k / count..<chunks.count * (k + 1) / count]
+            let (first, last) = (own.first!, own.last!)
+            return CSVChunk(
+                text: first.text.lowerBound..<last.text.upperBound, rows: first.rows.lowerBound..<last.rows.upperBound,
+                remainders: own.flatMap(\.remainders))
+        }
+    }
+
     /// Cuts the text from `start` on into chunks of about `chunkBytes`.
     ///
     /// Quoted fields may contain newlines, so a newline ends a record only if the number of quotes before it is even. A doubled quote counts as two.

@@ -57,9 +57,10 @@ internal import Glibc
                     let place = unsafe cursor.p
                     let field = unsafe try cursor.field()
                     if let number = unsafe syntax.number(field) {
-                        guard Float(number).isFinite else { throw unsafe fault(place, field, "a finite 32-bit float") }
+                        // The other fields of the column decide whether this is an error, or a code such as 5939e862.
+                        if !Float(number).isFinite { textColumns[column] = true }
                         value = number
-                        if unsafe slot == CSVTarget.label {
+                        if unsafe slot == CSVTarget.label && !textColumns[column] {
                             guard let remainder = unsafe Decimal.remainder(of: field.text, from: number) else {
                                 throw unsafe fault(place, field, Label.expected)
                             }
@@ -88,13 +89,11 @@ internal import Glibc
         return row - firstRow
     }
 
-    /// Replaces NaN in text columns with the number of the field's category, except for missing fields. `tallies` counts which categories are numbers
-    /// in another notation.
+    /// Replaces NaN in text columns with the number of the field's category, except for missing fields.
     ///
     /// - Precondition: `parse` has accepted the text.
     func categorise(
-        into target: CSVTarget, firstRow: Int, textColumns: [Bool], tables: inout [CategoryTable],
-        tallies: inout [FieldTally]
+        into target: CSVTarget, firstRow: Int, textColumns: [Bool], tables: inout [CategoryTable]
     ) throws(CSVFault) {
         let slots = unsafe target.slots
         let separator = unsafe syntax.separator
@@ -111,9 +110,9 @@ internal import Glibc
                 var value = Double.nan
                 if unsafe !syntax.isMissing(field) {
                     let position = unsafe start - base
-                    let (number, isNew) = unsafe tables[column].number(of: field, at: position)
-                    if number == CategoryTable.limit { unsafe tallies[column].count(field, at: position, syntax) }
-                    if isNew, let found = unsafe field.fault {
+                    let (number, isNew) = unsafe tables[column].number(of: field)
+                    // A text with a zero byte at its end has the key of the text without it.
+                    if unsafe isNew || field.text.last == 0, let found = unsafe field.fault {
                         throw unsafe CSVFault(
                             position: position, found: "\(quoted(Array(field.text))), \(found)",
                             expected: CSVField.encoding)
@@ -128,7 +127,6 @@ internal import Glibc
             }
             row += 1
         }
-        for column in slots.indices { unsafe tables[column].count(in: &tallies[column], syntax) }
     }
 
     /// Replaces category numbers with the numeric values of the fields, in columns that have a decimal mark in `marks`.

@@ -1,61 +1,56 @@
-// Assigns numbers to the distinct texts of a column. Each worker thread has tables of its own.
-
-import Platform
+// Assigns numbers to the distinct texts of a column. One thread at a time uses a table.
 
 /// The distinct texts of a column, numbered in the order in which they first occur.
 @safe struct CategoryTable {
-    /// The greatest number of distinct texts in a column of categories.
+    /// The greatest number of categories in a column of dense rows, and of classes.
     static let limit = 1_000
 
+    private(set) var names = NameTable()
     /// The texts, as pointers into the text of the file.
-    private var fields: [CSVField] = unsafe []
-    private var hashes: [UInt64] = []
-    /// How often each text occurs, and where it occurs first.
-    private var counts: [Int] = []
-    private var positions: [Int] = []
-    /// A hash table with the number of a text in each bucket, or -1. It has four times as many buckets as there can be texts.
-    private var buckets = [Int16](repeating: -1, count: 4096)
+    private(set) var fields: [CSVField] = unsafe []
+    /// How often each text occurs.
+    private(set) var counts: [Int] = []
 
-    /// Whether the column has more texts than the limit.
-    private(set) var hasMore = false
-
+    var count: Int { counts.count }
     var strings: [String] { unsafe fields.map { unsafe $0.string } }
 
-    /// The number of a text, and whether it is new. All texts beyond the limit get the same number: a column with
-    /// more texts is not read as categories, so their numbers are never used.
-    mutating func number(of field: CSVField, at position: Int) -> (number: Int, isNew: Bool) {
-        // FNV-1a.
-        var hash: UInt64 = 0xCBF2_9CE4_8422_2325
-        for k in unsafe field.text.indices { unsafe hash = (hash ^ UInt64(field.text[k])) &* 0x0000_0100_0000_01B3 }
-        var bucket = Int(truncatingIfNeeded: hash ^ hash &>> 32) & 4095
-        while buckets[bucket] >= 0 {
-            let number = Int(buckets[bucket])
-            if unsafe hashes[number] == hash && fields[number].text.elementsEqual(field.text) {
-                counts[number] += 1
-                return (number, false)
+    /// Counts a text that is not empty. Returns its number, and whether it is new.
+    @inline(__always) mutating func number(of field: CSVField, times: Int = 1) -> (number: Int, isNew: Bool) {
+        let (number, isNew) = unsafe names.number(NameTable.key(field.text.baseAddress!, field.text.count), field.text)
+        if isNew {
+            unsafe fields.append(field)
+            counts.append(0)
+        }
+        counts[Int(number)] += times
+        return (Int(number), isNew)
+    }
+
+    /// Counts the texts of later rows. Returns the number that each has in this table.
+    mutating func merge(_ later: CategoryTable) -> [UInt32] {
+        if count > 0 {
+            return (0..<later.count).map { unsafe UInt32(number(of: later.fields[$0], times: later.counts[$0]).number) }
+        }
+        self = later
+        return Array(0..<UInt32(count))
+    }
+
+    /// Whether all texts are hexadecimal codes of one length, at least 8. Some of these look like numbers: `5939e862`.
+    var areHexCodes: Bool {
+        guard let length = unsafe fields.first?.text.count, length >= 8 else { return false }
+        // A few letters among many numbers are typing errors.
+        let decimals = unsafe fields.count { unsafe $0.text.allSatisfy { $0 &- 48 < 10 } }
+        return unsafe 4 * decimals <= 3 * count
+            && fields.allSatisfy { field in
+                unsafe field.text.count == length && field.text.allSatisfy { $0 &- 48 < 10 || ($0 | 0x20) &- 97 < 6 }
             }
-            bucket = (bucket + 1) & 4095
-        }
-        if hashes.count == Self.limit {
-            hasMore = true
-            return (Self.limit, false)
-        }
-        buckets[bucket] = Int16(hashes.count)
-        hashes.append(hash)
-        counts.append(1)
-        positions.append(position)
-        unsafe fields.append(field)
-        return (hashes.count - 1, true)
     }
 
-    /// Adds each text to a tally, as often as it occurs.
-    func count(in tally: inout FieldTally, _ syntax: CSVSyntax) {
-        for k in unsafe fields.indices {
-            unsafe tally.count(fields[k], times: counts[k], at: positions[k], syntax)
+    /// Counts which texts are numbers. `base` is the start of the file's text.
+    func tally(_ syntax: CSVSyntax, base: UnsafePointer<UInt8>) -> FieldTally {
+        var tally = FieldTally()
+        for k in 0..<count {
+            unsafe tally.count(fields[k], times: counts[k], at: fields[k].text.baseAddress! - base, syntax)
         }
+        return tally
     }
-
-    static func tooMany(in column: String) -> String { "more than \(limit) different texts in column \"\(column)\"" }
-
-    static let expected = "numbers, or at most \(limit) categories; \(Setting.ignore) leaves a column out"
 }

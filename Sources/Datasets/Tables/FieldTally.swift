@@ -72,6 +72,8 @@ struct FieldTally {
     private var present = 0
     /// The number of those fields that stand for a number that is not finite, such as `inf`.
     private var unbounded = 0
+    /// The first plain number that is too large for a float.
+    private var overflow: Sample?
     private var (point, comma) = (Reading(), Reading())
     /// The first number whose value depends on the decimal mark.
     private var ambiguous: (sample: Sample, point: Double, comma: Double)?
@@ -82,6 +84,7 @@ struct FieldTally {
     static func += (tally: inout FieldTally, later: FieldTally) {
         tally.present += later.present
         tally.unbounded += later.unbounded
+        tally.overflow = Sample.first(tally.overflow, later.overflow)
         tally.point += later.point
         tally.comma += later.comma
         if let other = later.ambiguous, other.sample.position < tally.ambiguous?.sample.position ?? .max {
@@ -99,7 +102,11 @@ struct FieldTally {
         if let asPoint, let asComma, asPoint.value != asComma.value, position < ambiguous?.sample.position ?? .max {
             ambiguous = (sample, asPoint.value, asComma.value)
         }
-        let isPlain = unsafe syntax.number(field) != nil
+        let plain = unsafe syntax.number(field)
+        if let plain, !Float(plain).isFinite {
+            (unbounded, overflow) = (unbounded + times, Sample.first(overflow, sample))
+        }
+        let isPlain = plain != nil
         point += Self.reading(asPoint, times, sample, isPlain: isPlain)
         comma += Self.reading(asComma, times, sample, isPlain: isPlain)
     }
@@ -156,6 +163,10 @@ struct FieldTally {
         guard let odd, numbers + unbounded > 0,
             Double(numbers + unbounded) >= Self.numericShare * Double(present)
         else { return mixedUnits(column: column).map { .mistake($0) } ?? .categories }
+        if odd.position == overflow?.position {
+            return .mistake(
+                CSVFault(position: odd.position, found: quoted(odd.text), expected: "a finite 32-bit float"))
+        }
         if readings[best]!.numbers == present, let (a, b) = readings[best]!.units {
             return .mistake(Self.fault(odd, besides: a.position == odd.position ? b : a, column: column))
         }

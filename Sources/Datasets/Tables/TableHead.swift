@@ -123,9 +123,23 @@ internal import Platform
 
     /// Whether every row ends with a separator.
     private func endsWithSeparator() -> Bool {
-        lines.filter { $0.range.lowerBound >= dataStart }.allSatisfy { line in
-            unsafe text[line.range].last { $0 == syntax.separator || !isSpace($0) } == syntax.separator
+        func ends(_ line: Range<Int>) -> Bool {
+            unsafe text[line].last { $0 == syntax.separator || !isSpace($0) } == syntax.separator
         }
+        guard lines.allSatisfy({ $0.range.lowerBound < dataStart || ends($0.range) }) else { return false }
+        // A column with many gaps may have its first value far below the first lines.
+        var (start, separators, isQuoted) = (dataStart, 0, false)
+        let end = end().end
+        for k in stride(from: dataStart, through: end, by: 1) {
+            let byte = unsafe k < end ? text[k] : 10
+            if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
+            if isQuoted { continue }
+            if byte == syntax.separator { separators += 1 }
+            if byte != 10 { continue }
+            if separators == fieldCount - 1 && !ends(start..<k) { return false }
+            (start, separators) = (k + 1, 0)
+        }
+        return true
     }
 
     private func isNumber(_ text: String) -> Bool {

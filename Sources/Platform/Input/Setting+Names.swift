@@ -15,6 +15,8 @@ extension Setting {
     public static var array: Setting { "array" }
     public static var header: Setting { "header" }
     public static var ignore: Setting { "ignore" }
+    public static var sparse: Setting { "sparse" }
+    public static var hash: Setting { "hash" }
     public static var category: Setting { "category" }
     public static var missing: Setting { "missing" }
     public static var decimal: Setting { "decimal" }

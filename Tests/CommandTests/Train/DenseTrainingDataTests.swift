@@ -22,7 +22,9 @@ struct DenseTrainingDataTests {
             (test.map { ["--test", path($0)] } ?? []) + (objective.map { ["--objective", $0.rawValue] } ?? [])
         let command = try #require(try Relaxed.command(["train", path(data)] + words + more) as? TrainCommand)
         let plan = try DataPlan(command.given, path: command.data)
-        return try DenseTrainingData.read(plan.open(), plan, team: WorkerTeam(placement: .unpinned(workers: 2)))
+        let (input, team) = (try plan.open(), try WorkerTeam(placement: .unpinned(workers: 2)))
+        let rows = try DenseReader(team: team, options: plan.trainingOptions(like: nil)).read(input)
+        return try DenseTrainingData.make(rows, input.format, plan, team: team)
     }
 
     private func refusal(
@@ -155,7 +157,7 @@ struct DenseTrainingDataTests {
             ("data.csv", "--label y --standardise some", "--standardise: found \"some\""),
             ("data.csv", "--label y --test-label y", "--test-label needs --test"),
             ("sparse", "--hidden 3", "--hidden is for csv, idx, npy, npz; sparse is libsvm"),
-            ("sparse", "--hold-out 5", "--hold-out is for csv"),
+            ("sparse", "--hash 5", "--hash is for csv"),
         ] {
             let line = refusal(data, options)
             #expect(line.hasPrefix(expected) && !line.contains("\n"), "\(line)")

@@ -47,7 +47,9 @@ struct CSVLayout {
             throw InputError(at: "\(name):1", found: "two columns \"\(twice)\"", expected: "distinct column names")
         }
         if head.names == nil, let like = options.like,
-            let given = Self.names(like: like, in: options.likeColumns, count: names.count, label: options.label)
+            let given = Self.names(
+                like: like, in: options.likeColumns, count: names.count, label: options.label,
+                usualLabel: options.usualLabel)
         {
             names = given
             notes.append("the file has no column names; its columns are taken in the order of the training data")
@@ -148,10 +150,16 @@ struct CSVLayout {
     ///
     /// Returns nil if the training data have no column names, if they have another number of columns (with or without
     /// the label), or if the position of the label is unknown.
-    private static func names(like: [DenseColumn], in all: [String]?, count: Int, label: String?) -> [String]? {
+    private static func names(like: [DenseColumn], in all: [String]?, count: Int, label: String?, usualLabel: String?)
+        -> [String]?
+    {
         if let all, all.count == count { return all }
         var sources = groups(like).map(\.source)
-        if sources.allSatisfy({ Int($0) != nil }) { return nil }
+        if sources.allSatisfy({ Int($0) != nil }) {
+            // New rows lack the column with the labels, so the columns after it have moved.
+            let unlabelled = all?.filter { $0 != usualLabel }
+            return label == nil && unlabelled?.count == count ? unlabelled : nil
+        }
         if count == sources.count { return sources }
         guard count == sources.count + 1, let place = label.flatMap({ Int($0) }), (1...count).contains(place) else {
             return nil

@@ -1,6 +1,6 @@
 // Finds categories that the user may not have intended. The reading thread calls it once for each text column.
 
-extension CSVReader {
+extension TableFields {
     /// A note on the categories of a column that differ only in upper and lower case, blanks, full width or a final period, such as `Oslo` and `oslo`; nil if
     /// there are none.
     static func note(onSimilar categories: [String], in column: String) -> String? {
@@ -23,14 +23,15 @@ extension CSVReader {
             + "if they mean the same, write them alike"
     }
 
-    /// A note if most categories of a column are numbers with an unknown unit, such as `5 kg`; otherwise nil.
-    static func note(onQuantities categories: [String], in column: String) -> String? {
+    /// A note if most categories of a column are numbers with an unknown unit, such as `5 kg`; otherwise nil. They may
+    /// be a sample of `count` categories.
+    static func note(onQuantities categories: [String], of count: Int? = nil, in column: String) -> String? {
         func unit(_ text: String) -> Substring { text.drop { $0.isNumber || "-.,".contains($0) } }
         let quantities = categories.filter { $0.contains(where: \.isNumber) && !unit($0).contains(where: \.isNumber) }
         guard quantities.count > 2, 4 * quantities.count >= 3 * categories.count,
             let example = quantities.first(where: { !unit($0).isEmpty || $0.last == "-" })
         else { return nil }
-        return "column \"\(column)\" is read as \(categories.count) categories, such as \"\(example)\"; "
+        return "column \"\(column)\" is read as \(count ?? categories.count) categories, such as \"\(example)\"; "
             + "if these are quantities, write them as plain numbers"
     }
 }

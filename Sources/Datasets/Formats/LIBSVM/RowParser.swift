@@ -33,11 +33,33 @@ private let greatestIndex: UInt64 = 4_294_967_294
     /// The position after a newline, or the end of the text. 32 bytes from here must be readable, and no digit may
     /// follow the end of the text.
     let end: UnsafePointer<UInt8>
+    /// Whether the rows have libffm's `FIELD:INDEX:VALUE`. The field is skipped, and the indices may have any order.
+    var hasFields = false
+
+    /// Whether the first pair of the text has a field; nil if there is no pair.
+    func findsFields() -> Bool? {
+        var p = unsafe begin
+        while unsafe startOfRow(&p) {
+            if let first = unsafe longIndex(p) { return unsafe longIndex(p + first.length) != nil }
+            while unsafe !isTokenEnd(p) { unsafe p += 1 }
+        }
+        return nil
+    }
 
     /// Fills exactly these rows and nonzeros of the target, and appends the remainders of labels that Double does not hold. Returns the largest index
     /// and whether there is a feature 0; throws the error in the first bad line.
     func parse(
         into target: RowTarget, rows: Range<Int>, nonzeros: Range<Int>, remainders: inout [LabelRemainder]
+    ) throws(RowFault) -> (greatest: UInt32, hasZero: Bool) {
+        // Each format gets a loop without the tests of the other.
+        unsafe hasFields
+            ? try parse(target, rows, nonzeros, &remainders, hasFields: true)
+            : try parse(target, rows, nonzeros, &remainders, hasFields: false)
+    }
+
+    @inline(__always) private func parse(
+        _ target: RowTarget, _ rows: Range<Int>, _ nonzeros: Range<Int>, _ remainders: inout [LabelRemainder],
+        hasFields: Bool
     ) throws(RowFault) -> (greatest: UInt32, hasZero: Bool) {
         let powers = unsafe Decimal.powers
         let (indices, values) = unsafe (target.indices, target.values)
@@ -64,6 +86,15 @@ private let greatestIndex: UInt64 = 4_294_967_294
             let first = n
             while true {
                 if unsafe p[0] == UInt8(ascii: " ") { unsafe p += 1 }
+                if hasFields {
+                    if unsafe !startOfToken(&p) { break }
+                    guard let field = unsafe longIndex(p), unsafe longIndex(p + field.length) != nil else {
+                        throw unsafe fault(
+                            at: p, found: quoted(token(at: p)), expected: "FIELD:INDEX:VALUE, as in the first row")
+                    }
+                    unsafe p += field.length
+                    (greatest, previous) = (max(greatest, previous), 0)
+                }
                 let text = unsafe Decimal.load(p)
                 let length = Decimal.nonDigits(text).trailingZeroBitCount &>> 3
                 var index = UInt32(
@@ -76,7 +107,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
                     unsafe q = unsafe p + long.length
                 }
                 if index <= previous {
-                    if index > 0 || n > first { throw unsafe pairFault(at: p, previous) }
+                    if index > 0 || n > first && !hasFields { throw unsafe pairFault(at: p, previous) }
                     hasZero = true
                 }
                 if n == nonzeroEnd { throw unsafe changed(at: p) }
@@ -229,7 +260,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
             expected = "INDEX:VALUE"
         } else if index > greatestIndex {
             expected = "an index from 0 to \(greatestIndex)"
-        } else if index <= previous {
+        } else if unsafe index <= previous && !hasFields {
             expected = "an index above the previous index \(previous)"
         } else {
             expected = "a value that is a finite 32-bit float"

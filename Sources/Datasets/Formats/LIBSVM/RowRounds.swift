@@ -15,6 +15,8 @@ struct RowRounds: ~Copyable {
     private var remainders: [LabelRemainder] = []
     private var greatestIndex = 0
     private var hasZero = false
+    /// Whether the text is libffm's; nil until a row has had a feature.
+    private var hasFields: Bool?
     private var lines = 0
     private var textBytes = 0
 
@@ -39,6 +41,9 @@ struct RowRounds: ~Copyable {
         let text = unsafe UnsafeBufferPointer(rebasing: text[mark...])
         textBytes += mark
         var chunks = [Chunk](repeating: Chunk(), count: (text.count + chunkBytes - 1) / chunkBytes)
+        if hasFields == nil, let begin = text.baseAddress {
+            hasFields = unsafe RowParser(begin: begin, end: begin + text.count).findsFields()
+        }
         unsafe count(text, &chunks)
         try makeRoom(&chunks)
         let target = unsafe RowTarget(
@@ -67,9 +72,15 @@ struct RowRounds: ~Copyable {
             let first = unsafe indices.pointer
             for k in 0..<indices.count { unsafe first[k] = first[k] &+ 1 }
         }
+        let nonzeros: NonzeroPages
+        if hasFields == true {
+            nonzeros = try .sorting(rowOffsets: rowOffsets, indices: indices, values: values, team: team)
+        } else {
+            nonzeros = NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
+        }
         let dataset = SparseDataset(
             name: name, featureCount: greatestIndex + (countsFromZero ? 1 : 0), countsFromZero: countsFromZero,
-            nonzeros: NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values), labels: labels)
+            nonzeros: nonzeros, labels: labels)
         return (dataset, textBytes)
     }
 
@@ -100,7 +111,7 @@ struct RowRounds: ~Copyable {
         var nonzeros = indices.count
         for k in chunks.indices {
             chunks[k].rows = rows..<rows + chunks[k].counts.rows
-            chunks[k].nonzeros = nonzeros..<nonzeros + chunks[k].counts.colons
+            chunks[k].nonzeros = nonzeros..<nonzeros + chunks[k].counts.colons / (hasFields == true ? 2 : 1)
             rows = chunks[k].rows.upperBound
             nonzeros = chunks[k].nonzeros.upperBound
         }
@@ -122,9 +133,10 @@ struct RowRounds: ~Copyable {
         // The text is only read, and each chunk writes to its own rows and nonzeros.
         nonisolated(unsafe) let text = unsafe text
         nonisolated(unsafe) let target = unsafe target
-        team.share(&chunks, meanwhile: source) { k, chunk in
+        team.share(&chunks, meanwhile: source) { [hasFields] k, chunk in
             let parser = unsafe RowParser(
-                begin: text.baseAddress! + chunk.text.lowerBound, end: text.baseAddress! + chunk.text.upperBound)
+                begin: text.baseAddress! + chunk.text.lowerBound, end: text.baseAddress! + chunk.text.upperBound,
+                hasFields: hasFields == true)
             do throws(RowFault) {
                 let found = try unsafe parser.parse(
                     into: target, rows: chunk.rows, nonzeros: chunk.nonzeros, remainders: &chunk.remainders)

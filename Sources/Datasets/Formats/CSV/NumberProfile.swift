@@ -1,0 +1,91 @@
+// Chooses the scale of a table's numbers in sparse rows. The reading thread calls it, and the workers count.
+
+internal import Glibc
+internal import Platform
+
+/// What the numbers of a column are like. It does not depend on the order of the rows.
+struct NumberProfile {
+    private var (count, nonzeros, exponents) = (0, 0, 0)
+    private var (least, greatest) = (Double.infinity, -Double.infinity)
+    private var (areWhole, hasSmallCount) = (true, false)
+
+    /// Whether the largest magnitude is over 32 times the typical one: the geometric mean of those above 0, each rounded
+    /// down to a power of 2.
+    var hasHeavyTail: Bool { nonzeros > 0 && max(greatest, -least) > 32 * exp2(Double(exponents) / Double(nonzeros)) }
+
+    /// Whether the numbers are whole, but neither flags nor like counts.
+    var mayBeCodes: Bool { areWhole && greatest - least > 1 && !(greatest > 10 && hasSmallCount) }
+
+    var isEmpty: Bool { count == 0 }
+
+    /// The profile of each feature. That of a column with texts has no numbers.
+    static func all(of fields: TableFields) -> [NumberProfile] {
+        fields.reduceNumbers(NumberProfile()) { own, _, x in
+            own.count += 1
+            if x != 0 { (own.nonzeros, own.exponents) = (own.nonzeros + 1, own.exponents + Int(x.exponent)) }
+            (own.least, own.greatest) = (min(own.least, x), max(own.greatest, x))
+            if x != x.rounded(.down) { own.areWhole = false }
+            if x == 2 || x == 3 { own.hasSmallCount = true }
+        } joining: { own, later in
+            (own.count, own.nonzeros) = (own.count + later.count, own.nonzeros + later.nonzeros)
+            own.exponents += later.exponents
+            (own.least, own.greatest) = (min(own.least, later.least), max(own.greatest, later.greatest))
+            (own.areWhole, own.hasSmallCount) = (
+                own.areWhole && later.areWhole, own.hasSmallCount || later.hasSmallCount
+            )
+        }
+    }
+
+    /// The scales that give the stored values a mean square of 1. They get the mean 0, too, unless most are 0.
+    static func scales(_ profiles: [NumberProfile], of fields: TableFields) -> [TableEncoding.Scale] {
+        // Sums of distances from the least value keep their digits, even for time stamps.
+        let shifts = profiles.map { profile in
+            var scale = TableEncoding.Scale(isLogarithmic: profile.hasHeavyTail)
+            if profile.isCentred { scale.offset = scale(profile.least) }
+            return scale
+        }
+        let sums = fields.reduceNumbers(SIMD2<Double>()) { sums, k, x in
+            let shifted = shifts[k](x)
+            sums += SIMD2(shifted, shifted * shifted)
+        } joining: {
+            $0 += $1
+        }
+        return profiles.indices.map { k in
+            var (scale, profile) = (shifts[k], profiles[k])
+            let moments = sums[k] / Double(max(1, profile.isCentred ? profile.count : profile.nonzeros))
+            let mean = profile.isCentred ? moments[0] : 0
+            let variance = moments[1] - mean * mean
+            (scale.offset, scale.divisor) = (scale.offset + mean, variance > 0 ? variance.squareRoot() : 1)
+            return scale
+        }
+    }
+
+    private var isCentred: Bool { 2 * nonzeros > count && least < greatest }
+}
+
+extension TableFields {
+    /// Reduces the numbers of each feature, without gaps and texts. The result does not depend on the number of workers.
+    @inline(__always) fileprivate func reduceNumbers<Result: Sendable>(
+        _ empty: Result, _ add: @Sendable (inout Result, _ feature: Int, Double) -> Void,
+        joining join: (inout Result, Result) -> Void
+    ) -> [Result] {
+        let (width, rows, length) = (width, rowCount, 4_096)
+        let features = (0..<width).filter { texts(ofFeature: $0) == nil }
+        var total = Array(repeating: empty, count: width)
+        var blocks = Array(repeating: total, count: (rows + length - 1) / length)
+        // The values are only read.
+        nonisolated(unsafe) let values = unsafe values.pointer
+        team.share(&blocks) { block, results in
+            var own = results
+            for row in block * length..<min(rows, (block + 1) * length) {
+                for k in features {
+                    let x = unsafe values[row * width + k]
+                    if !x.isNaN { add(&own[k], k, x) }
+                }
+            }
+            results = own
+        }
+        for block in blocks { for k in features { join(&total[k], block[k]) } }
+        return total
+    }
+}

@@ -1,0 +1,167 @@
+// Turns the fields of a table into sparse rows. The reading thread calls it, and the workers write the rows.
+
+internal import Platform
+
+/// The rows of a table with a feature for each number and each code. Gaps and unknown codes are absent.
+package struct SparseTable: Sendable {
+    package let dataset: SparseDataset
+    package let encoding: TableEncoding
+    package let hasLabels: Bool
+    package let groups: RowGroups?
+
+    /// The rows as if they were from a file of sparse rows.
+    package func loaded(textBytes: Int, seconds: Double) -> DatasetFile.Loaded {
+        .init(dataset: dataset, textBytes: textBytes, seconds: seconds, isFromCache: false, cacheFailure: nil)
+    }
+}
+
+extension TableFields {
+    /// Chooses the features of training rows, and says how. `hashing` is the number of features for all codes.
+    func encoding(hashing: Int?, mostCodes: Int) throws(InputError) -> TableEncoding {
+        removeUniqueNumbers()
+        for k in 0..<width where !layout.named.contains(layout.features[k]) { try checkCodes(ofFeature: k) }
+        let codes = (0..<width).reduce(0) { $0 + (texts(ofFeature: $1)?.table.count ?? 0) }
+        let hashed = hashing ?? (codes > mostCodes ? mostCodes : nil)
+        if let hashed {
+            notes.append("\(codes) codes are hashed into \(hashed) features; \(Setting.hash) sets their number")
+        }
+        let profiles = NumberProfile.all(of: self)
+        let heavy = (0..<width).filter { profiles[$0].hasHeavyTail }.map(name(ofFeature:))
+        if !heavy.isEmpty {
+            let names = heavy.prefix(20).joined(separator: ", ") + (heavy.count > 20 ? ", …" : "")
+            notes.append("columns with heavy tails are read as sign(x) ln(1 + |x|): \(names)")
+        }
+        noteIntegerCodes(profiles)
+        let columns = NumberProfile.scales(profiles, of: self).enumerated().map { k, scale in
+            // A column without any value has no codes. Later files may then have anything in it.
+            let codes = profiles[k].isEmpty ? TableEncoding.Codes(texts(ofFeature: k)?.table.names ?? NameTable()) : nil
+            return TableEncoding.Column(
+                name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil)
+        }
+        return TableEncoding(
+            columns: columns, hashedFeatures: hashed, fileColumns: layout.names, label: labelName,
+            classNames: classNames)
+    }
+
+    /// Throws if nearly all different texts of a feature are numbers. A frequent word for gaps hides that from `FieldTally`.
+    private func checkCodes(ofFeature k: Int) throws(InputError) {
+        guard let column = texts(ofFeature: k), !column.areHexCodes else { return }
+        let (table, syntax, title) = (column.table, layout.syntax, name(ofFeature: k))
+        let words = (0..<table.count).filter { unsafe syntax.number(table.fields[$0]) == nil }
+        if 20 * words.count < table.count, let word = words.max(by: { table.counts[$0] < table.counts[$1] }) {
+            throw InputError(
+                at: name,
+                found:
+                    "\(TextLines.shown(table.names[word])) among \(table.count - words.count) different numbers in column \"\(title)\"",
+                expected:
+                    "a number (\(Setting.missing) WORD reads a word as a missing value, \(Setting.category) \(title) reads the whole column as categories)"
+            )
+        }
+        let first = (0..<min(table.count, CategoryTable.limit)).map { table.names[$0] }
+        if let note = Self.note(onQuantities: first, of: table.count, in: title) { notes.append(note) }
+    }
+
+    /// The rows with the features of `encoding`. With `needsEveryRow`, labels that it does not know are no error.
+    func sparseRows(_ encoding: TableEncoding, needsEveryRow: Bool) throws(InputError) -> SparseTable {
+        var (labels, hasLabels) = (labels, labelName != nil)
+        do throws(InputError) {
+            if hasLabels { labels = try self.labels(as: encoding.classNames) }
+        } catch {
+            if !needsEveryRow { throw error }
+            notes.append("found \(error.found), so all rows are read without labels")
+            hasLabels = false
+        }
+        if !hasLabels { labels = LabelPages(try PageBuffer<Float>(count: rowCount)) }
+        let firsts = encoding.columns.reduce(into: [0]) { $0.append($0.last! + $1.featureCount) }
+        renumber(featuresOfCodes(encoding, firsts))
+        let dataset = SparseDataset(
+            name: name, featureCount: encoding.featureCount, nonzeros: try nonzeros(encoding, firsts), labels: labels)
+        return SparseTable(dataset: dataset, encoding: encoding, hasLabels: hasLabels, groups: groups)
+    }
+
+    /// The labels as indices into the classes of the training data, if those are texts.
+    private func labels(as known: [String]?) throws(InputError) -> LabelPages {
+        if known == classNames { return labels }
+        let numbers = Dictionary(uniqueKeysWithValues: zip(known ?? [], 0...))
+        let indices = try PageBuffer<Float>(count: rowCount)
+        for row in 0..<rowCount {
+            let text = classNames?[Int(labels[row].value)] ?? labels[row].text
+            guard let number = numbers[text] else {
+                let odd = known == nil ? classNames?.first { Double($0) == nil } : nil
+                throw InputError(
+                    at: name, found: "the unknown label \(TextLines.shown(odd ?? text))",
+                    expected: "labels like those of the training data")
+            }
+            unsafe indices.pointer[row] = Float(number)
+        }
+        return LabelPages(indices)
+    }
+
+    /// For each column with texts, the feature of each text; NaN for unknown ones. `firsts` has each column's first feature.
+    private func featuresOfCodes(_ encoding: TableEncoding, _ firsts: [Int]) -> [[Double]?] {
+        var columns = (0..<width).map { (table: texts(ofFeature: $0)?.table, features: [Double]?.none) }
+        team.share(&columns) { k, column in
+            let (codes, hashed) = (encoding.columns[k].codes?.table, UInt64(encoding.hashedFeatures ?? 1))
+            guard let table = column.table else { return }
+            column.features = unsafe table.fields.map { field in
+                guard let codes else {
+                    return unsafe Double(firsts.last! + Int(TableEncoding.hash(field.text, column: k) % hashed))
+                }
+                return unsafe codes.number(ofPadded: field.text).map { Double(firsts[k] + $0) } ?? .nan
+            }
+        }
+        var (all, unknown) = (0, 0)
+        for case (let table?, let features?) in columns {
+            for (count, feature) in zip(table.counts, features) {
+                (all, unknown) = (all + count, unknown + (feature.isNaN ? count : 0))
+            }
+        }
+        if unknown > 0 {
+            notes.append(
+                "\(unknown) of \(all) text fields have a code that the training data lack, and count as absent")
+        }
+        return columns.map(\.features)
+    }
+
+    private func nonzeros(_ encoding: TableEncoding, _ firsts: [Int]) throws(InputError) -> NonzeroPages {
+        let (width, scales) = (width, encoding.columns.map(\.scale))
+        let rowOffsets = try PageBuffer<Int>(count: rowCount + 1)
+        // Each chunk writes to its own rows and nonzeros.
+        nonisolated(unsafe) let (fields, ends) = unsafe (values.pointer, rowOffsets.pointer + 1)
+        var chunks = chunks
+        team.share(&chunks) { _, rows in
+            let most = Double(Float.greatestFiniteMagnitude)
+            for row in rows {
+                let own = unsafe fields + row * width
+                for k in 0..<width where unsafe !own[k].isNaN {
+                    if let scale = scales[k] {
+                        let x = unsafe min(max(scale(own[k]), -most), most)
+                        unsafe own[k] = Float(x) == 0 ? .nan : x
+                    }
+                    if unsafe !own[k].isNaN { unsafe ends[row] += 1 }
+                }
+            }
+        }
+        for row in 0..<rowCount { unsafe ends[row] += ends[row - 1] }
+        let count = unsafe ends[rowCount - 1]
+        let indexPages = try PageBuffer<UInt32>(count: count, hugePages: true)
+        let valuePages = try PageBuffer<Float>(count: count, hugePages: true)
+        nonisolated(unsafe) let (indices, values) = unsafe (indexPages.pointer, valuePages.pointer)
+        team.share(&chunks) { _, rows in
+            for row in rows {
+                var next = unsafe ends[row - 1]
+                for k in 0..<width {
+                    let x = unsafe fields[row * width + k]
+                    if x.isNaN { continue }
+                    unsafe (indices[next], values[next]) =
+                        scales[k] == nil ? (UInt32(x), 1) : (UInt32(firsts[k]), Float(x))
+                    next += 1
+                }
+            }
+        }
+        if encoding.hashedFeatures == nil {
+            return NonzeroPages(rowOffsets: rowOffsets, indices: indexPages, values: valuePages)
+        }
+        return try .sorting(rowOffsets: rowOffsets, indices: indexPages, values: valuePages, team: team)
+    }
+}

@@ -1,0 +1,92 @@
+// Describes how the columns of a table become sparse features. Any thread may use these plain values.
+
+internal import FoundationEssentials
+internal import Glibc
+package import Platform
+
+/// What a model keeps to read other tables like its training rows.
+///
+/// Each column has consecutive features: one for its number, or one for each of its codes. Hashed codes instead share
+/// `hashedFeatures` features after those of the numbers.
+package struct TableEncoding: Codable, Sendable, Equatable {
+    /// A number x becomes (x - offset) / divisor, or the same with sign(x) ln(1 + |x|) in place of x.
+    struct Scale: Codable, Equatable {
+        let isLogarithmic: Bool
+        var offset = 0.0
+        var divisor = 1.0
+
+        func callAsFunction(_ x: Double) -> Double {
+            ((isLogarithmic ? Double(signOf: x, magnitudeOf: log1p(abs(x))) : x) - offset) / divisor
+        }
+    }
+
+    /// The codes of a column in the order of their features. In JSON they are a list of texts.
+    struct Codes: Codable, Equatable {
+        let table: NameTable
+        private var texts: [String] { (0..<table.count).map { table[$0] } }
+
+        init(_ table: NameTable) { self.table = table }
+        init(from decoder: any Swift.Decoder) throws { table = NameTable(try [String](from: decoder)) }
+        func encode(to encoder: any Encoder) throws { try texts.encode(to: encoder) }
+        static func == (a: Codes, b: Codes) -> Bool { a.texts == b.texts }
+    }
+
+    /// A column of hashed codes has neither a scale nor codes.
+    struct Column: Codable, Equatable {
+        let name: String
+        let scale: Scale?
+        let codes: Codes?
+
+        var featureCount: Int { scale != nil ? 1 : codes?.table.count ?? 0 }
+    }
+
+    /// More codes than this, in all columns together, are hashed into this many features.
+    static let mostCodes = 1 << 22
+    package static let hashableFeatures = 1...1 << 30
+
+    let columns: [Column]
+    let hashedFeatures: Int?
+    /// All columns of the file, for other files without a header.
+    let fileColumns: [String]
+    package let label: String?
+    /// The texts that the labels 0, 1, … stand for; nil if the labels are numbers.
+    package let classNames: [String]?
+
+    package var featureCount: Int { columns.reduce(hashedFeatures ?? 0) { $0 + $1.featureCount } }
+
+    /// The hash of a code in column k of `columns`: FNV-1a, with the high half folded in. Saved models depend on it.
+    static func hash(_ code: UnsafeBufferPointer<UInt8>, column k: Int) -> UInt64 {
+        let prime: UInt64 = 0x0000_0100_0000_01B3
+        let hash = unsafe code.reduce((0xCBF2_9CE4_8422_2325 ^ UInt64(k)) &* prime) { ($0 ^ UInt64($1)) &* prime }
+        return hash ^ hash &>> 32
+    }
+}
+
+extension TableEncoding {
+    /// One line of JSON. The same encoding gives the same bytes.
+    package func json() throws -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return Array(try encoder.encode(self))
+    }
+
+    package init(json: ArraySlice<UInt8>, at place: String) throws(InputError) {
+        guard String(validating: json, as: UTF8.self) != nil,
+            let found = try? JSONDecoder().decode(Self.self, from: Data(json)), found.isValid
+        else {
+            throw InputError(at: place, found: "a damaged list of columns", expected: "the line that train wrote")
+        }
+        self = found
+    }
+
+    private var isValid: Bool {
+        let classes = classNames ?? [""]
+        return Self.hashableFeatures.contains(hashedFeatures ?? 1) && !classes.isEmpty
+            && Set(classes).count == classes.count
+            && Set(columns.map(\.name)).count == columns.count
+            && columns.allSatisfy { column in
+                column.scale.map { $0.divisor > 0 && column.codes == nil }
+                    ?? ((column.codes == nil) != (hashedFeatures == nil))
+            }
+    }
+}

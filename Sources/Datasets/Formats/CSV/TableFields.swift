@@ -1,0 +1,135 @@
+// Holds the parsed fields of a table until they become dense or sparse rows. The reading thread uses it.
+
+internal import Platform
+
+/// A number for each field of a table: its value, the number of its text, or NaN if it is missing.
+final class TableFields {
+    let name: String
+    private(set) var layout: CSVLayout
+    let labels: LabelPages
+    /// The classes that the labels index; nil if the labels are numbers.
+    let classNames: [String]?
+    let groups: RowGroups?
+    let team: WorkerTeam
+    /// The rows of each chunk. Until `renumber`, each chunk has its own numbers for the texts.
+    let chunks: [Range<Int>]
+    /// Notes for the user.
+    var notes: [String] = []
+    /// `width` numbers for each row.
+    private(set) var values: PageBuffer<Double>
+    private let texts: [Int: TextColumn]
+
+    var rowCount: Int { labels.count }
+    var width: Int { layout.features.count }
+    var labelName: String? { layout.label.map { layout.names[$0] } }
+    func name(ofFeature k: Int) -> String { layout.names[layout.features[k]] }
+    /// Nil for a column of numbers.
+    func texts(ofFeature k: Int) -> TextColumn? { texts[layout.features[k]] }
+
+    init(
+        name: String, _ layout: CSVLayout, values: consuming PageBuffer<Double>, labels: consuming PageBuffer<Double>,
+        chunks: [CSVChunk], texts: [Int: TextColumn], groups: RowGroups?, team: WorkerTeam
+    ) throws(InputError) {
+        var classes: [String]?
+        if let label = layout.label, let column = texts[label] {
+            let names = try column.categories(of: layout.names[label], in: name)
+            let (places, labels) = unsafe (column.places(in: names), labels.pointer)
+            for (chunk, numbers) in zip(chunks, column.numbers) {
+                for row in chunk.rows { unsafe labels[row] = places[Int(numbers[Int(labels[row])])] }
+            }
+            classes = names
+        }
+        self.labels = try LabelPages(labels, remainders: classes == nil ? chunks.flatMap(\.remainders) : [])
+        self.values = values
+        (self.name, self.layout, self.texts, self.groups, self.team) = (name, layout, texts, groups, team)
+        (self.chunks, classNames) = (chunks.map(\.rows), classes)
+    }
+
+    /// Leaves out feature k, with a note that gives the `reason`.
+    func remove(feature k: Int, because reason: String) {
+        notes.append("column \"\(name(ofFeature: k))\" \(reason)")
+        let (values, width) = unsafe (values.pointer, width)
+        for row in 0..<rowCount {
+            let (from, to) = unsafe (values + row * width, values + row * (width - 1))
+            unsafe to.update(from: from, count: k)
+            unsafe (to + k).update(from: from + k + 1, count: width - k - 1)
+        }
+        layout.remove(feature: k)
+    }
+
+    /// Replaces each text with its entry in `places`, which has an array for each feature with texts.
+    func renumber(_ places: [[Double]?]) {
+        let features = places.indices.filter { places[$0] != nil }
+        if features.isEmpty { return }
+        let (width, numbers) = (width, features.map { texts(ofFeature: $0)!.numbers })
+        // Each chunk writes to its own rows.
+        nonisolated(unsafe) let values = unsafe values.pointer
+        var chunks = chunks
+        team.share(&chunks) { chunk, rows in
+            var (own, starts) = ([Double](), [Int]())
+            for (k, numbers) in zip(features, numbers) {
+                let places = places[k]!
+                starts.append(own.count)
+                own += numbers[chunk].map { places[Int($0)] }
+            }
+            for row in rows {
+                for i in features.indices {
+                    let field = unsafe values + row * width + features[i]
+                    if unsafe !field.pointee.isNaN { unsafe field.pointee = own[starts[i] + Int(field.pointee)] }
+                }
+            }
+        }
+    }
+
+    /// Makes an indicator for each category. A missing category is missing in all indicators. The rows take the values.
+    func denseRows(isLikeOthers: Bool) throws(InputError) -> DenseDataset {
+        let categories = try (0..<width).map { k throws(InputError) -> [String]? in
+            if let given = layout.categories[k] { return given }
+            return try texts(ofFeature: k)?.categories(of: name(ofFeature: k), in: name)
+        }
+        if !isLikeOthers { noteOdd(categories) }
+        let places = (0..<width).map { texts(ofFeature: $0)?.places(in: categories[$0] ?? []) }
+        renumber(places)
+        for case (let k, let places?) in places.enumerated() {
+            guard let first = places.firstIndex(of: -1), let table = texts(ofFeature: k)?.table else { continue }
+            let count = zip(places, table.counts).reduce(0) { $0 + ($1.0 < 0 ? $1.1 : 0) }
+            notes.append(
+                "column \"\(name(ofFeature: k))\": \(count) row\(count == 1 ? " has" : "s have") texts that "
+                    + "the training data do not have, such as \(TextLines.shown(table.strings[first])); their indicators are all 0"
+            )
+        }
+        let columns = (0..<width).flatMap { k in
+            let name = name(ofFeature: k)
+            return categories[k].map { $0.map { DenseColumn(column: name, category: $0) } } ?? [DenseColumn(name: name)]
+        }
+        let counts = categories.map { $0?.count }
+        var taken = try PageBuffer<Double>(count: 0)
+        swap(&taken, &values)
+        try taken.resize(to: rowCount * width)
+        return DenseDataset(
+            name: name, columns: columns, labelName: labelName, classNames: classNames,
+            values: .doubles(ValuePages(taken)),
+            packing: counts.contains { $0 != nil } ? try PackedColumns(categories: counts) : nil, labels: labels,
+            fileColumns: layout.names, groups: groups)
+    }
+
+    /// Adds notes on categories that the user may not have intended.
+    private func noteOdd(_ categories: [[String]?]) {
+        let all = Array(zip(layout.features, categories)) + (layout.label.map { [($0, classNames)] } ?? [])
+        for case (let column, let own?) in all.sorted(by: { $0.0 < $1.0 }) where texts[column]?.areHexCodes != true {
+            let name = layout.names[column]
+            let quantities = layout.named.contains(column) ? nil : Self.note(onQuantities: own, in: name)
+            notes += [Self.note(onSimilar: own, in: name), quantities].compactMap(\.self)
+        }
+        if texts.values.contains(where: \.areHexCodes) { noteIntegerCodes(NumberProfile.all(of: self)) }
+    }
+
+    /// Adds a note on the columns whose numbers may be codes.
+    func noteIntegerCodes(_ profiles: [NumberProfile]) {
+        let names = (0..<width).filter { profiles[$0].mayBeCodes }.map(name(ofFeature:))
+        if names.isEmpty { return }
+        notes.append(
+            "some columns have whole numbers, which are read as quantities; if they are codes, add "
+                + "\(Setting.category) \(names.prefix(40).joined(separator: ","))" + (names.count > 40 ? ",…" : ""))
+    }
+}

@@ -1,0 +1,42 @@
+// Joins the texts that the workers have found in a column. The reading thread calls it, and the workers merge.
+
+internal import Platform
+
+/// The distinct texts of a whole column.
+struct TextColumn {
+    private(set) var table = CategoryTable()
+    /// For each chunk, the number in `table` of each text in the chunk's own table.
+    private(set) var numbers: [[UInt32]] = []
+    private(set) var areHexCodes = false
+
+    /// The texts of `columns`, by the number of the column.
+    static func merging(_ chunks: [CSVChunk], columns: [Int], team: WorkerTeam) -> [Int: TextColumn] {
+        var merged = Array(repeating: TextColumn(), count: columns.count)
+        // The chunks are only read.
+        nonisolated(unsafe) let chunks = chunks
+        team.share(&merged) { k, column in
+            for table in unsafe chunks.map({ $0.tables[columns[k]] }) {
+                column.numbers.append(column.table.merge(table))
+            }
+            column.areHexCodes = column.table.areHexCodes
+        }
+        return Dictionary(uniqueKeysWithValues: zip(columns, merged))
+    }
+
+    /// The texts in the order of their UTF-8 bytes. Throws if they are too many for dense rows or for classes.
+    func categories(of column: String, in file: String) throws(InputError) -> [String] {
+        let limit = CategoryTable.limit
+        guard table.count <= limit else {
+            throw InputError(
+                at: file, found: "more than \(limit) different texts in column \"\(column)\"",
+                expected: "numbers, or at most \(limit) categories; \(Setting.ignore) leaves a column out")
+        }
+        return Set(table.strings).sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+    }
+
+    /// The index of each text in `categories`, or -1.
+    func places(in categories: [String]) -> [Double] {
+        let places = Dictionary(uniqueKeysWithValues: categories.enumerated().map { ($1, Double($0)) })
+        return table.strings.map { places[$0] ?? -1 }
+    }
+}

@@ -1,0 +1,74 @@
+// Reads a table as dense or as sparse rows. The reading thread calls it; all workers of a team parse.
+
+package import Platform
+
+/// Reads what `DenseReader` reads, but makes sparse rows of a table that has too many categories for dense ones.
+package struct TableReader {
+    /// The rows that the caller wants.
+    package enum Form {
+        case automatic
+        /// With the number of features into which all codes are hashed, if they must be.
+        case sparse(hashing: Int?)
+        case like(TableEncoding)
+    }
+
+    package enum Rows {
+        case dense(DenseReader.Loaded)
+        case sparse(SparseTable, textBytes: Int, seconds: Double, notes: [String])
+    }
+
+    var dense: DenseReader
+    var mostCodes = TableEncoding.mostCodes
+    private let team: WorkerTeam
+
+    package init(team: WorkerTeam, options: DenseReader.Options) {
+        (self.team, dense) = (team, DenseReader(team: team, options: options))
+    }
+
+    /// Throws as `DenseReader.read` does. Formats other than CSV are always dense.
+    package func read(_ input: DataInput, as form: Form) throws(InputError) -> Rows {
+        guard input.format == .csv, dense.options.like == nil else { return .dense(try dense.read(input)) }
+        let start = monotonicNanoseconds()
+        var options = dense.options
+        if case .like(let encoding) = form {
+            // One category makes the reader take all fields of a column as texts.
+            options.like = encoding.columns.map {
+                $0.scale == nil ? DenseColumn(column: $0.name, category: "") : DenseColumn(name: $0.name)
+            }
+            (options.likeColumns, options.usualLabel) = (encoding.fileColumns, encoding.label)
+        }
+        let reader = CSVReader(name: input.name, options: options, team: team, chunkBytes: dense.chunkBytes)
+        return try input.unchanged { () throws(InputError) -> Rows in
+            let text = try WholeText(input)
+            let (rows, notes) = unsafe try reader.read(text.text) { fields throws(InputError) -> Made in
+                guard let encoding = try encoding(of: fields, as: form) else {
+                    return .dense(try fields.denseRows(isLikeOthers: false))
+                }
+                return .sparse(try fields.sparseRows(encoding, needsEveryRow: options.needsEveryRow))
+            }
+            let (bytes, seconds) = unsafe (text.text.count, Double(monotonicNanoseconds() - start) / 1e9)
+            withExtendedLifetime(text) {}
+            return switch rows {
+            case .dense(let rows): .dense(.init(dataset: rows, textBytes: bytes, seconds: seconds, notes: notes))
+            case .sparse(let rows): .sparse(rows, textBytes: bytes, seconds: seconds, notes: notes)
+            }
+        }
+    }
+
+    private enum Made {
+        case dense(DenseDataset)
+        case sparse(SparseTable)
+    }
+
+    /// Nil for dense rows.
+    private func encoding(of fields: TableFields, as form: Form) throws(InputError) -> TableEncoding? {
+        if case .like(let encoding) = form { return encoding }
+        fields.removeUniqueTexts()
+        if case .sparse(let hashing) = form { return try fields.encoding(hashing: hashing, mostCodes: mostCodes) }
+        let counts = (0..<fields.width).map { fields.texts(ofFeature: $0)?.table.count ?? 0 }
+        guard let most = counts.max(), most > CategoryTable.limit else { return nil }
+        let column = fields.name(ofFeature: counts.firstIndex(of: most)!)
+        fields.notes.append("column \"\(column)\" has \(most) different texts, so the table is read as sparse rows")
+        return try fields.encoding(hashing: nil, mostCodes: mostCodes)
+    }
+}
