@@ -8,7 +8,7 @@ package import Platform
 
 /// Multiplies row-major matrices on the calling thread. All extents are at least 1, and C is m x n and contiguous.
 ///
-/// The order of each sum depends only on n, k and the instruction set. So a row of C does not depend on the other rows of A.
+/// The order of each sum depends only on n and k. So a row of C depends neither on the other rows of A nor on the processor.
 @safe package struct MatrixMultiplier: ~Copyable {
     /// A block of B, which stays in the second-level cache, has at most so many rows and floats.
     private static let (blockDepth, blockFloats) = (256, 65_536)

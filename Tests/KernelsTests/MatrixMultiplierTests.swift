@@ -68,4 +68,40 @@ import Testing
             #expect(alone == Array(together[i * n..<(i + 1) * n]))
         }
     }
+
+    /// Eight partial sums, whose last terms are the row's last eight floats, folded in a fixed order.
+    private func plainDot(_ k: Int, _ a: (Int) -> Float, _ b: (Int) -> Float) -> Float {
+        var s = [Float](repeating: 0, count: 8)
+        for p in 0..<k { s[p < k / 8 * 8 ? p % 8 : p - (k - 8)].addProduct(a(p), b(p)) }
+        let low: Float = (s[0] + s[2]) + (s[1] + s[3])
+        let high: Float = (s[4] + s[6]) + (s[5] + s[7])
+        return low + high
+    }
+
+    @Test(arguments: [(1, 5, 16), (8, 4, 19), (21, 7, 63), (12, 33, 300)])
+    func `every kernel has the bits of one plain loop`(m: Int, n: Int, k: Int) throws {
+        let (a, b) = (matrix(m * k, seed: 3).map { $0 / 7.3 }, matrix(n * k, seed: 4).map { $0 / 1.7 + 0.1 })
+        func product(_ body: (inout [Float]) -> Void) -> [Float] {
+            var c = [Float](repeating: 0, count: m * n)
+            body(&c)
+            return c
+        }
+        var (dots, blocks) = (product { _ in }, product { _ in })
+        for index in dots.indices {
+            let (i, j) = index.quotientAndRemainder(dividingBy: n)
+            dots[index] = plainDot(k, { a[i * k + $0] }, { b[j * k + $0] })
+            for first in stride(from: 0, to: k, by: 256) {
+                var sum: Float = 0
+                for p in first..<min(k, first + 256) { sum.addProduct(a[i * k + p], b[p * n + j]) }
+                blocks[index] += sum
+            }
+        }
+        #expect(product { Kernels.dotProducts(a, k, b, into: &$0, m: m, n: n, k: k, inPairs: true) } == dots)
+        for instructions in Self.instructions {
+            let multiplier = try MatrixMultiplier(n: n, k: k, instructions: instructions)
+            let found = product { multiplier.addTimesTransposed(a, k, b, to: &$0, m: m, n: n, k: k) }
+            let whole = product { multiplier.times(a, b, into: &$0, m: m, n: n, k: k) }
+            #expect(found == dots && whole == blocks)
+        }
+    }
 }

@@ -118,6 +118,17 @@ RELAXED_VECTOR relaxed_float4 relaxed_totals8(relaxed_float8 a, relaxed_float8 b
     return __builtin_shufflevector(all, all, 0, 1, 2, 3) + __builtin_shufflevector(all, all, 4, 5, 6, 7);
 }
 
+RELAXED_VECTOR relaxed_float16 relaxed_join8(relaxed_float8 low, relaxed_float8 high) {
+    return __builtin_shufflevector(low, high, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
+}
+
+/// `relaxed_totals8` of the halves of two vectors.
+RELAXED_VECTOR relaxed_float4 relaxed_totals16(relaxed_float16 a, relaxed_float16 b) {
+    return relaxed_totals8(
+        __builtin_shufflevector(a, a, 0, 1, 2, 3, 4, 5, 6, 7), __builtin_shufflevector(a, a, 8, 9, 10, 11, 12, 13, 14, 15),
+        __builtin_shufflevector(b, b, 0, 1, 2, 3, 4, 5, 6, 7), __builtin_shufflevector(b, b, 8, 9, 10, 11, 12, 13, 14, 15));
+}
+
 /// Writes the transpose of 4 x 4 floats. The strides are the distances between rows.
 RELAXED_VECTOR void relaxed_transpose4(const float *from, long from_stride, float *to, long to_stride) {
     relaxed_float4 r[4];

@@ -8,7 +8,7 @@ internal import CPlatformShims
 private var lanes: Int { @inline(__always) get { Lanes.scalarCount } }
 private var panel: Int { @inline(__always) get { 2 &* Lanes.scalarCount } }
 
-@inline(__always) private func lesser(_ a: Int, _ b: Int) -> Int { a < b ? a : b }
+@inline(__always) func lesser(_ a: Int, _ b: Int) -> Int { a < b ? a : b }
 
 @inline(__always) private func register(_ from: UnsafePointer<Float>) -> Lanes {
     unsafe UnsafeRawPointer(from).loadUnaligned(as: Lanes.self)
@@ -163,100 +163,4 @@ public func wideProduct(
         }
         p &+= depth
     }
-}
-
-// MARK: Dot products
-
-/// The dot products of one row of A with four columns of B, lane by lane.
-private struct DotSums {
-    var (s0, s1, s2, s3) = (Lanes(), Lanes(), Lanes(), Lanes())
-
-    /// Adds the first `count` totals to `c`.
-    @inline(__always) func add(to c: UnsafeMutablePointer<Float>, count: Int) {
-        let sums = totals(s0, s1, s2, s3)
-        if count == 4 {
-            let old = unsafe UnsafeRawPointer(c).loadUnaligned(as: SIMD4<Float>.self)
-            return unsafe UnsafeMutableRawPointer(c).storeBytes(of: old + sums, as: SIMD4<Float>.self)
-        }
-        unsafe c[0] += sums.x
-        if count > 1 { unsafe c[1] += sums.y }
-        if count > 2 { unsafe c[2] += sums.z }
-    }
-}
-
-/// Adds to up to 3 rows and 4 columns of C. Callers pass a constant for `rows`. The last register of a row overlaps the
-/// one before it, and `fresh` selects its new lanes.
-@inline(__always) private func dotTile(
-    rows: Int, _ a: UnsafePointer<Float>, _ aStride: Int, _ b: UnsafePointer<Float>, columns: Int, k: Int,
-    fresh: LaneWords, into c: UnsafeMutablePointer<Float>, stride: Int
-) {
-    // With fewer than 4 columns, the last one is computed repeatedly.
-    let last = columns &- 1
-    let (b1, b2, b3) = unsafe (b + lesser(1, last) &* k, b + lesser(2, last) &* k, b + last &* k)
-    var (u, v, w) = (DotSums(), DotSums(), DotSums())
-    @inline(__always) func add(at p: Int, isMasked: Bool) {
-        @inline(__always) func values(_ row: UnsafePointer<Float>) -> Lanes {
-            let all = unsafe register(row + p)
-            return isMasked ? unsafe unsafeBitCast(unsafeBitCast(all, to: LaneWords.self) & fresh, to: Lanes.self) : all
-        }
-        let x = unsafe values(a)
-        let (y, z) = unsafe rows > 1 ? (values(a + aStride), values(a + 2 &* aStride)) : (x, x)
-        let (c0, c1) = unsafe (values(b), values(b1))
-        (u.s0, v.s0, w.s0) = (multiplyAdd(x, c0, u.s0), multiplyAdd(y, c0, v.s0), multiplyAdd(z, c0, w.s0))
-        (u.s1, v.s1, w.s1) = (multiplyAdd(x, c1, u.s1), multiplyAdd(y, c1, v.s1), multiplyAdd(z, c1, w.s1))
-        let (c2, c3) = unsafe (values(b2), values(b3))
-        (u.s2, v.s2, w.s2) = (multiplyAdd(x, c2, u.s2), multiplyAdd(y, c2, v.s2), multiplyAdd(z, c2, w.s2))
-        (u.s3, v.s3, w.s3) = (multiplyAdd(x, c3, u.s3), multiplyAdd(y, c3, v.s3), multiplyAdd(z, c3, w.s3))
-    }
-    var p = 0
-    while p &+ lanes <= k {
-        add(at: p, isMasked: false)
-        p &+= lanes
-    }
-    if p < k { add(at: k &- lanes, isMasked: true) }
-    unsafe u.add(to: c, count: columns)
-    if rows > 1 {
-        unsafe v.add(to: c + stride, count: columns)
-        unsafe w.add(to: c + 2 &* stride, count: columns)
-    }
-}
-
-/// C += A B, where the columns of B are contiguous, and the rows of A begin `aStride` floats apart. k is at least 16.
-@_documentation(visibility: internal)
-public func wideDotProducts(
-    _ a: UnsafePointer<Float>, _ aStride: Int, _ b: UnsafePointer<Float>, into c: UnsafeMutablePointer<Float>, m: Int,
-    n: Int, k: Int
-) {
-    var fresh = LaneWords()
-    for lane in 0..<lanes { fresh[lane] = lane >= lanes &- k % lanes ? 0xFFFF_FFFF : 0 }
-    // These rows of A, about 128 KB, stay in the second-level cache while all columns of B pass.
-    let blockRows = 3 &* (1 &+ 10_000 / k)
-    var first = 0
-    while first < m {
-        let end = lesser(first &+ blockRows, m)
-        var j = 0
-        while j < n {
-            var i = first
-            @inline(__always) func advance(by rows: Int) {
-                unsafe dotTile(
-                    rows: rows, a + i &* aStride, aStride, b + j &* k, columns: lesser(4, n &- j), k: k, fresh: fresh,
-                    into: c + (i &* n &+ j), stride: n)
-                i &+= rows
-            }
-            while i &+ 3 <= end { advance(by: 3) }
-            while i < end { advance(by: 1) }
-            j &+= 4
-        }
-        first = end
-    }
-}
-
-/// The sums of the lanes of four registers.
-@inline(__always) private func totals(_ a: Lanes, _ b: Lanes, _ c: Lanes, _ d: Lanes) -> SIMD4<Float> {
-    #if KERNELS_AVX512
-        @inline(__always) func eight(_ v: Lanes) -> SIMD8<Float> { v.lowHalf + v.highHalf }
-        return relaxed_totals8(eight(a), eight(b), eight(c), eight(d))
-    #else
-        relaxed_totals8(a, b, c, d)
-    #endif
 }
