@@ -193,10 +193,9 @@ public final class RunSection: OptionSection {
         """, .training, OptionTraits(rare: true), example: "sgd", takesHyphens: false)
 
     public let momentum = number(
-        .momentum, "mu", "Heavy-ball momentum, at least 0 and below 1. Default: 0.", .training,
-        OptionTraits(rare: true),
-        expected: "at least 0 and below 1"
-    ) { (0..<1).contains($0) }
+        .momentum, "mu", "Heavy-ball momentum, above -1 and below 1. Default: 0.", .training,
+        OptionTraits(rare: true), expected: "above -1 and below 1"
+    ) { abs($0) < 1 }
 
     public let nesterov = flag(
         .nesterov, "Use Nesterov momentum instead of heavy-ball momentum.", .training, OptionTraits(rare: true))

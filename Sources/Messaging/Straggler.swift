@@ -12,10 +12,17 @@ public enum Straggler: Sendable, Equatable {
     case factors([Double])
     /// A random factor exp(sigma g - sigma^2 / 2) for each rank and step, with a standard normal g. Its mean is 1.
     case lognormal(sigma: Double, seed: UInt64)
-    /// A random factor for each rank and step: 1 plus an exponential draw with mean `mean`.
+    /// A random factor for each rank and step: 1 plus an exponential draw with mean `mean`. A negative `mean` stands for
+    /// `memoryless(mean:seed:)`.
     case exponential(mean: Double, seed: UInt64)
     /// Recorded durations: the factor is the recorded number of seconds, for computations that take one second.
     case trace(ComputeTrace)
+
+    /// A random factor for each rank and step: an exponential draw with this mean, which is above 0.
+    public static func memoryless(mean: Double, seed: UInt64) -> Straggler {
+        precondition(mean > 0, "a mean of \(mean)")
+        return .exponential(mean: -mean, seed: seed)
+    }
 
     /// The mean factor of the slowest rank. At least 1, unless the factors are recorded.
     public var meanFactor: Double {
@@ -23,7 +30,7 @@ public enum Straggler: Sendable, Equatable {
         case .none, .lognormal: 1
         case .constant(_, let factor): max(1, factor)
         case .factors(let factors): max(1, factors.max() ?? 1)
-        case .exponential(let mean, _): 1 + mean
+        case .exponential(let mean, _): max(1, 1 + mean, -mean)
         case .trace(let trace): trace.largestMeanSeconds
         }
     }
@@ -45,7 +52,7 @@ public enum Straggler: Sendable, Equatable {
             return exp(sigma * normal - sigma * sigma / 2)
         case .exponential(let mean, let seed):
             var stream = RandomStream(seed: seed, for: .straggler, rank: UInt32(rank), step: step)
-            return 1 - mean * log(1 - stream.nextUnitDouble())
+            return (mean < 0 ? 0 : 1) - abs(mean) * log(1 - stream.nextUnitDouble())
         case .trace(let trace): return trace.seconds(rank: rank, step: step)
         }
     }
@@ -63,7 +70,7 @@ extension Straggler {
 
     /// The notation that `init(parsing:seed:)` reads, for help texts and errors.
     public static let forms =
-        "none, constant:RANK:FACTOR, factors:FACTOR,FACTOR,…, lognormal:SIGMA, exponential:MEAN or trace:FILE"
+        "none, constant:RANK:FACTOR, factors:FACTOR,FACTOR,…, lognormal:SIGMA, exponential:MEAN, memoryless:MEAN or trace:FILE"
 
     /// The largest factor or mean, and the largest sigma. Beyond them factors would overflow or become 0.
     private static let largest = (factor: 1e9, sigma: 10.0)
@@ -75,7 +82,7 @@ extension Straggler {
         case .constant(let rank, let factor): "constant:\(rank):\(factor)"
         case .factors(let factors): "factors:" + factors.map { "\($0)" }.joined(separator: ",")
         case .lognormal(let sigma, _): "lognormal:\(sigma)"
-        case .exponential(let mean, _): "exponential:\(mean)"
+        case .exponential(let mean, _): mean < 0 ? "memoryless:\(-mean)" : "exponential:\(mean)"
         case .trace(let trace): "trace:\(trace.name)"
         }
     }
@@ -114,6 +121,7 @@ extension Straggler {
             self = .lognormal(sigma: sigma, seed: seed)
         case ("exponential", 2, let mean?) where mean >= 0 && mean.isFinite:
             self = .exponential(mean: mean, seed: seed)
+        case ("memoryless", 2, let mean?) where mean > 0 && mean.isFinite: self = .memoryless(mean: mean, seed: seed)
         case ("constant", 3, let factor?) where factor > 0 && factor.isFinite:
             guard let rank = Int(words[1]), (0..<ranks).contains(rank) else {
                 throw InputError(at: option, found: "rank \"\(words[1])\"", expected: "a rank from 0 to \(ranks - 1)")
@@ -129,7 +137,8 @@ extension Straggler {
             }
             self = .factors(factors)
         default:
-            let nearest = ["none", "constant", "factors", "lognormal", "exponential", "trace"].nearest(to: words[0])
+            let nearest = ["none", "constant", "factors", "lognormal", "exponential", "memoryless", "trace"].nearest(
+                to: words[0])
             let hint = nearest.flatMap { $0 == words[0] ? nil : "; did you mean \($0)?" } ?? ""
             throw InputError(at: option, found: "\"\(text)\"", expected: Self.forms + hint)
         }

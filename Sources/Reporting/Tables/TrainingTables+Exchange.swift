@@ -10,7 +10,7 @@ extension TrainingTables {
         let settings = [
             figures.collective.map { "collective \($0)" },
             figures.codec.map { "codec \($0)" + (figures.errorFeedback ? " with error feedback" : "") },
-            figures.momentum > 0
+            figures.momentum != 0
                 ? "\(figures.nesterov ? "Nesterov momentum" : "momentum") \(Quantity.plain(figures.momentum))" : nil,
             figures.weightDecay > 0 ? "weight decay \(Quantity.plain(figures.weightDecay))" : nil,
             figures.clipNorm.map { "gradients clipped to \(Quantity.plain($0))" },

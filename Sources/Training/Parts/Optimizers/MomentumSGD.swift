@@ -12,11 +12,11 @@ final class MomentumSGD: Optimizer {
 
     private static func kind(_ name: String, _ rule: String, momentum: Float, isNesterov: Bool = false) -> OptimizerKind
     {
-        let setting = SettingFacts("momentum", default: momentum > 0 ? "\(momentum)" : "0", "mu")
+        let setting = SettingFacts("momentum", default: momentum != 0 ? "\(momentum)" : "0", "mu")
         return OptimizerKind(OptimizerFacts(name: name, summary: rule, settings: [setting])) {
             settings, setup throws(InputError) in
             try MomentumSGD(
-                momentum: settings.share(setting.key) ?? momentum, isNesterov: isNesterov || setup.isNesterov, setup)
+                momentum: settings.momentum(setting.key) ?? momentum, isNesterov: isNesterov || setup.isNesterov, setup)
         }
     }
 
@@ -30,7 +30,7 @@ final class MomentumSGD: Optimizer {
 
     private init(momentum: Float, isNesterov: Bool, _ setup: OptimizerSetup) throws(InputError) {
         (self.momentum, self.isNesterov, decay) = (momentum, isNesterov, setup.weightDecay)
-        velocity = try Vector(count: momentum > 0 ? setup.count : 0)
+        velocity = try Vector(count: momentum != 0 ? setup.count : 0)
         lost = setup.keepsRoundingErrors ? try Vector(count: setup.count) : nil
     }
 
@@ -43,7 +43,7 @@ final class MomentumSGD: Optimizer {
         let (first, count) = (range.lowerBound, range.count)
         let (x, g) = unsafe (x.floats.baseAddress! + first, UnsafePointer(gradient.floats.baseAddress! + first))
         let lost = unsafe lost.map { unsafe $0.floats.baseAddress! + first }
-        guard momentum > 0 else {
+        guard momentum != 0 else {
             return unsafe Kernels.descend(
                 x, along: g, scale: share, decay: decay, stepSize: stepSize, count: count, lost: lost)
         }
@@ -57,7 +57,7 @@ final class MomentumSGD: Optimizer {
 // step is then the plain average, bit for bit.
 extension MomentumSGD: OuterOptimizer {
     func move(_ x: Vector, by change: Vector, _ eta: Float) {
-        guard momentum > 0 else { return x.add(eta, times: change) }
+        guard momentum != 0 else { return x.add(eta, times: change) }
         velocity.scale(by: momentum)
         velocity.add(times: change)
         if isNesterov { x.add(eta, times: change) }
@@ -70,11 +70,20 @@ extension MomentumSGD: OuterOptimizer {
         let delta = start
         delta.add(-1, times: mean)
         mean.add(1 - eta, times: delta)
-        if momentum > 0 {
+        if momentum != 0 {
             if !isNesterov { mean.add(-eta * unit * momentum, times: velocity) }
             velocity.scale(by: momentum)
             velocity.add(1 / unit, times: delta)
             if isNesterov { mean.add(-eta * unit * momentum, times: velocity) }
         }
+    }
+}
+
+extension NamedSettings {
+    /// Takes a number between -1 and 1; nil if the setting is absent.
+    mutating func momentum(_ key: String) throws(InputError) -> Float? {
+        guard let text = take(key) else { return nil }
+        if let value = Float(text), abs(value) < 1 { return value }
+        throw InputError(at: place, found: "\(key)=\(text)", expected: "\(key) to be a number above -1 and below 1")
     }
 }

@@ -69,7 +69,7 @@ public struct OuterStep: Sendable {
             if given != own {
                 // An error names the setting as it was given.
                 var copy = settings
-                _ = try copy.share(given)
+                _ = own == "momentum" ? try copy.momentum(given) : try copy.share(given)
             }
             guard let value = settings.take(given) else { continue }
             // Without the colon, sgd means the plain step.

@@ -6,7 +6,7 @@ package import Platform
 /// How a worker, or the server of an asynchronous algorithm, steps along a gradient.
 public struct StepRule: Sendable {
     public var optimizer = OptimizerConfiguration.sgd
-    /// mu of heavy-ball or Nesterov momentum, in 0..<1. Above 0, the optimizer must have the setting `momentum`.
+    /// mu of heavy-ball or Nesterov momentum, between -1 and 1. Unless it is 0, the optimizer must have the setting `momentum`.
     public var momentum = 0.0
     public var isNesterov = false
     /// Weight decay, at least 0: this multiple of x, intercepts and biases included, is added to the gradient. `adamw`
@@ -32,7 +32,7 @@ public struct StepRule: Sendable {
 
     /// The momentum that the optimizer applies, or 0.
     var appliedMomentum: (mu: Double, isNesterov: Bool) {
-        let own = (momentum > 0 ? optimizer.withDefault("momentum", "\(momentum)") : optimizer).value(of: "momentum")
+        let own = (momentum != 0 ? optimizer.withDefault("momentum", "\(momentum)") : optimizer).value(of: "momentum")
         return (own.flatMap { Double($0) } ?? 0, isNesterov || optimizer.facts.name == MomentumSGD.nesterov.facts.name)
     }
 
@@ -50,8 +50,8 @@ public struct StepRule: Sendable {
     func makeOptimizer(for parameters: Range<Int>, keepsRoundingErrors: Bool = false) throws(InputError)
         -> any Optimizer
     {
-        let mu = min(Float(momentum), Float(1).nextDown)
-        return try (momentum > 0 ? optimizer.withDefault("momentum", "\(mu)") : optimizer).makeOptimizer(
+        let mu = min(max(Float(momentum), Float(-1).nextUp), Float(1).nextDown)
+        return try (momentum != 0 ? optimizer.withDefault("momentum", "\(mu)") : optimizer).makeOptimizer(
             OptimizerSetup(
                 parameters: parameters, weightDecay: Float(weightDecay), isNesterov: isNesterov,
                 keepsRoundingErrors: keepsRoundingErrors))

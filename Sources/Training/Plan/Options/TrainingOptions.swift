@@ -247,7 +247,7 @@ public struct TrainingOptions: Sendable {
             try require((1...1_000_000_000).contains(every), .stalenessEvery, every, "1 to 1000000000")
         }
         let own = stepRule
-        try require((0..<1).contains(own.momentum), .momentum, own.momentum, "at least 0 and below 1")
+        try require(abs(own.momentum) < 1, .momentum, own.momentum, "above -1 and below 1")
         let optimizer = own.optimizer.facts
         try require(
             own.momentum == 0 || optimizer.hasSetting("momentum"), .momentum, own.momentum, "0 with \(optimizer.name)")

@@ -16,7 +16,7 @@ public struct DiLoCo: StatefulAlgorithm {
         section: "Douillard et al. 2023",
         settings: [
             PeriodicAverage.setting, SettingFacts("step", default: "0.7", "eta, the outer step size"),
-            SettingFacts("momentum", default: "0.9", "mu, the outer momentum, from 0 to below 1"),
+            SettingFacts("momentum", default: "0.9", "mu, the outer momentum, between -1 and 1"),
         ] + OuterStep.settings + Fragments.settings,
         options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut]), evaluates: .mean
     ).averagingModels().with(
