@@ -17,6 +17,7 @@ public func callOfRequest(_ handle: UInt64, _ id: UInt64, _ target: UnsafeMutabl
             case .start: RELAXED_START
             case .resume: RELAXED_RESUME
             case .point: RELAXED_POINT
+            case .shapes: RELAXED_SHAPES
             }
         unsafe try checked(target, "call").pointee = relaxed_call(
             kind: Int32(kind.rawValue), part: Int32(call.part), instance: call.instance,
@@ -50,10 +51,13 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
     -> [HostedPart]
 {
     let size = unsafe UnsafeRawPointer(try checked(pointer, "additions")).load(as: UInt.self)
-    guard unsafe size == MemoryLayout<relaxed_additions>.size else {
+    // Programs that were compiled with an earlier header have no fields from `details` on.
+    let layout = unsafe MemoryLayout<relaxed_additions>.self
+    guard unsafe size == layout.size || size == layout.offset(of: \.details)! else {
         throw InputError(at: "size", found: "\(size)", expected: "sizeof(relaxed_additions)")
     }
-    let given = unsafe pointer.pointee
+    var given = unsafe relaxed_additions()
+    unsafe withUnsafeMutableBytes(of: &given) { unsafe $0.baseAddress!.copyMemory(from: pointer, byteCount: Int(size)) }
     if unsafe problem == nil && (given.owners != nil || given.drops_last != 0 || given.reports_points != 0) {
         throw InputError(at: "owners, drops_last and reports_points", "need a problem")
     }
@@ -64,8 +68,28 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
     }
     problem?.dropsLast = unsafe given.drops_last != 0
     problem?.reportsPoints = unsafe given.reports_points != 0
+    if unsafe given.shapes != nil, let count = problem?.start.count {
+        problem?.shapes = unsafe try shapes(Array(buffer(given.shapes, count: given.shape_count, "shapes")), of: count)
+    }
     let parts = unsafe try buffer(given.parts, count: given.part_count, "parts")
-    return try (0..<parts.count).map { index throws(InputError) in unsafe try HostedPart(parts[index]) }
+    return try (0..<parts.count).map { index throws(InputError) in
+        var part = unsafe try HostedPart(parts[index])
+        part.takesShapes = unsafe given.details?[index].takes_shapes ?? 0 != 0
+        return part
+    }
+}
+
+/// Reads shapes that each begin with their number of extents, and have `count` elements in all.
+private func shapes(_ numbers: [Int64], of count: Int) throws(InputError) -> [[Int]] {
+    var (rest, shapes) = (numbers[...], [[Int]]())
+    while let first = rest.popFirst() {
+        let extents = rest.prefix(try checked(first, in: 0...rest.count, "shapes"))
+        shapes.append(try extents.map { extent throws(InputError) in try checked(extent, in: 1...count, "shapes") })
+        rest.removeFirst(extents.count)
+    }
+    let sum = shapes.reduce(0.0) { $0 + $1.reduce(1.0) { $0 * Double($1) } }
+    if sum == Double(count) { return shapes }
+    throw InputError(at: "shapes", found: "\(sum) elements", expected: "\(count) parameters")
 }
 
 extension HostedPart {

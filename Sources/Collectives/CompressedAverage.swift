@@ -51,9 +51,19 @@ public final class CompressedAverage: CodedMessages {
     ///
     /// Throws `InputError` if the codec does not support the length of a chunk, if it has no aggregation of its own for
     /// the collective `natural`, or if there is not enough memory.
-    public init(
+    public convenience init(
         _ collective: CompressedCollective, codec configuration: CodecConfiguration, hasFeedback: Bool, elements: Int,
         rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime = .none
+    ) throws(InputError) {
+        try self.init(
+            collective, gathers: false, codec: configuration, hasFeedback: hasFeedback, elements: elements, rank: rank,
+            workers: workers, seed: seed, codecTime: codecTime)
+    }
+
+    /// With `gathers`, `natural` sends each worker's message to all, whatever the codec: the exchange `all-gather`.
+    package init(
+        _ collective: CompressedCollective, gathers: Bool, codec configuration: CodecConfiguration, hasFeedback: Bool,
+        elements: Int, rank: Int, workers: Int, seed: UInt64, codecTime: CodecTime
     ) throws(InputError) {
         precondition(workers >= 1 && elements >= 0, "\(elements) elements, \(workers) workers")
         precondition((0..<collective.ranks(workers: workers)).contains(rank), "rank \(rank) of \(workers) workers")
@@ -77,7 +87,7 @@ public final class CompressedAverage: CodedMessages {
             scheme = .parameterServer
             found = try sites(.whole(weight: rank == workers ? 1 : share))
         case .natural:
-            switch try configuration.makeCodec(count: elements).aggregation {
+            switch gathers ? .gathered : try configuration.makeCodec(count: elements).aggregation {
             case .sums(let codec):
                 scheme = .sums(try SummedAverage(codec, hasFeedback: hasFeedback, workers: workers))
                 found = try sites(.chunks(of: 0, sendsBack: false))
@@ -90,7 +100,7 @@ public final class CompressedAverage: CodedMessages {
                     at: .collective, found: "natural with the codec \(configuration)",
                     expected: """
                         a codec with an aggregation of its own: low-rank, count-sketch, random-k, sparsify, top-k, threshold, \
-                        nonzeros, or two codecs joined by +
+                        nonzeros, or two codecs joined by +; all-gather takes any codec
                         """)
             }
         }
@@ -205,7 +215,7 @@ public final class CompressedAverage: CodedMessages {
     }
 }
 
-// The average of sparse vectors: every rank gets the messages of all ranks.
+// `all-gather`, and the natural average of sparse vectors: every rank gets the messages of all ranks.
 //
 // Each rank encodes its whole vector once. The messages go around a ring unchanged, as in the second half of a ring AllReduce. Then each rank adds
 // all N messages in the order of the ranks, each times 1/N. So all ranks get the same bits, and there is no second compression error. A rank receives

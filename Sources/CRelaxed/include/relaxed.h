@@ -255,6 +255,12 @@ typedef struct relaxed_part {
     const char *settings;
 } relaxed_part;
 
+/// More about a part. Fields that are 0 or null have their defaults.
+typedef struct relaxed_part_details {
+    /// Codec: whether each instance gets RELAXED_SHAPES first. Its default collective is then all-gather.
+    int32_t takes_shapes;
+} relaxed_part_details;
+
 /// What a job has besides its problem. Fields that are 0 or null have their defaults.
 typedef struct relaxed_additions {
     /// sizeof(relaxed_additions).
@@ -267,6 +273,12 @@ typedef struct relaxed_additions {
     int32_t drops_last;
     /// Whether each evaluation of the problem is followed by a RELAXED_POINT.
     int32_t reports_points;
+    /// One for each part.
+    const relaxed_part_details *details;
+    /// For codecs: `shape_count` numbers that describe the row-major tensors in x. Each tensor has its number of
+    /// extents, and then the extents. Default: a vector for each layer.
+    const int64_t *shapes;
+    int64_t shape_count;
 } relaxed_additions;
 
 /// `relaxed_job_start` with additions. If such a job is cancelled during a run of your problem, the results end with
@@ -293,7 +305,10 @@ enum relaxed_call_kind {
     RELAXED_RESUME = 5,
     /// `bytes` is JSON with `run`, `algorithm` and `point`. The model is that of the first RELAXED_LOSS or RELAXED_TEST
     /// since the run's previous point. Answer with `number` 1 to end the run.
-    RELAXED_POINT = 6
+    RELAXED_POINT = 6,
+    /// `bytes` is JSON with the shapes of the tensors in the vectors of this instance of a codec, such as [[8, 3], [8]].
+    /// A chunk of a model is one vector.
+    RELAXED_SHAPES = 7
 };
 
 /// The arguments of a RELAXED_CALL. The pointers are valid until the reply.

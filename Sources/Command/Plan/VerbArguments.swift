@@ -163,7 +163,7 @@ extension OptionFacts {
         case Options.tools.pattern.facts.name: return .list(Pattern.allCases.map(\.rawValue))
         case Options.exchange.collective.facts.name:
             let names = AllReduceAlgorithm.allCases.map(\.rawValue) + CompressedCollective.allCases.map(\.rawValue)
-            return .list(Set(names).sorted())
+            return .list(Set(names + [Pattern.allGather.rawValue]).sorted())
         case Options.data.format.facts.name: return .list(DataFormat.allCases.map(\.rawValue))
         case Options.model.objective.facts.name: return .list(SparseLoss.allCases.map(\.rawValue))
         case Options.run.placement.facts.name:

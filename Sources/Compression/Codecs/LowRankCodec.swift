@@ -29,7 +29,8 @@ public final class LowRankCodec: SummedCodec {
         section: "PowerSGD, Vogels et al. 2019",
         settings: [
             SettingFacts("rank", default: "4", "rank of the approximation"),
-            SettingFacts("rows", default: nil, "rows of the matrix. Default: a tensor's first axis, or about sqrt(d)"),
+            SettingFacts(
+                "rows", default: nil, "rows of the matrix. Default: each tensor's first axis, or about sqrt(d)"),
             SettingFacts("start", default: "warm", "`warm` (reuse the last factor) or `random`"),
         ],
         forms: [.init(bytes: "4 rank (rows + columns)", isUnbiased: false, alpha: "1")], examples: ["low-rank:rank=4"])
@@ -248,12 +249,23 @@ public final class LowRankCodec: SummedCodec {
     }
 }
 
-extension LowRankCodec: ShapedCodec {
-    /// Unless `rows` is set, the first axis longer than 1 becomes the rows, and all later axes the columns, as in PowerSGD.
-    func shaped(_ shape: [Int]) throws(InputError) -> any Codec {
+extension LowRankCodec: ShapedCodec, LayeredCodec {
+    /// The first axis longer than 1 becomes the rows, and all later axes the columns, as in PowerSGD. Nil for a vector, and
+    /// if `rows` is set.
+    private func ofMatrix(_ shape: [Int]) throws(InputError) -> LowRankCodec? {
         let extents = shape.filter { $0 > 1 }
-        guard request.rows == nil, extents.count > 1 else { return self }
-        return try LowRankCodec(count: count, rank: request.rank, rows: extents[0], start: start)
+        guard request.rows == nil, extents.count > 1 else { return nil }
+        return try LowRankCodec(count: shape.reduce(1, *), rank: request.rank, rows: extents[0], start: start)
+    }
+
+    func shaped(_ shape: [Int]) throws(InputError) -> any Codec { try ofMatrix(shape) ?? self }
+
+    /// A model without a matrix stays folded.
+    public func layered(_ shapes: [[Int]]) throws(InputError) -> (any Codec)? {
+        let matrices = try shapes.map(ofMatrix)
+        if matrices.allSatisfy({ $0 == nil }) { return nil }
+        let shorter = matrices.map { $0.flatMap { $0.roundFloats < $0.count ? $0 : nil } }
+        return try LowRankLayers(zip(shapes, shorter).map { ($0.reduce(1, *), $1) }, like: self)
     }
 }
 

@@ -53,11 +53,16 @@ class Job:
             parts=(c.CPart * len(own))(*own),
             part_count=len(own),
             reports_points=reports_points,
+            details=(c.CPartDetails * len(own))(*(p.details for p in parts)),
         )
         if problem is not None:
             if problem._owners is not None:
                 additions.owners = problem._owners.ctypes.data
             additions.drops_last = problem._drops_last
+            shapes = np.array(
+                [n for shape in problem._shapes for n in (len(shape), *shape)], np.int64
+            )
+            additions.shapes, additions.shape_count = shapes.ctypes.data, shapes.size
             # Finding the labels can mean reading every row.
             needs_labels = any("partition=" in w and "=by:" not in w for w in words)
             labels = problem._labels() if needs_labels else None

@@ -33,7 +33,7 @@ OPTIMIZER, CODEC, SCHEDULE, ALGORITHM = 1, 2, 3, 4
 # relaxed_home
 MEAN, RANK_ZERO, WINDOW, SERVER = range(4)
 # relaxed_call_kind
-STEP, ENCODE, DECODE, STEP_SIZES, START, RESUME, POINT = range(7)
+STEP, ENCODE, DECODE, STEP_SIZES, START, RESUME, POINT, SHAPES = range(8)
 # relaxed_operation
 RETURN, NEXT_STEP, COMPUTE_GRADIENT, DESCEND, COMPUTE, SUM, MIX, NEIGHBOURS = range(8)
 BARRIER, SEND, RECEIVE, TRY_RECEIVE, PULL, PUSH, PUSH_OWN = range(8, 15)
@@ -99,6 +99,10 @@ class CPart(ctypes.Structure):
     )
 
 
+class CPartDetails(ctypes.Structure):
+    _fields_ = (("takes_shapes", c_int32),)
+
+
 class CAdditions(ctypes.Structure):
     _fields_ = (
         ("size", c_size_t),
@@ -107,6 +111,9 @@ class CAdditions(ctypes.Structure):
         ("owners", c_void_p),
         ("drops_last", c_int32),
         ("reports_points", c_int32),
+        ("details", POINTER(CPartDetails)),
+        ("shapes", c_void_p),
+        ("shape_count", c_int64),
     )
 
 

@@ -37,8 +37,8 @@ class Problem:
         client_loss: `client_loss(x, client)` returns the figures of one client as `loss`
             does, for `Run.clients`.
         drop_last: Skip the rows at the end of a worker's pass that do not fill a minibatch.
-        shapes: The shape of each layer, in the order of x, for `lars`, `layerwise` and
-            `overlap`.
+        shapes: The shape of each layer, in the order of x, for codecs, `lars`,
+            `layerwise` and `overlap`.
         max_rows: The most rows in one call of `gradient`. Default: no limit.
         step_size: The step size "auto", ideally 1/L. Default: 0.1.
         name: The name in tables and records.
@@ -79,7 +79,8 @@ class Problem:
         self.gradient, self.loss, self.test = gradient, loss, test
         self._test_rows = 0 if test_rows is None else as_count(test_rows, "test_rows")
         self._given_labels = None if labels is None else self._checked_labels(labels)
-        self._layer_sizes = _sizes(shapes, self._x0.size)
+        self._shapes = _shapes(shapes, self._x0)
+        self._layer_sizes = [math.prod(shape) for shape in self._shapes]
         self._max_rows = 0 if max_rows is None else as_count(max_rows, "max_rows")
         self._step_size = (
             0.0 if step_size is None else as_number(step_size, "step_size")
@@ -253,19 +254,19 @@ def _initial(x0: Any) -> Floats:
     return x
 
 
-def _sizes(shapes: Iterable[Any] | None, count: int) -> list[int]:
+def _shapes(shapes: Iterable[Any] | None, x0: Floats) -> list[tuple[int, ...]]:
     if shapes is None:
-        return [count]
+        return [x0.shape]
     if isinstance(shapes, (Mapping, str)) or not isinstance(shapes, Iterable):
         raise ValueError(  # noqa: TRY004
             f"shapes: found {type(shapes).__name__}, expected a list with the shape of each layer"
         )
-    sizes = [
-        math.prod(as_count(extent, "shapes") for extent in np.atleast_1d(shape))
+    checked = [
+        tuple(as_count(extent, "shapes") for extent in np.atleast_1d(shape))
         for shape in shapes
     ]
-    if sum(sizes) != count:
+    if (count := sum(map(math.prod, checked))) != x0.size:
         raise ValueError(
-            f"shapes: found {sum(sizes)} parameters, expected {count} like x0"
+            f"shapes: found {count} parameters, expected {x0.size} like x0"
         )
-    return sizes
+    return checked

@@ -115,7 +115,7 @@ class TorchProblem(Problem):
             labels=labels,
             owners=None if joined[0] is None else joined[0].owners,
             drop_last=drop_last,
-            shapes=objective.sizes,
+            shapes=objective.shapes,
             # The library would weight parts by their rows, so it must never split.
             max_rows=1 << 62,
             step_size=step_size,

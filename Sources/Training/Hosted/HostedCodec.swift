@@ -4,7 +4,7 @@ internal import Compression
 internal import Kernels
 
 /// A codec whose messages are exactly the host's bytes, without a header.
-final class HostedCodec: Codec {
+final class HostedCodec: LayeredCodec {
     let name: String
     let count: Int
     let isUnbiased: Bool
@@ -12,13 +12,19 @@ final class HostedCodec: Codec {
     /// The largest error of an element between -1 and 1.
     private let unitError: Double?
     private let host: HostLink.Instance
+    /// The shapes of the vector's tensors, until the host knows them; nil if it does not take shapes.
+    private var shapes: [[Int]]?
     /// A decoded vector that is to be added. It is empty until then.
     private var decoded: [Float] = []
 
     /// The host no longer answers. A run treats this error like an overflow, and ends without another exchange.
     private static let cancelled = CodecError.tooLarge
 
-    init(_ name: String, _ link: HostLink, count: Int, isUnbiased: Bool, hasMemory: Bool, unitError: Double?) {
+    init(
+        _ name: String, _ link: HostLink, count: Int, isUnbiased: Bool, hasMemory: Bool, unitError: Double?,
+        takesShapes: Bool
+    ) {
+        shapes = takesShapes ? [[count]] : nil
         (self.name, self.count, host) = (name, count, link.makeInstance())
         (self.isUnbiased, self.hasMemory, self.unitError) = (isUnbiased, hasMemory, unitError)
     }
@@ -30,6 +36,23 @@ final class HostedCodec: Codec {
     var aggregation: CodecAggregation { .gathered }
     var relativeErrorBound: Double? { nil }
     func largestError(within limit: Double) -> Double? { unitError.map { $0 * limit } }
+
+    func layered(_ shapes: [[Int]]) -> (any Codec)? {
+        if self.shapes == nil { return nil }
+        self.shapes = shapes
+        return self
+    }
+
+    private func ask(_ call: HostCall) -> HostAnswer? {
+        if let shapes = shapes.take() {
+            var first = HostCall(.shapes)
+            _ = unsafe Array("\(shapes)".utf8).withUnsafeBytes {
+                (first.bytes, first.length) = (UInt(bitPattern: $0.baseAddress), $0.count)
+                return host.ask(first)
+            }
+        }
+        return host.ask(call)
+    }
 
     func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError) -> Int {
         try check(vector, bytes)
@@ -43,7 +66,7 @@ final class HostedCodec: Codec {
         call.bytes = unsafe bytes.withUnsafeMutableBytes { UInt(bitPattern: $0.baseAddress) }
         (call.count, call.length) = (count, maximumEncodedBytes)
         (call.seed, call.rank, call.number) = (draw.seed, Int(draw.rank), Int(truncatingIfNeeded: draw.step))
-        guard let length = host.ask(call)?.length else { throw Self.cancelled }
+        guard let length = ask(call)?.length else { throw Self.cancelled }
         guard length <= maximumEncodedBytes else { throw .wrongLength(found: length, expected: maximumEncodedBytes) }
         return length
     }
@@ -55,7 +78,7 @@ final class HostedCodec: Codec {
         call.values = unsafe vector.withUnsafeMutableBufferPointer { UInt(bitPattern: $0.baseAddress) }
         call.bytes = unsafe bytes.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
         (call.count, call.length) = (count, bytes.byteCount)
-        if host.ask(call) == nil { throw Self.cancelled }
+        if ask(call) == nil { throw Self.cancelled }
     }
 
     func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {

@@ -17,6 +17,8 @@ package struct HostedPart: Sendable {
 
     package let name: String
     package let kind: Kind
+    /// Whether a codec is told the shapes of the tensors in its vectors.
+    package var takesShapes = false
 
     package init(_ name: String, _ kind: Kind) { (self.name, self.kind) = (name, kind) }
 }
@@ -41,7 +43,9 @@ package struct HostedParts: Sendable {
                     HostedOptimizer.kind(name, link, stepSize: stepSize, isAdaptive: isAdaptive, bytesPerFloat: bytes))
             case .codec(let isUnbiased, let hasMemory, let error):
                 codecs[name] = CodecConfiguration(name) {
-                    HostedCodec(name, link, count: $0, isUnbiased: isUnbiased, hasMemory: hasMemory, unitError: error)
+                    HostedCodec(
+                        name, link, count: $0, isUnbiased: isUnbiased, hasMemory: hasMemory, unitError: error,
+                        takesShapes: part.takesShapes)
                 }
             case .schedule:
                 stepSizes[name] = StepSize(1, annealing: StepSize.Annealing(HostedSchedule(name: name, link: link)))

@@ -28,6 +28,8 @@ extension RunPlan {
                 throw InputError(at: asked[0], "needs a model with several layers: \(Setting.hidden)")
             }
             return LayerwiseSum(whole, layers: layers, overlaps: exchange.layerwise == .overlapping)
+        case _ where exchange.collective == Pattern.allGather.rawValue && !needsServers:
+            return try compressedMean(CodecConfiguration(parsing: "identity"), hasFeedback: false)
         default:
             let plain =
                 needsServers
@@ -82,36 +84,43 @@ extension RunPlan {
         if let codec = options.exchange.codec { codec } else { try CodecConfiguration(parsing: standard) }
     }
 
-    /// The mean through `codec`, by the collective that the options name. Default: the first of `collectives`. If they
-    /// name another one, the error ends with `insteadOfOthers`.
+    /// `codec` with the shapes of the model's tensors; nil if it has no use for them.
+    func layered(_ codec: CodecConfiguration) throws(InputError) -> CodecConfiguration? {
+        try codec.layered(problem.parameterShapes)
+    }
+
+    /// The mean through `codec`, by the collective that the options name. Default: the first of `collectives`, or `natural`
+    /// for a codec that uses the layers. If they name another one, the error ends with `insteadOfOthers`.
     func compressedMean(
         _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
         insteadOfOthers: String = "", hasFeedback: Bool
     ) throws(InputError) -> CompressedMean {
-        let collective = try named(
-            options.exchange.collective, among: collectives, default: collectives[0], or: insteadOfOthers)
-        return try CompressedMean(codec, by: collective, hasFeedback: hasFeedback, for: self)
+        var (names, standard) = (collectives.map(\.rawValue), collectives[0].rawValue)
+        if collectives.contains(.natural) {
+            names.append(Pattern.allGather.rawValue)
+            if let own = try layered(codec)?.makeCodec(count: problem.parameterCount) {
+                standard = own is any SummedCodec ? CompressedCollective.natural.rawValue : Pattern.allGather.rawValue
+            }
+        }
+        let collective = CompressedCollective(
+            rawValue: try collectiveName(among: names, or: insteadOfOthers) ?? standard)
+        return try CompressedMean(
+            codec, by: collective ?? .natural, gathers: collective == nil, hasFeedback: hasFeedback, for: self)
     }
 
-    /// The choice with the name `name`, or the default if `name` is nil.
-    private func named<Choice: RawRepresentable<String>>(
-        _ name: String?, among choices: [Choice], default standard: Choice, or: String = ""
-    ) throws(InputError) -> Choice {
-        guard let name else { return standard }
-        guard let choice = choices.first(where: { $0.rawValue == name }) else {
-            let error = InputError(
-                at: "\(Setting.collective)", unknown: name, expected: choices.map(\.rawValue))
-            throw InputError(
-                at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + or)
-        }
-        return choice
+    /// The value of `--collective`, if it is given. Throws unless it is one of `names`.
+    private func collectiveName(among names: [String], or: String = "") throws(InputError) -> String? {
+        guard let name = options.exchange.collective, !names.contains(name) else { return options.exchange.collective }
+        let error = InputError(at: "\(Setting.collective)", unknown: name, expected: names)
+        throw InputError(
+            at: error.place, found: "\(error.found) for \(options.algorithm.name)", expected: error.expected + or)
     }
 
     /// The choice that `--collective` names. Default: `standard`. Throws if it names anything else.
     public func collective(
         of choices: [AllReduceAlgorithm], default standard: AllReduceAlgorithm
     ) throws(InputError) -> AllReduceAlgorithm {
-        try named(options.exchange.collective, among: choices, default: standard)
+        try collectiveName(among: choices.map(\.rawValue)).flatMap(AllReduceAlgorithm.init) ?? standard
     }
 
     /// The AllReduce algorithm that `--collective` names.

@@ -25,6 +25,9 @@ public final class DenseProblem: MinibatchProblem {
     }
 
     public var parameterCount: Int { network.parameterCount }
+    public var parameterShapes: [[Int]] {
+        zip([network.inputs] + network.hidden, network.hidden + [network.outputs]).flatMap { [[$1, $0], [$1]] }
+    }
     public var rowCount: Int { train.rowCount }
     public var startsAtZero: Bool { network.hidden.isEmpty }
     public var hasHessian: Bool { network.hidden.isEmpty || network.activation != .relu }

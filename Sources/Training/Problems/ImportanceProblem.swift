@@ -65,6 +65,7 @@ final class ImportanceProblem: InPlaceProblem {
     // MARK: As without weights
 
     var parameterCount: Int { problem.parameterCount }
+    var parameterShapes: [[Int]] { problem.parameterShapes }
     var rowCount: Int { problem.rowCount }
     var hasSparseGradients: Bool { problem.hasSparseGradients }
     var automaticStepSize: Double { problem.automaticStepSize }

@@ -10,6 +10,8 @@ public import Platform
 public protocol MinibatchProblem: Sendable {
     /// d, the length of x; at least 1.
     var parameterCount: Int { get }
+    /// The shapes of the row-major tensors that make up x, in order, for codecs. Default: one vector.
+    var parameterShapes: [[Int]] { get }
     /// M; at least 1.
     var rowCount: Int { get }
     /// Whether minibatch gradients may be mostly zeros, so that they can be sent in sparse form. Default: false.
@@ -57,6 +59,7 @@ public protocol MinibatchProblem: Sendable {
 }
 
 extension MinibatchProblem {
+    public var parameterShapes: [[Int]] { [[parameterCount]] }
     public var hasSparseGradients: Bool { false }
     public var automaticRowStepSize: Double { automaticStepSize }
     public var hasPenalty: Bool { summary.l2 > 0 }

@@ -36,6 +36,9 @@ public final class RatingsProblem: MinibatchProblem {
     }
 
     public var parameterCount: Int { shape.parameterCount }
+    public var parameterShapes: [[Int]] {
+        [[shape.users, shape.factors], [shape.items, shape.factors], [shape.users], [shape.items]]
+    }
     public var rowCount: Int { train.rowCount }
     public var dataChecksum: UInt64 { train.checksum }
     public var hasSparseGradients: Bool { true }

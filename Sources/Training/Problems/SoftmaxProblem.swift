@@ -29,6 +29,9 @@ public final class SoftmaxProblem: MinibatchProblem {
     }
 
     public var parameterCount: Int { objective.parameterCount(features: train.featureCount) }
+    public var parameterShapes: [[Int]] {
+        [[train.featureCount, objective.classes]] + (objective.intercept ? [[objective.classes]] : [])
+    }
     public var rowCount: Int { train.rowCount }
     public var startsAtZero: Bool { true }
     public var dataChecksum: UInt64 { train.checksum }

@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import ctypes
 import hashlib
+import json
 import struct
 from typing import Any
 
@@ -26,7 +27,9 @@ class OwnCodec(Part):
         self._codec = codec
         self._is_stateful = bool(getattr(codec, "stateful", False))
         self._takes_seed = "seed" in required_parameters(codec.encode)
-        self._takes_count = len(required_parameters(codec.decode)) > 1
+        self._takes_shapes = ["shapes" in required_parameters(m) for m in methods if m]
+        further = required_parameters(codec.decode)[1:]
+        self._takes_count = any(name != "shapes" for name in further)
         super().__init__(
             str(getattr(codec, "name", type(codec).__name__)),
             c.CODEC,
@@ -34,18 +37,22 @@ class OwnCodec(Part):
             has_memory=self._is_stateful,
             largest_error=float(getattr(codec, "largest_error", 0)),
         )
+        self.details.takes_shapes = any(self._takes_shapes)
 
     def answer(self, call: c.CCall) -> Answer:
-        codec = self._codec
-        if self._is_stateful:
-            codec = self._state(call, lambda: copy.deepcopy(self._codec))
+        own = copy.deepcopy if self._is_stateful else lambda codec: codec
+        codec, shapes = self._state(call, lambda: (own(self._codec), []))
+        if call.kind == c.SHAPES:
+            shapes += map(tuple, json.loads(ctypes.string_at(call.bytes, call.length)))
+            return Answer()
+        takes = self._takes_shapes[call.kind == c.DECODE]
+        keywords = {"shapes": list(shapes)} if takes else {}
         if call.kind == c.ENCODE:
-            return Answer(length=self._encode(codec, call))
-        self._decode(codec, call)
+            return Answer(length=self._encode(codec, call, keywords))
+        self._decode(codec, call, keywords)
         return Answer()
 
-    def _encode(self, codec: Any, call: c.CCall) -> int:
-        keywords = {}
+    def _encode(self, codec: Any, call: c.CCall, keywords: dict[str, Any]) -> int:
         if self._takes_seed:
             key = struct.pack("<Qqq", call.seed, call.rank, call.number)
             digest = hashlib.blake2s(key, digest_size=4).digest()
@@ -65,10 +72,10 @@ class OwnCodec(Part):
         ctypes.memmove(call.bytes, message, len(message))
         return len(message)
 
-    def _decode(self, codec: Any, call: c.CCall) -> None:
+    def _decode(self, codec: Any, call: c.CCall, keywords: dict[str, Any]) -> None:
         message = ctypes.string_at(call.bytes, call.length) if call.length else b""
         count = [call.count] if self._takes_count else []
-        values = as_floats(codec.decode(message, *count), "codec")
+        values = as_floats(codec.decode(message, *count, **keywords), "codec")
         if values.size != call.count:
             raise ValueError(
                 f"codec: found {values.size} numbers from {self.name}.decode,"

@@ -29,6 +29,7 @@ class Part:
     def __init__(self, name: str, kind: int, **facts: Any) -> None:
         self.name = name
         self.facts = {"kind": kind, **facts}
+        self.details = c.CPartDetails()
         self._states: dict[int, Any] = {}
         self._oldest = 0
 

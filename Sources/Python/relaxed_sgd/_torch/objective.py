@@ -62,7 +62,7 @@ class Objective:
         if not model.training:
             self.template.model.train()
         parameters = self.template.parameters
-        self.sizes = [p.numel() for p in parameters if p.numel() > 0]
+        self.shapes = [tuple(p.shape) for p in parameters if p.numel() > 0]
         self.template.point_at([p.detach().clone() for p in parameters])
         self.x0: Floats = torch.cat(
             [p.detach().reshape(-1) for p in parameters]

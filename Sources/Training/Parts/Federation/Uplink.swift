@@ -24,7 +24,8 @@ final class Uplink: @unchecked Sendable {
     init(for run: RunPlan, seats: Int, parts: Int = 1) throws(InputError) {
         let (options, d) = (run.options, run.problem.parameterCount)
         let skipsZeros = run.problem.hasSparseGradients && !options.exchange.sendsZeros
-        let codec = skipsZeros ? try run.codec(default: "nonzeros") : options.exchange.codec
+        let named = skipsZeros ? try run.codec(default: "nonzeros") : options.exchange.codec
+        let codec = try named.flatMap(run.layered) ?? named
         let hasFeedback = try options.exchange.codec?.makeCodec(count: d).isUnbiased == false
         (self.codec, self.hasFeedback, self.parts, elements) = (codec, hasFeedback, parts, d)
         func end(_ number: Int, slots: Int) throws(InputError) -> CompressedUpload? {

@@ -27,7 +27,8 @@ public struct CompressedNeighbours: Sendable {
     ) throws(InputError) {
         graph = try GraphSettings(&settings, for: run)
         try graph.requireSymmetric(for: settings.name, at: settings.place)
-        codec = try run.codec(default: standard)
+        let named = try run.codec(default: standard)
+        codec = try run.layered(named) ?? named
         plan = run
         self.hasFeedback = hasFeedback
         let made = try codec.makeCodec(count: run.problem.parameterCount)

@@ -12,16 +12,22 @@ internal import SwitchModel
 struct CompressedMean: Reducer {
     let collective: CompressedCollective
     let codec: CodecConfiguration
+    /// Whether the collective is `all-gather`.
+    private let gathers: Bool
     private let hasFeedback: Bool
+    /// Whether the codec uses the shapes of the model's tensors, if it gets whole models.
+    private let usesLayers: Bool
     private let plan: RunPlan
     private var elements: Int
 
     /// Throws if the codec does not suit the collective.
     init(
-        _ codec: CodecConfiguration, by collective: CompressedCollective, hasFeedback: Bool, for plan: RunPlan
+        _ codec: CodecConfiguration, by collective: CompressedCollective, gathers: Bool = false, hasFeedback: Bool,
+        for plan: RunPlan
     ) throws(InputError) {
-        (self.codec, self.collective, self.hasFeedback, self.plan) = (codec, collective, hasFeedback, plan)
-        elements = plan.problem.parameterCount
+        let layered = try plan.layered(codec)
+        (self.codec, usesLayers, elements) = (layered ?? codec, layered != nil, plan.problem.parameterCount)
+        (self.collective, self.gathers, self.hasFeedback, self.plan) = (collective, gathers, hasFeedback, plan)
         if collective == .natural { _ = try average(rank: 0) }
     }
 
@@ -37,7 +43,7 @@ struct CompressedMean: Reducer {
 
     private func average(rank: Int) throws(InputError) -> CompressedAverage {
         try CompressedAverage(
-            collective, codec: codec, hasFeedback: hasFeedback, elements: elements, rank: rank,
+            collective, gathers: gathers, codec: codec, hasFeedback: hasFeedback, elements: elements, rank: rank,
             workers: plan.workers, seed: plan.options.seed, codecTime: plan.options.clock.codecTime)
     }
 
@@ -52,8 +58,17 @@ struct CompressedMean: Reducer {
         return average
     }
 
-    /// norm(Omega_t)^2 after the last step (Lemma 3.4.1). x is gamma Omega away from the sequence that follows plain SGD.
     func figures(of workers: [RankWorker]) -> [AlgorithmFigure] {
+        guard usesLayers, plan.workers > 1, collective == .multiServer || collective == .ring else {
+            return omega(of: workers)
+        }
+        let text: FigureText =
+            "\(collective.rawValue) gives the codec chunks that cut across layers; natural keeps the layers"
+        return omega(of: workers) + [AlgorithmFigure("cutsLayers", true, in: .exchange, text: text, isRemark: true)]
+    }
+
+    /// norm(Omega_t)^2 after the last step (Lemma 3.4.1). x is gamma Omega away from the sequence that follows plain SGD.
+    private func omega(of workers: [RankWorker]) -> [AlgorithmFigure] {
         guard hasFeedback else { return [] }
         var omega = [Double](repeating: 0, count: plan.problem.parameterCount)
         for worker in workers { worker.average?.addResiduals(to: &omega) }
@@ -72,7 +87,9 @@ struct CompressedMean: Reducer {
     func exchange(toServersThen pull: any RankPrograms) -> ExchangeShape { shape(isPush: true, then: [pull]) }
 
     private func shape(isPush: Bool, then rest: [any RankPrograms]) -> ExchangeShape {
-        var shape = ExchangeShape(name: collective.rawValue, pattern: collective.pattern ?? .ringAllReduce)
+        var shape = ExchangeShape(
+            name: gathers ? Pattern.allGather.rawValue : collective.rawValue,
+            pattern: collective.pattern ?? .ringAllReduce)
         shape.bytes = (try? average(rank: 0).largestEncodedBytes) ?? 4 * plan.problem.parameterCount
         shape.varies = true
         shape.codec = codec.description

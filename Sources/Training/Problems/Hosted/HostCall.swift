@@ -3,7 +3,7 @@
 
 /// The arguments of a request to a part. `relaxed_call` in relaxed.h says what they mean for each kind.
 package struct HostCall: Sendable {
-    package enum Kind: Sendable { case step, encode, decode, stepSizes, start, resume, point }
+    package enum Kind: Sendable { case step, encode, decode, stepSizes, start, resume, point, shapes }
 
     package let kind: Kind
     /// The index of the part in the host's list.

@@ -19,6 +19,8 @@ package final class HostedProblem: MinibatchProblem {
         package var labels: [Float]?
         /// The parameters of each layer, which add up to d.
         package var layers: [Int]?
+        /// The shape of each layer.
+        package var shapes: [[Int]]?
         /// The most rows in one request.
         package var mostRows = Int.max
         /// The step size `auto`; nil if the host does not know one.
@@ -47,6 +49,7 @@ package final class HostedProblem: MinibatchProblem {
     package var serial: UInt64 { runs.load(ordering: .relaxed) }
 
     package var parameterCount: Int { facts.start.count }
+    package var parameterShapes: [[Int]] { facts.shapes ?? (facts.layers ?? [parameterCount]).map { [$0] } }
     package var rowCount: Int { facts.rowCount }
     /// Nothing is known about the curvature, so the default is that of the built-in networks.
     package var automaticStepSize: Double { facts.stepSize ?? 0.1 }

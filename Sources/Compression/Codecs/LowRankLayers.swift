@@ -1,0 +1,136 @@
+// Applies PowerSGD to each matrix of a model. Only one thread at a time uses an instance.
+
+internal import Platform
+
+/// `low-rank` for a model with several tensors. Vectors, and matrices that their factors would not shorten, travel whole.
+///
+/// Encoded form: the messages of the tensors, one after the other. In an aggregation, the first round has all P, and the
+/// second all Q and the whole tensors.
+final class LowRankLayers: SummedCodec {
+    private struct Tensor {
+        let codec: any Codec
+        /// Nil if the tensor travels whole.
+        let factors: LowRankCodec?
+        /// Its places in the vector and in a message.
+        let floats, bytes: Range<Int>
+        /// Its places within the two rounds.
+        let p, q: Range<Int>
+    }
+
+    let name: String
+    let count, maximumEncodedBytes: Int
+    let roundCounts: [Int]
+    let hasMemory: Bool
+    private let tensors: [Tensor]
+    /// P and Q of one matrix, next to each other.
+    private let pair: PageBuffer<Float>
+
+    /// Each of `parts` is a tensor, with its codec if it is to be factored. There must be at least one.
+    init(_ parts: [(count: Int, factors: LowRankCodec?)], like folded: LowRankCodec) throws(InputError) {
+        func next(_ count: Int, after range: Range<Int>?) -> Range<Int> {
+            let start = range?.upperBound ?? 0
+            return start..<start + count
+        }
+        tensors = parts.reduce(into: []) { tensors, part in
+            let codec: any Codec = part.factors ?? IdentityCodec(count: part.count)
+            let (last, rounds) = (tensors.last, part.factors?.roundCounts ?? [0, part.count])
+            tensors.append(
+                Tensor(
+                    codec: codec, factors: part.factors, floats: next(part.count, after: last?.floats),
+                    bytes: next(codec.maximumEncodedBytes, after: last?.bytes), p: next(rounds[0], after: last?.p),
+                    q: next(rounds[1], after: last?.q)))
+        }
+        let last = tensors[tensors.count - 1]
+        (name, count, hasMemory) = ("low-rank by layer", folded.count, folded.hasMemory)
+        (maximumEncodedBytes, roundCounts) = (last.bytes.upperBound, [last.p.upperBound, last.q.upperBound])
+        pair = try PageBuffer(count: parts.compactMap(\.factors?.roundFloats).max() ?? 0)
+    }
+
+    var hasFixedSize: Bool { true }
+    var isUnbiased: Bool { false }
+    var relativeErrorBound: Double? { 1 }
+    var feedsBackOwnContribution: Bool { true }
+
+    func encode(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError) -> Int {
+        try check(vector, bytes)
+        for tensor in tensors {
+            var own = bytes._mutatingExtracting(tensor.bytes)
+            do { _ = try tensor.codec.encode(vector.extracting(tensor.floats), draw: draw, into: &own) } catch {
+                throw Self.placed(error, in: tensor)
+            }
+        }
+        return maximumEncodedBytes
+    }
+
+    func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
+        vector.update(repeating: 0)
+        try decode(bytes, adding: 1, to: &vector)
+    }
+
+    func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
+        try check(vector)
+        guard bytes.byteCount == maximumEncodedBytes else {
+            throw .wrongLength(found: bytes.byteCount, expected: maximumEncodedBytes)
+        }
+        for tensor in tensors {
+            var own = vector._mutatingExtracting(tensor.floats)
+            try tensor.codec.decode(bytes.extracting(tensor.bytes), adding: scale, to: &own)
+        }
+    }
+
+    func contribute(
+        _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats: inout MutableSpan<Float>
+    ) throws(CodecError) {
+        guard vector.count == count else { throw .wrongCount(found: vector.count, expected: count) }
+        try checkRounds(floats)
+        for tensor in tensors {
+            if let factors = tensor.factors {
+                try withPair(of: tensor, in: &floats) { pair throws(CodecError) in
+                    try factors.contribute(
+                        vector.extracting(tensor.floats), to: round, share: share, draw: draw, floats: &pair)
+                }
+            } else if round == 1 {
+                for (from, to) in zip(tensor.floats, tensor.q) {
+                    guard vector[from].isFinite else { throw .notFinite(index: from, value: vector[from]) }
+                    floats[roundCounts[0] + to] = vector[from]
+                }
+            }
+        }
+    }
+
+    func recover(
+        from floats: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
+    ) throws(CodecError) {
+        try check(vector)
+        try checkRounds(floats)
+        for tensor in tensors {
+            if let factors = tensor.factors {
+                try withPair(of: tensor, in: &floats) { pair throws(CodecError) in
+                    var own = vector._mutatingExtracting(tensor.floats)
+                    try factors.recover(from: &pair, share: share, draw: draw, into: &own)
+                }
+            } else {
+                for (to, from) in zip(tensor.floats, tensor.q) { vector[to] = share * floats[roundCounts[0] + from] }
+            }
+        }
+    }
+
+    /// Lets `body` change a matrix's floats of both rounds as if they were adjacent.
+    private func withPair(
+        of tensor: Tensor, in floats: inout MutableSpan<Float>,
+        _ body: (inout MutableSpan<Float>) throws(CodecError) -> Void
+    ) throws(CodecError) {
+        let (p, split) = (tensor.p.lowerBound, tensor.p.count)
+        let q = roundCounts[0] + tensor.q.lowerBound - split
+        var own = unsafe MutableSpan(_unsafeStart: pair.pointer, count: split + tensor.q.count)
+        for i in own.indices { own[i] = floats[i + (i < split ? p : q)] }
+        do { try body(&own) } catch { throw Self.placed(error, in: tensor) }
+        for i in own.indices { floats[i + (i < split ? p : q)] = own[i] }
+    }
+
+    /// The error with its index in the whole vector.
+    private static func placed(_ error: CodecError, in tensor: Tensor) -> CodecError {
+        guard case .notFinite(let index, let value) = error else { return error }
+        return .notFinite(index: tensor.floats.lowerBound + index, value: value)
+    }
+}

@@ -1,0 +1,25 @@
+// Lets a codec use the layers of a model. Only one thread at a time uses an instance.
+
+public import Platform
+
+/// A codec that treats the tensors of a model one by one, such as PowerSGD.
+public protocol LayeredCodec: Codec {
+    /// The codec with the same settings for a vector that consists of row-major tensors with these shapes, one after the
+    /// other. Nil if the shapes make no difference.
+    func layered(_ shapes: [[Int]]) throws(InputError) -> (any Codec)?
+}
+
+extension CodecConfiguration {
+    /// The same codec, whose instances for whole models know the shapes of the tensors. Nil if it has no use for them.
+    package func layered(_ shapes: [[Int]]) throws(InputError) -> CodecConfiguration? {
+        let whole = shapes.reduce(0) { $0 + $1.reduce(1, *) }
+        guard (try? makeCodec(count: 1)) is any LayeredCodec,
+            try (makeCodec(count: whole) as? any LayeredCodec)?.layered(shapes) != nil
+        else { return nil }
+        return CodecConfiguration(description) { count throws(InputError) in
+            let codec = try makeCodec(count: count)
+            guard count == whole else { return codec }
+            return try (codec as? any LayeredCodec)?.layered(shapes) ?? codec
+        }
+    }
+}
