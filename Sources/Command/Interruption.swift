@@ -92,7 +92,8 @@ enum Interruption {
             // Error feedback adds the codec's error to the next vector. The sum grows without bound if the error is
             // larger than the vector.
             if diverged.contains(where: { $0.exchange?.errorFeedback == true }) {
-                line += ", or, with error feedback, a \(Options.exchange.codec) that loses less"
+                line +=
+                    ", or, with error feedback, a \(Options.exchange.codec) that loses less (random-k needs scale=none)"
             }
             if let advice = diverged.lazy.flatMap(\.allFigures).compactMap(\.advice).first {
                 line += ", but \(advice) first"

@@ -12,6 +12,8 @@ package struct LossyCopy {
         codec = try configuration.makeCodec(count: count)
     }
 
+    var isUnbiased: Bool { codec.isUnbiased }
+
     /// v - Q(v); all elements are infinite if v is too large for the codec.
     package func loss(of vector: [Float], seed: UInt64, step: Int) -> [Float] {
         var bytes = [UInt8](repeating: 0, count: codec.maximumEncodedBytes)

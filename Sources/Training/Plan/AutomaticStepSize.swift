@@ -85,10 +85,20 @@ extension RunPlan {
         if let rows = (algorithm as? any RowAveragingAlgorithm)?.rowsInMean {
             usual = max(usual, min(usual * Double(rows), problem.automaticStepSize))
         }
-        guard let curvature = network.map({ curvatureOfSteps($0) }), usual * curvature > 2 else { return (usual, nil) }
+        let curvature = if let network { curvatureOfSteps(network) } else { try curvatureOfSteepestMinibatch() }
+        guard usual * curvature > 2 else { return (usual, nil) }
         return (
             2 / curvature, RunRecord.StepLimit(unlimitedStepSize: usual, curvature: curvature, expectedStaleness: 0)
         )
+    }
+
+    /// The curvature that the steepest row gives its minibatch, with a third more for the other rows; 0 if gradients are bounded.
+    private func curvatureOfSteepestMinibatch() throws(InputError) -> Double {
+        let facts = options.algorithm.facts
+        if facts.automaticStep == .forGradients && !facts.options.contains(.batchSize) { return 0 }
+        let sharesStep = facts.isDataParallel && facts.evaluates == .rank0 && !facts.takesRounds
+        let rows = min(options.rowsPerUpdate, max(1, rowCount / workers)) * (sharesStep ? workers : 1)
+        return try (capabilities.steepestRow?() ?? 0) * 4 / 3 / Double(rows)
     }
 
     /// The curvature that the steps of a network with the squared loss meet. It counts twice if
@@ -130,13 +140,13 @@ extension RunRecord {
         public let unlimitedStepSize: Double
         /// The estimated largest eigenvalue of the objective's second derivative.
         public let curvature: Double
-        /// The mean tau that was expected; 0 if the limit is that of a network's curvature.
+        /// The mean tau that was expected; 0 if the limit is that of the problem's curvature.
         public let expectedStaleness: Double
 
         /// `isAssumed` says that the curvature is only the inverse of the step size `auto`.
         func figure(isAssumed: Bool) -> AlgorithmFigure {
-            let ofNetwork: FigureText = """
-                this network needs a smaller step than the usual \(.number(unlimitedStepSize, digits: 3)): \
+            let ofProblem: FigureText = """
+                this problem needs a smaller step than the usual \(.number(unlimitedStepSize, digits: 3)): \
                 2 / curvature \(.number(curvature, digits: 3))
                 """
             let ofStaleness: FigureText = """
@@ -145,7 +155,7 @@ extension RunRecord {
                 x tau \(.number(expectedStaleness, digits: 3)))
                 """
             return AlgorithmFigure(
-                "stepLimit", self, text: expectedStaleness > 0 ? ofStaleness : ofNetwork, isRemark: true)
+                "stepLimit", self, text: expectedStaleness > 0 ? ofStaleness : ofProblem, isRemark: true)
         }
     }
 }

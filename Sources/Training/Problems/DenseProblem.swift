@@ -13,6 +13,7 @@ public final class DenseProblem: MinibatchProblem {
     public let network: MultilayerPerceptron
     let train: DenseDataset
     let test: DenseDataset?
+    let steepestRow = SteepestRow()
     /// Larger minibatches are split into matrix products of at most this many rows.
     private static let maximumBlockRows = 1_024
 
@@ -109,6 +110,16 @@ extension DenseProblem: InPlaceProblem {
 
     /// As on sparse rows, a quarter of the step size that fits an average row: 1 / (4 (mean norm((x, 1))^2 + l2)).
     var automaticInPlaceStepSize: Double { 1 / (4 * (1 + train.meanRowNormSquared + network.l2)) }
+
+    /// A network with softmax counts as a linear model on its inputs and hidden outputs: see `NetworkCurvature`.
+    func largestCurvature() throws(InputError) -> Double? {
+        if let rows = capabilities.linearRows { return try rows.largestCurvature() }
+        guard network.loss == .softmax else { return nil }
+        let sample = try RowSample(LinearRows(self, dense: train, outputs: network.outputs, loss: nil))
+        let hidden = Double(network.hidden.reduce(0, +)) * sample.meanNormSquared / Double(network.inputs + 1)
+        let estimate = min(0.5, sample.largestClassShare) * (sample.largestEigenvalue + hidden / .pi) + network.l2
+        return min(estimate, 1 / automaticStepSize)
+    }
 
     private var areUnpacked: Bool {
         if unsafe train.packedRows != nil { return true }

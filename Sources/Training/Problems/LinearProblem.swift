@@ -13,6 +13,7 @@ public final class LinearProblem: MinibatchProblem {
     public let objective: LinearObjective
     let train: SparseDataset
     let test: SparseDataset?
+    let steepestRow = SteepestRow()
     private let counted = Locked<SparsePenalty?>(nil)
 
     /// The labels must suit the objective: -1 and +1 for classification.

@@ -20,6 +20,8 @@ internal import SwitchModel
     var layers: LayerSizes?
     /// Estimates the curvature, if the model has hidden layers and the squared loss.
     var networkCurvature: (@Sendable () throws(InputError) -> NetworkCurvature)?
+    /// Finds the largest curvature of one row's loss along its own step, if gradients have no bound.
+    var steepestRow: (@Sendable () throws(InputError) -> Double)?
     /// Makes the same problem with reversed labels.
     var flippingLabels: (@Sendable () throws(InputError) -> any MinibatchProblem)?
     /// Frees the memory of training rows, which must never be read again.
@@ -37,9 +39,9 @@ internal import SwitchModel
 
 extension LinearProblem {
     public var capabilities: ProblemCapabilities {
-        ProblemCapabilities(
-            inPlace: self, linear: self, sparseRows: self,
-            linearRows: LinearRows(self, sparse: train, outputs: 1, loss: objective.loss),
+        let rows = LinearRows(self, sparse: train, outputs: 1, loss: objective.loss)
+        return ProblemCapabilities(
+            inPlace: self, linear: self, sparseRows: self, linearRows: rows, steepestRow: steepestRow.of(rows),
             flippingLabels: { [self] () throws(InputError) in
                 LinearProblem(objective: objective, train: try train.relabelled { -$0 })
             }, releaseRows: { [self] in train.release(rows: $0) },
@@ -75,6 +77,7 @@ extension DenseProblem {
             }, releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in train.constantLoss(isSoftmax ? nil : .squared, classes: network.outputs, on: test)
             })
+        capabilities.steepestRow = capabilities.linearRows.flatMap(steepestRow.of)
         if !isSoftmax && !network.hidden.isEmpty {
             capabilities.networkCurvature = { [self] () throws(InputError) in
                 try NetworkCurvature(network, LinearRows(self, dense: train, outputs: network.outputs, loss: .squared))
@@ -87,7 +90,8 @@ extension DenseProblem {
 extension RatingsProblem {
     public var capabilities: ProblemCapabilities {
         ProblemCapabilities(
-            inPlace: self, sparseRows: self, releaseRows: { [self] in train.release(rows: $0) },
+            inPlace: self, sparseRows: self, steepestRow: { [self] in steepestRating },
+            releaseRows: { [self] in train.release(rows: $0) },
             constantLoss: { [self] in train.constantLoss(.squared, on: test) })
     }
 }

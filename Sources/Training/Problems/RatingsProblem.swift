@@ -92,6 +92,12 @@ extension RatingsProblem: InPlaceProblem {
     /// The curvature of a rating's loss along its own step.
     private var rowCurvature: Double { Double(2 + 2 * shape.deviation + Float(shape.l2)) }
 
+    /// The largest such curvature. To fit a rating, the squares of both factors grow to its distance from the mean.
+    var steepestRating: Double {
+        let farthest = (0..<rowCount).reduce(Float(0)) { unsafe max($0, abs(train.rows[$1].value - shape.mean)) }
+        return 2 + 2 * Double(farthest)
+    }
+
     /// The curvature is largest along the parameters of the user or the item with the most ratings.
     func largestCurvature() -> Double? {
         rowCurvature * Double(max(counts.users.max() ?? 0, counts.items.max() ?? 0)) / Double(rowCount)

@@ -37,6 +37,8 @@ struct RowSample {
         largestClassShare = Double(labels.values.max() ?? 0) / Double(count)
     }
 
+    var meanNormSquared: Double { entries.reduce(0) { $0 + $1.value * $1.value } / Double(starts.count - 1) }
+
     /// Scales each column so that the mean of its squares is 1.
     mutating func normaliseColumns() {
         var squares = [Double](repeating: 0, count: columnCount)

@@ -26,7 +26,7 @@ public struct ChocoSGD: StatefulAlgorithm {
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         compressed = try CompressedNeighbours(&settings, for: run, codec: "top-k:fraction=0.01")
-        consensusStep = try ConsensusStep(&settings, for: compressed)
+        consensusStep = try ConsensusStep(&settings, for: compressed, canScale: true)
     }
 
     public var stopLatency: UInt64? { compressed.stopLatency }
@@ -58,6 +58,7 @@ public struct ChocoSGD: StatefulAlgorithm {
             watch.step(step.t, worker.x, scratch: change) { worker.descend(step.size) }
             change.copy(from: worker.x)
             change.add(-1, times: replicas.own)
+            if consensusStep.scale != 1 { change.scale(by: consensusStep.scale) }
             try replicas.exchange(change, step: step.t, over: communicator)
             watch.mixing(step.t, worker.x, scratch: change) { replicas.mix(into: worker.x, consensusStep.size) }
             state.watch = watch

@@ -18,21 +18,29 @@ struct ConsensusStep: Sendable {
     private static let mostProbedElements = 1 << 20
 
     let size: Float
+    /// The factor on vectors before they are encoded. It is 1, unless the codec would not bring them closer.
+    let scale: Float
     /// omega; nil if the step was given.
     private let kept: Double?
 
-    init(_ settings: inout NamedSettings, for compressed: CompressedNeighbours) throws(InputError) {
-        if !settings.word("step", "auto"), let given = try settings.positiveNumber("step", upTo: 1) {
-            (size, kept) = (Float(given), nil)
-            return
-        }
-        let mixing = compressed.graph.mixing
-        let toOthers = (0..<mixing.workers).map { 1 - mixing.own($0, round: 0) }.max() ?? 0
+    /// With `canScale`, the algorithm applies `scale`. Otherwise this throws for a codec whose error exceeds the vector.
+    init(_ settings: inout NamedSettings, for compressed: CompressedNeighbours, canScale: Bool) throws(InputError) {
         let short = try? LossyCopy(compressed.codec, count: min(compressed.elements, Self.mostProbedElements))
         let probe = if let short { short } else { try LossyCopy(compressed.codec, count: compressed.elements) }
-        // The error of an unbiased codec can exceed the vector.
-        let kept = max(0.005, 1 - probe.typicalRelativeError())
-        (size, self.kept) = (Float(kept / (kept + 3 * toOthers * (1 - kept))), kept)
+        let given = settings.word("step", "auto") ? nil : try settings.positiveNumber("step", upTo: 1)
+        let error = given == nil || probe.isUnbiased ? probe.typicalRelativeError() : 0
+        if !canScale && probe.isUnbiased && error > 1.5 {
+            throw InputError(
+                at: .codec, found: "\(compressed.codec), whose error exceeds the vector, for \(settings.name)",
+                expected: "one that loses less, such as random-k with scale=none, or choco-sgd")
+        }
+        // Q / (1 + error) keeps 1 / (1 + error) of a vector's square (Koloskova et al. 2019, section 3.5).
+        let scales = canScale && probe.isUnbiased && error > 0.75
+        let kept = scales ? 1 / (1 + error) : max(0.005, 1 - error)
+        let mixing = compressed.graph.mixing
+        let toOthers = (0..<mixing.workers).map { 1 - mixing.own($0, round: 0) }.max() ?? 0
+        size = Float(given ?? kept / (kept + 3 * toOthers * (1 - kept)))
+        (scale, self.kept) = (scales ? Float(kept) : 1, given == nil ? kept : nil)
     }
 
     /// The default and its reason; empty if the step was given.
