@@ -13,6 +13,7 @@ extension RunRecord {
         variesBy = try object.optional("variesBy")
         status = try object.required("status")
         points = try object.required("points")
+        probes = try object.optional("probes")
         keptPoint = try object.required("keptPoint")
         updates = try object.required("updates")
         samples = try object.required("samples")

@@ -5,12 +5,16 @@ extension RunRecord {
     @_documentation(visibility: internal)
     public struct SpeedUp: Codable, Sendable, Equatable {
         public var inUpdatesPerSecond: Double
-        /// One worker's time to `loss`, divided by `secondsToLoss`; nil if the run did not reach the loss.
+        /// One worker's time to `ownLoss` or else to `loss`, divided by `secondsToLoss`; nil if it is unknown.
         public var inTimeToLoss: Double?
         /// The final loss of one worker, plus 1 percent of its fall from the first loss; nil if it did not fall.
         public var loss: Double?
-        /// The time of the run's first evaluation with at most this loss.
+        /// The run's time to that loss, interpolated between two evaluations.
         public var secondsToLoss: Double?
+        /// If the run missed `loss`: its own last loss, at which the times are compared instead.
+        public var ownLoss: Double?
+        /// `>` or `<` if `inTimeToLoss` is only a bound, because a run had the loss before its first evaluation.
+        public var bound: String?
 
         package init(inUpdatesPerSecond: Double) { self.inUpdatesPerSecond = inUpdatesPerSecond }
     }

@@ -359,6 +359,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public var status: RunStatus
     /// The first point is the initial model, and the last one the model at the end of the run.
     public var points: [TrainingPoint]
+    /// Evaluations between the points, which locate the time to a loss; nil if there are none.
+    public var probes: [TrainingPoint]?
     /// The index in `points` of the model that was kept: with early stopping the best one, otherwise the last finite
     /// one.
     public var keptPoint: Int

@@ -214,7 +214,7 @@ public struct TargetRuns {
         options.targetLoss = targetLoss.isFinite ? targetLoss : nil
         options.evaluationsPerEpoch =
             evaluationsPerEpoch ?? max(1, min(5, problem.rowCount / (workers * batchSize)))
-        (options.trainLoss, options.staleness) = (.never, .off)
+        (options.trainLoss, options.staleness, options.probing) = (.never, .off, .off)
         return try TrainingRun(problem: problem, workers: workers, team: team, options: options, stop: stop)
             .run(progress: progress).record
     }

@@ -49,7 +49,8 @@ import Testing
 
     /// Options that only decide what is kept, measured or refused, or that another part of the identity covers.
     private static let others: Set = [
-        "seed", "rowGroups", "countsStalenessTogether", "mostComparedWorkers", "isTrial", "comparesStalenessMethods",
+        "seed", "rowGroups", "countsStalenessTogether", "mostComparedWorkers", "probing", "isTrial",
+        "comparesStalenessMethods",
         "recordingCost", "keepsUpdateLog", "recordsOrder", "keepsComputeTrace", "keptEvents", "files", "isOnlyRun",
         "former", "allowsBias", "computeWasMeasured", "messageScale", "processes", "exchange", "stepRule", "clock",
         "optimizerKinds",

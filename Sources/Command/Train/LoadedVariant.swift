@@ -139,6 +139,7 @@ struct LoadedVariant {
             options.files = files
             options.rowGroups = groups
             options.mostComparedWorkers = largest?.workers ?? 1
+            if plan.variesWorkers, try given.workerCounts()?.contains(1) ?? true { options.probing = .forSpeedUp }
             options.isOnlyRun = all.count == 1 && plan.seeds.count == 1 && !plan.variesWorkers && !plan.isPart
             // Messages take as long as those of a model with this many parameters.
             if let priced { try options.clock.price(problem.parameterCount, as: priced) }

@@ -137,6 +137,8 @@ public struct Figure: Sendable {
     public internal(set) var content: Content
     /// The figure's numbers as CSV; nil for the standard columns of `csv`.
     var table: String?
+    /// Whether the names of the points qualify their values, so that the CSV needs them.
+    var hasMarksInTable = false
     /// The line above a drawing in a file; nil for none.
     package var heading: String?
     /// The colour scale of a matrix of results; nil for a matrix of workers or CPUs.
@@ -194,11 +196,12 @@ extension Figure {
         switch content {
         case .curves(let curves, _):
             let hasSamples = curves.contains { $0.points.contains(where: \.isSampled) }
-            var text = "series,x,y,low,high" + (hasSamples ? ",sampled\n" : "\n")
+            var text = "series,x,y,low,high" + (hasMarksInTable ? ",marks" : "") + (hasSamples ? ",sampled\n" : "\n")
             for curve in curves {
                 let label = curve.label.withoutFormula.quotedField
-                for point in curve.points {
+                for (index, point) in curve.points.enumerated() {
                     text += "\(label),\(number(point.x)),\(number(point.y)),\(number(point.low)),\(number(point.high))"
+                    if hasMarksInTable { text += "," + (curve.pointNames.dropFirst(index).first ?? "").asField }
                     text += hasSamples ? ",\(point.isSampled)\n" : "\n"
                 }
             }

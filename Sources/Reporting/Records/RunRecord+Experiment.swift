@@ -15,6 +15,9 @@ extension RunRecord {
     /// Whether the run was to stop at a loss or an accuracy.
     var hasTarget: Bool { settings.targetLoss != nil || targetAccuracy != nil }
 
+    /// What precedes the time to the target if that is only a bound.
+    var targetMark: String { targetCrossing?.isBound == true ? "< " : "" }
+
     /// The evaluation of the model that was kept.
     var kept: TrainingPoint { points[keptPoint] }
 }

@@ -4,10 +4,14 @@ import Measurement
 import Platform
 
 extension RunGroup {
-    /// How many times as fast as one worker the runs reached its loss; nil unless all did.
-    var speedUp: Estimate? {
-        Estimate(.result, of: runs) { $0.speedUp?.inTimeToLoss }.flatMap { $0.mean.isFinite ? $0 : nil }
-    }
+    /// The speed-ups of the seeds that have one in time.
+    var speedUps: [RunRecord.SpeedUp] { runs.compactMap(\.speedUp).filter { $0.inTimeToLoss != nil } }
+
+    /// How many times as fast as one worker the runs reached a loss; nil if one has diverged.
+    var speedUp: Estimate? { summary.divergedRuns > 0 ? nil : Estimate(any: speedUps.compactMap(\.inTimeToLoss)) }
+
+    /// What a reader must know about `speedUp`; empty if it is plain.
+    var speedUpMarks: String { speedUps.boundMark + speedUps.missMark + Quantity.some(speedUps.count, of: runs.count) }
 }
 
 extension ReportFigures {
@@ -15,12 +19,13 @@ extension ReportFigures {
     var speedUp: Figure {
         let series = groups.series(without: [Setting.workers.name]).map { $0.groups.sorted { $0.workers < $1.workers } }
         var curves = series.compactMap { groups -> Figure.Curve? in
-            let points = groups.filter { !$0.runs[0].workersTookTurns }.compactMap { group in
+            let drawn = groups.filter { !$0.runs[0].workersTookTurns && $0.speedUp != nil }
+            let points = drawn.compactMap { group in
                 group.speedUp.map { Figure.Point(Double(group.workers), $0.mean, error: $0.standardError) }
             }
             guard points.contains(where: { $0.x > 1 }) else { return nil }
             var curve = groups[0].seriesCurve(points, label: groups[0].algorithm)
-            curve.hasErrorBars = true
+            (curve.hasErrorBars, curve.pointNames) = (true, drawn.map(\.speedUpMarks))
             return curve
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
@@ -29,12 +34,19 @@ extension ReportFigures {
         x.tics = counts.count <= 12 ? counts : []
         y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }
         let isComplete = groups.allSatisfy { $0.speedUp != nil && !$0.runs[0].workersTookTurns }
-        return Figure(
+        let marks = curves.flatMap(\.pointNames).joined()
+        var figure = Figure(
             "speed-up", title: "Speed-up against the number of workers",
             caption: "How many times as fast as one worker of the same algorithm N workers reach its final loss."
                 + (curves.flatMap(\.points).contains { $0.low != nil } ? " Error bars are ± one standard error." : "")
-                + (isComplete ? "" : " Runs that miss the loss, or have more workers than cores, are left out."),
+                + (isComplete ? "" : " Runs without a time, or with more workers than cores, are left out.")
+                + (marks.contains("!") ? " A run with \(StalenessSpeedUps.missNote)." : "")
+                + (marks.contains { "<>~".contains($0) }
+                    ? " < and > mark bounds: evaluations were too far apart." : ""),
             x: x, y: y, .curves(curves))
+        figure.hasMarksInTable = !marks.isEmpty
+        if marks.contains("!") { figure.heading = StalenessSpeedUps.missNote }
+        return figure
     }
 
     /// Each codec of a benchmark at its largest vector, by falling break-even bandwidth.

@@ -7,7 +7,8 @@ extension ReportFigures {
     /// The HTML page with the main figures, a table of the runs, and the origin of the records.
     ///
     /// If `theme` is nil, the page follows the light or dark setting of the reader's system. The table shows the time
-    /// that each group of runs took to reach `targetLoss`. Default: the largest of the groups' mean final losses that are below their first.
+    /// that each group of runs took to reach `targetLoss`. Default: the target of the runs, or else the largest of the groups'
+    /// mean final losses that are below their first.
     ///
     /// Throws if gnuplot is not installed.
     public func page(theme: FigureTheme?, targetLoss: Double?) throws -> String {
@@ -108,7 +109,7 @@ extension ReportFigures {
     /// A table with one line per group of runs.
     func runsTable(_ targetLoss: Double?) -> String {
         let target =
-            targetLoss
+            targetLoss ?? groups.compactMap { $0.runs[0].settings.targetLoss }.max()
             ?? groups.filter { $0.summary.loss.mean < $0.runs[0].points[0].loss }.map(\.summary.loss.mean).max()
         let axes = [ProgressAxis.seconds, .virtualSeconds, .bytes].filter { axis in
             target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false
@@ -132,8 +133,10 @@ extension ReportFigures {
             for axis in axes { row.append(target.flatMap { group.text(untilLoss: $0, axis) } ?? "-") }
             return isComplete ? row : row + [group.summary.ending]
         }
-        let note = target.map { " The target is a loss of \(Quantity.number($0))." } ?? ""
-        return HTML.table(head, rows) + "<p>Means over seeds ± their standard errors.\(note)</p>\n"
+        let note =
+            target.map { " The target is a loss of \(Quantity.number($0)). < marks a bound from rare evaluations." }
+            ?? ""
+        return HTML.table(head, rows) + "<p>Means over seeds ± their standard errors.\(HTML.escaped(note))</p>\n"
     }
 
     /// The table of runs as CSV, with the mean and the standard error of each column. Nil if there are no runs.
@@ -142,21 +145,28 @@ extension ReportFigures {
     package func runsCSV(targetLoss: Double? = nil) -> String? {
         if groups.isEmpty { return nil }
         let columns = RunColumn.all.filter { column in groups.contains { $0.summary[column] != nil } }
+        let hasOwnTarget = groups.contains { $0.runs[0].hasTarget }
         let head =
             ["series", "workers", "runs", "diverged", "interrupted"]
             + (columns.map(\.key) + (targetLoss == nil ? [] : ["secondsToLoss"])).flatMap {
                 [$0, $0 + "StandardError"]
-            }
+            } + (targetLoss == nil ? [] : ["secondsToLossRuns", "secondsToLossIsBound"])
+            + (hasOwnTarget ? ["secondsToTargetRuns", "secondsToTargetIsBound"] : [])
         let lines = groups.map { group in
             let summary = group.summary
             let counts = [summary.workers, summary.runs.count, summary.divergedRuns, summary.interruptedRuns ?? 0]
             var numbers = columns.flatMap { [summary[$0]?.mean, summary[$0]?.standardError] }
+            var reached: [(runs: Int, isBound: Bool)] = []
             if let targetLoss {
                 let time = group.untilLoss(targetLoss, .virtualSeconds) ?? group.untilLoss(targetLoss, .seconds)
-                numbers += [time?.mean, time?.standardError]
+                numbers += [time?.estimate.mean, time?.estimate.standardError]
+                reached.append((time?.runs ?? 0, time?.isBound ?? false))
             }
+            let own = group.runs.compactMap(\.targetCrossing)
+            if hasOwnTarget { reached.append((own.count, own.contains(where: \.isBound))) }
+            let marks: [String] = reached.flatMap { ["\($0.runs)", "\($0.isBound)"] }
             return [group.algorithm.asField] + counts.map { "\($0)" }
-                + numbers.map { $0.flatMap { $0.isFinite ? JSONOutput.number($0) : nil } ?? "" }
+                + numbers.map { $0.flatMap { $0.isFinite ? JSONOutput.number($0) : nil } ?? "" } + marks
         }
         return ([head] + lines).map { $0.joined(separator: ",") + "\n" }.joined()
     }

@@ -35,7 +35,8 @@ enum ProgressAxis: String, CaseIterable {
         case .virtualSeconds: return isModelled ? point.seconds : nil
         case .bytes:
             let bytes = run.exchange?.bytesPerIteration ?? 0
-            return bytes > 0 ? Double(point.updates) * bytes / 1e6 : nil
+            // The oldest records have only the mean.
+            return bytes > 0 ? (point.bytesSent.map(Double.init) ?? Double(point.updates) * bytes) / 1e6 : nil
         }
     }
 }
@@ -160,7 +161,7 @@ struct RunGroup {
     func curvePoints(_ axis: ProgressAxis, isOfRows: Bool = false, _ figure: (TrainingPoint) -> Double?) -> [Figure
         .Point]
     {
-        var points = runs.map(\.points)
+        var points = runs.map(\.evaluations)
         // The default schedule of evaluations depends on measured times, so it can differ between seeds.
         if Set(runs.map(\.epochsPerEvaluation)).count > 1 {
             let epochs = points.map { Set($0.map(\.epoch)) }
@@ -183,17 +184,18 @@ struct RunGroup {
         Estimate(any: runs.compactMap(value).filter(\.isFinite))
     }
 
-    /// The mean position on `axis` at which the runs first reached `loss`. Runs that did not reach it are left out. Nil
-    /// if no run reached it.
-    func untilLoss(_ loss: Double, _ axis: ProgressAxis) -> Estimate? {
-        mean { run in run.points.first { $0.loss <= loss }.flatMap { axis.value($0, of: run) } }
+    /// The mean position on `axis` at which the runs first reached `loss`, and how many did; nil if none did.
+    func untilLoss(_ loss: Double, _ axis: ProgressAxis) -> (estimate: Estimate, runs: Int, isBound: Bool)? {
+        let found = runs.compactMap { run in run.crossing { $0.loss <= loss }.map { (run: run, crossing: $0) } }
+        return Estimate(any: found.compactMap { axis.value($0.crossing.after, of: $0.run) })
+            .map { ($0, found.count, found.contains(where: \.crossing.isBound)) }
     }
 
-    /// `untilLoss` for a table. It says how many runs reached the loss, unless all did.
+    /// `untilLoss` for a table.
     func text(untilLoss loss: Double, _ axis: ProgressAxis) -> String? {
-        let reached = runs.count { $0.points.contains { $0.loss <= loss } }
-        return untilLoss(loss, axis).map {
-            $0.text(axis.text) + (reached < runs.count ? " (\(reached) of \(runs.count))" : "")
+        untilLoss(loss, axis).map {
+            ($0.isBound ? "< " + axis.text($0.estimate.mean, digits: 4) : $0.estimate.text(axis.text))
+                + Quantity.some($0.runs, of: runs.count)
         }
     }
 }

@@ -25,27 +25,40 @@ extension ReportFigures {
         guard let hogwild = largest(SurveyFacts.hogwild), let tau = hogwild.summary.meanStaleness else { return nil }
         func text(_ tau: Estimate) -> String { Quantity.number(tau.mean, digits: 3) }
         var sentence =
-            "With \(hogwild.workers) workers, a Hogwild gradient misses \(text(tau)) updates on average (tau)."
+            "With \(hogwild.workers) workers, a gradient of hogwild on one shared model misses \(text(tau)) updates on average (tau)."
         if let asgd = largest(SurveyFacts.asgd), asgd.workers == hogwild.workers, let tau = asgd.summary.meanStaleness {
-            sentence += " Under asynchronous SGD with a lock it misses \(text(tau))."
+            sentence += " Under asgd, which has a lock, it misses \(text(tau))."
         }
         return Finding(text: sentence, figure: only { $0.settings.algorithm != SurveyFacts.fastest }.stalenessByWorkers)
     }
 
     private var bestWorkers: Finding? {
         let own = groups.filter { $0.runs[0].settings.algorithm == SurveyFacts.fastest && $0.workers > 1 }
-        let gains = own.filter { !$0.runs[0].workersTookTurns }.map { ($0.workers, $0.speedUp?.mean ?? 0) }
-        guard let top = gains.map(\.1).max() else { return nil }
+            .filter { !$0.runs[0].workersTookTurns }
+        // A run that has missed the loss of one worker is no advice.
+        let gains = own.map { (group: $0, gain: $0.speedUps.missMark.isEmpty ? $0.speedUp?.mean ?? 0 : 0) }
         // More workers must gain more than chance does.
-        let (workers, gain) = gains.filter { $0.1 >= top / 1.05 }.min { $0.0 < $1.0 } ?? (1, 1)
-        let times = Quantity.number(gain, digits: 2)
+        guard let top = gains.map(\.gain).max(),
+            let (best, gain) = gains.filter({ $0.gain >= top / 1.05 }).min(by: { $0.group.workers < $1.group.workers })
+        else { return nil }
+        let name = "\(SurveyFacts.fastest), the default of relaxed train"
+        let times = (best.speedUps.boundMark == ">" ? "at least " : "") + Quantity.number(gain, digits: 2)
+        let isUnknown = own.flatMap(\.runs).contains {
+            $0.status != .diverged && $0.speedUp?.ownLoss == nil
+                && ($0.speedUp?.inTimeToLoss == nil || $0.speedUp?.bound != nil)
+        }
         let sentence =
-            gain > 1.05
-            ? "Use \(workers) workers for Hogwild: they reach the loss of one worker \(times) times as fast."
-            : "Use 1 worker for Hogwild on these data: "
-                + (gain > 0
-                    ? "at best, \(workers) workers take \(Quantity.number(1 / gain, digits: 2)) times as long to reach its loss."
-                    : "more do not reach its loss.")
+            if gain > 1.05 {
+                "Use \(best.workers) workers for \(name): they reach the loss of one worker \(times) times as fast"
+                    + Quantity.some(best.speedUps.count, of: best.runs.count) + "."
+            } else if isUnknown {
+                "The runs were too short to time \(name). Use a larger \(Setting("budget"))."
+            } else {
+                "Use 1 worker for \(name), on these data: "
+                    + (gain > 0
+                        ? "at best, \(best.workers) workers take \(Quantity.number(1 / gain, digits: 2)) times as long to reach its loss."
+                        : "more do not reach its loss.")
+            }
         return Finding(text: sentence, figure: speedUp)
     }
 
@@ -53,12 +66,12 @@ extension ReportFigures {
         guard let hogwild = largest(SurveyFacts.hogwild) else { return nil }
         let taus = StalenessTable.percentiles([0.5, 0.99, 1], of: hogwild.runs.map(\.staleness.all.histogram))
             .map { Quantity.grouped($0) }
-        let lost = hogwild.mean(\.staleness.lostUpdateRate)
-            .map { " Other workers overwrite \(Quantity.percent($0.mean)) of its changes." }
+        let lost = Quantity.mean(ofSome: hogwild.runs.map(\.staleness.lostUpdateRate), Quantity.percent)
+            .map { " Other workers overwrite \($0) of its changes." }
         let shown = only { $0.settings.algorithm != SurveyFacts.fastest && $0.settings.workers == hogwild.workers }
         return Finding(
             text:
-                "Hogwild's tau has a median of \(taus[0]), a 99th percentile of \(taus[1]) and a maximum of \(taus[2])."
+                "The tau of hogwild has a median of \(taus[0]), a 99th percentile of \(taus[1]) and a maximum of \(taus[2])."
                 + (lost ?? ""), figure: shown.stalenessTail)
     }
 

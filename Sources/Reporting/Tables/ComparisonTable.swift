@@ -55,7 +55,9 @@ extension RowTable where Row == RunRecord {
             .number("iterations to target") { Self.text($0.updatesToTarget) { Quantity.grouped($0) } },
             if: isExchange && hasTarget)
         add(
-            .number("seconds to target") { Self.text($0.secondsToTarget) { RunColumn.seconds.format($0) } },
+            .number("seconds to target") {
+                $0.targetMark + Self.text($0.secondsToTarget) { RunColumn.seconds.format($0) }
+            },
             if: hasTarget)
         add(RunColumn.loss(of: first).field(for: first, width: 7))
         add(quality.trainLoss.of(\.kept), if: isLongShared && first.test != nil)

@@ -52,7 +52,9 @@ struct RunColumn: Sendable {
         key: "secondsToTarget", header: "to target", rank: 0, value: { $0.secondsToTarget }, format: seconds.format,
         cell: { runs in
             let reached = runs.count { $0.secondsToTarget != nil }
-            return reached > 0 && reached < runs.count ? "\(reached) of \(runs.count)" : nil
+            if reached < runs.count { return reached > 0 ? "\(reached) of \(runs.count)" : nil }
+            guard runs.contains(where: { $0.targetCrossing?.isBound == true }) else { return nil }
+            return "< " + seconds.format(Double.mean(of: runs.compactMap(\.secondsToTarget)))
         })
     static let loss = result("loss", "loss", rank: 0) { $0.loss }
     static let rmse = result("rmse", "RMSE", rank: 0) { $0.rmse }

@@ -154,3 +154,14 @@ public struct RunSummary: Codable, Sendable {
         return counts.map { "\($0.count) \(TrainingTables.ending($0.status))" }.joined(separator: ", ")
     }
 }
+
+extension Quantity {
+    /// What follows a mean over `count` of `all` seeds; empty if it is over all.
+    static func some(_ count: Int, of all: Int) -> String { count < all ? " (\(count) of \(all))" : "" }
+
+    /// The mean of the seeds that have a value, followed by their count unless all have one. Nil if none has.
+    static func mean(ofSome values: [Double?], _ format: (Double) -> String) -> String? {
+        let known = values.compactMap(\.self)
+        return known.isEmpty ? nil : format(Double.mean(of: known)) + some(known.count, of: values.count)
+    }
+}

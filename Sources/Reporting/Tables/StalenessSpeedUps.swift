@@ -12,6 +12,8 @@ package struct StalenessSpeedUps {
     /// that are equally good end slightly above or below each other, and half of them would never reach the exact loss.
     private static let slack = 0.01
 
+    static let missNote = "! missed the loss of one worker, and is compared at its own last loss"
+
     package init(_ records: [RunRecord]) {
         /// The identity without N, and without the defaults that can depend on N.
         func key(_ run: RunRecord) -> RunIdentity? {
@@ -36,12 +38,23 @@ package struct StalenessSpeedUps {
         var speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: run.updatesPerSecond / single.updatesPerSecond)
         let (first, last) = (single.points[0].loss, single.points[single.keptPoint].loss)
         guard last < first, single.status != .diverged, run.status != .interrupted else { return speedUp }
-        let loss = last + slack * (first - last)
-        func seconds(_ run: RunRecord) -> Double? { run.points.first { $0.loss <= loss && $0.seconds > 0 }?.seconds }
+        var loss = last + slack * (first - last)
         speedUp.loss = loss
-        if run.status != .diverged, let own = seconds(run), let alone = seconds(single) {
-            (speedUp.secondsToLoss, speedUp.inTimeToLoss) = (own, alone / own)
+        guard run.status != .diverged else { return speedUp }
+        if !run.evaluations.contains(where: { $0.loss <= loss }) {
+            (loss, speedUp.ownLoss) = (run.kept.loss, run.kept.loss)
         }
+        guard loss < first, let own = run.crossing(where: { $0.loss <= loss }), own.after.seconds > 0,
+            let alone = single.crossing(where: { $0.loss <= loss })
+        else { return speedUp }
+        // The loss falls steeply at first, so a straight line from the start says little.
+        func isUnknown(_ crossing: Crossing) -> Bool {
+            run.settings.workers > 1 && crossing.isBound && crossing.before.updates == 0 && crossing.after.loss < loss
+        }
+        if isUnknown(own) && isUnknown(alone) { return speedUp }
+        let seconds = [own, alone].map { isUnknown($0) ? $0.after.seconds : $0.seconds(at: loss) }
+        (speedUp.secondsToLoss, speedUp.inTimeToLoss) = (seconds[0], seconds[1] / seconds[0])
+        speedUp.bound = isUnknown(own) ? ">" : isUnknown(alone) ? "<" : nil
         return speedUp
     }
 
@@ -63,7 +76,10 @@ package struct StalenessSpeedUps {
             let loss = QualityFields.lossText(own[0].points[0])(Double.mean(of: losses))
             table.append(["  time to loss \(loss)"] + columns.map { Self.timeText($0.filter { $0.loss != nil }) })
         }
-        return "\n" + table.rendered(width: Terminal.shortWidth)
+        let hasMisses = compared.compactMap { runs[$0].speedUp }.contains {
+            $0.ownLoss != nil && $0.inTimeToLoss != nil
+        }
+        return "\n" + table.rendered(width: Terminal.shortWidth) + (hasMisses ? Self.missNote + "\n" : "")
     }
 
     /// Groups runs that differ only in N and the seed.
@@ -81,7 +97,17 @@ package struct StalenessSpeedUps {
     /// Says how many seeds reached the loss, unless all did.
     private static func timeText(_ seeds: [RunRecord.SpeedUp]) -> String {
         let ratios = seeds.compactMap(\.inTimeToLoss)
-        if ratios.count == seeds.count { return text(ofMean: ratios) }
-        return ratios.isEmpty ? "never" : "\(text(ofMean: ratios)) (\(ratios.count) of \(seeds.count))"
+        if ratios.isEmpty { return seeds.contains { $0.ownLoss != nil } ? "never" : "-" }
+        return seeds.boundMark + text(ofMean: ratios) + seeds.missMark + Quantity.some(ratios.count, of: seeds.count)
     }
+}
+
+extension [RunRecord.SpeedUp] {
+    /// `>` or `<` if the mean of these speed-ups is a bound, and `~` if they have bounds of both kinds.
+    var boundMark: String {
+        let bounds = Set(compactMap(\.bound))
+        return bounds.count > 1 ? "~" : bounds.first ?? ""
+    }
+
+    var missMark: String { contains { $0.ownLoss != nil } ? "!" : "" }
 }

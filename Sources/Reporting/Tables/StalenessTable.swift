@@ -59,14 +59,16 @@ public struct StalenessTable: Sendable {
             return table.line(head + Array(repeating: "-", count: 6))
         }
         let error = mean.standardError ?? runs[0].parts?.total.standardErrorUpdates
-        let interruption = Estimate(any: runs.compactMap { $0.parts?.interruption.meanUpdates })?.mean
-        let lost = Estimate(any: runs.compactMap(\.lostUpdateRate))?.mean
+        let interruption = Quantity.mean(ofSome: runs.map(\.parts?.interruption.meanUpdates)) {
+            Quantity.fixed($0, decimals: 3)
+        }
+        let lost = Quantity.mean(ofSome: runs.map(\.lostUpdateRate), Quantity.percent)
         let percentiles = Self.percentiles([0.5, 0.99, 1], of: runs.map(\.all.histogram))
         return table.line(
             head + [
                 Quantity.mean(mean.mean, standardError: error ?? 0, digits: 1),
-                interruption.map { Quantity.fixed($0, decimals: 3) } ?? "-",
-            ] + percentiles.map { Quantity.grouped($0) } + [lost.map { Quantity.percent($0) } ?? "-"])
+                interruption ?? "-",
+            ] + percentiles.map { Quantity.grouped($0) } + [lost ?? "-"])
     }
 
     /// The percentiles over the updates of all `histograms`, which have pairs of a value and its count. 0.99 in `shares` asks for the 99th

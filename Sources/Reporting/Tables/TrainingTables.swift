@@ -116,7 +116,8 @@ public enum TrainingTables {
         end += "\(Quantity.count(record.updatesPerSecond)) updates/s"
         if record.samples != record.updates { end += ", \(Quantity.count(record.samplesPerSecond)) rows/s" }
         if let seconds = record.secondsToTarget, let epochs = record.epochsToTarget {
-            end += "; target after \(Quantity.seconds(seconds)), \(Quantity.number(epochs, digits: 3)) epochs"
+            end +=
+                "; target after \(record.targetMark)\(Quantity.seconds(seconds)), \(Quantity.number(epochs, digits: 3)) epochs"
         } else if record.hasTarget {
             end += "; target not reached"
         }

@@ -79,11 +79,25 @@ final class InPlaceRunner: Runner {
     }
 
     func segmentsPerEpoch(evaluations: Int) -> Int { min(evaluations, trainer.mostSegments) }
+    func segmentCount(perEpoch: Int, epochs: Int) -> Int { perEpoch * epochs + halvings }
+    func isProbe(_ segment: Int) -> Bool { segment < halvings }
+
+    private var halvings: Int {
+        let wanted = run.plan.halvingsOfFirstSegment
+        return wanted > 0 && trainer.mostSegments >> wanted >= run.plan.options.evaluationsPerEpoch ? wanted : 0
+    }
+
+    /// A segment as number `index` of `count` equal parts of its epoch. After the first probe, each doubles the rows so far.
+    private func place(of segment: Int, perEpoch: Int) -> (epoch: Int, index: Int, count: Int) {
+        let usual = segment - halvings
+        if usual > 0 { return (usual / perEpoch, usual % perEpoch, perEpoch) }
+        return (0, min(1, segment), perEpoch << min(halvings, 1 - usual))
+    }
 
     func train(
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
-        let (epoch, index) = segment.quotientAndRemainder(dividingBy: count)
+        let (epoch, index, count) = place(of: segment, perEpoch: count)
         var gamma: EpochStepSize { (trainer.ownStep?.size ?? run.stepSize).during(epoch: epoch) }
         if index == 0 {
             let preparation = try trainer.prepare(epoch: epoch, stepSize: gamma)

@@ -60,7 +60,7 @@ struct MemoryBudget {
                 }
             let ahead =
                 isVirtual && options.algorithm.facts.evaluates == .mean
-                ? min(apart / segment + 1, plan.steps.total / segment + 1) : 0
+                ? min(apart / segment + 1, plan.steps.total / segment + 1) + min(apart, plan.steps.probes.count) : 0
             all.add(16, times: d)
             all.add((4 * d).multiplied(by: 1 + ahead), times: plan.run.workers)
         }

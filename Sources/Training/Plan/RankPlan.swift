@@ -56,7 +56,7 @@ final class RankPlan: Sendable {
             case .windows: WindowsHome.self
             }
         chunks = evaluates == .window ? algorithm.chunks(parameters: d) : []
-        steps = run.steps(of: algorithm)
+        steps = run.steps(of: algorithm).probed(for: run)
         clock = RankClock(options.clock)
         let isVirtual = options.clock.kind.isVirtual
         pauses = PauseRule(

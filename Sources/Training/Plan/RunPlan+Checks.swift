@@ -31,7 +31,8 @@ extension RunPlan {
                 startsAtZero: options.startParameters == nil && problem.startsAtZero)
             options.epochsPerEvaluation = budget.epochsPerEvaluation
             options.trainLoss = budget.trainLoss
-            options.samplesTrainingRows = budget.samplesTrainingRows
+            options.samplesTrainingRows =
+                budget.samplesTrainingRows && !(options.probing == .forSpeedUp && options.clock.kind.isVirtual)
             if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
         }
         return try RunPlan(

@@ -16,15 +16,18 @@ struct StepCounts: Sendable {
     let perMinibatch: Double
     /// The steps between two evaluations, at least 1; nil if evaluations follow the epochs.
     let perEvaluation: Double?
+    private(set) var probes = Probes()
 
     /// The epochs of `perEpoch` steps that the run begins.
     var epochs: Int { (total - 1) / perEpoch + 1 }
 
     /// The number of segments that the run begins, if an epoch has `segments`, at most `perEpoch`.
-    func segmentCount(perEpoch segments: Int) -> Int {
+    func segmentCount(perEpoch segments: Int) -> Int { usualCount(perEpoch: segments) + probes.count }
+
+    private func usualCount(perEpoch segments: Int) -> Int {
         if let perEvaluation {
             let count = max(1, Int(Double(total) / perEvaluation))
-            return end(ofSegment: count - 1, perEpoch: segments) < total ? count + 1 : count
+            return end(ofUsual: count - 1, perEpoch: segments) < total ? count + 1 : count
         }
         let rest = total - (epochs - 1) * perEpoch
         return (epochs - 1) * segments + (rest * segments - 1) / perEpoch + 1
@@ -32,6 +35,22 @@ struct StepCounts: Sendable {
 
     /// The first step after a segment. Segments are counted from 0 at the beginning of the run.
     func end(ofSegment segment: Int, perEpoch segments: Int) -> Int {
+        let (usual, probe) = probes.place(of: segment)
+        return probe ?? end(ofUsual: usual, perEpoch: segments)
+    }
+
+    /// The same steps with the probes of `run`.
+    func probed(for run: RunPlan) -> StepCounts {
+        var steps = self
+        let segments = min(max(1, run.options.evaluationsPerEpoch), perEpoch)
+        steps.probes = Probes(
+            at: run.probedSteps(total: total, firstSegment: end(ofUsual: 0, perEpoch: segments)),
+            among: usualCount(perEpoch: segments)
+        ) { end(ofUsual: $0, perEpoch: segments) }
+        return steps
+    }
+
+    private func end(ofUsual segment: Int, perEpoch segments: Int) -> Int {
         if let perEvaluation { return Int(min(Double(total), (Double(segment + 1) * perEvaluation).rounded())) }
         let (epoch, part) = segment.quotientAndRemainder(dividingBy: segments)
         return min(total, epoch * perEpoch + perEpoch * (part + 1) / segments)

@@ -99,7 +99,9 @@ final class RankSchedule: Sendable {
 
     /// Whether the ranks pause at the end of `segment`.
     func standsStill(atEndOf segment: Int) -> Bool {
-        pauses.isAtEverySegment || segment + 1 == segmentCount || run.options.isEvaluated(afterSegments: segment + 1)
+        if pauses.isAtEverySegment || segment + 1 == segmentCount { return true }
+        let (usual, probe) = steps.probes.place(of: segment)
+        return probe != nil || run.options.isEvaluated(afterSegments: usual + 1)
     }
 
     /// Whether this rank can skip the pause at the end of `segment`: there is none, or the rank has missed it.

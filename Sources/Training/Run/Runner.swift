@@ -18,6 +18,9 @@ protocol Runner: AnyObject {
     /// The number of segments of the whole run. Default: the product.
     func segmentCount(perEpoch: Int, epochs: Int) -> Int
 
+    /// Whether a probe ends this segment, and not a usual evaluation. Default: false.
+    func isProbe(_ segment: Int) -> Bool
+
     /// Trains on segment `segment` of a run with `count` segments per epoch, and updates the counts and times in `state`.
     ///
     /// Calls `progress` from time to time. Throws if a worker fails for a reason other than numbers that are not finite.
@@ -49,6 +52,7 @@ protocol Runner: AnyObject {
 
 extension Runner {
     func segmentCount(perEpoch: Int, epochs: Int) -> Int { perEpoch * epochs }
+    func isProbe(_ segment: Int) -> Bool { false }
     func checkpoint(_ state: TrainingState) -> RunnerResult? { nil }
     func follow() throws { preconditionFailure("the run has only one process") }
 }

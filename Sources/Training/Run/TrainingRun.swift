@@ -123,6 +123,7 @@ public final class TrainingRun {
         runner.keep()
         var state = try TrainingState(
             options: options, hasHeldOutRows: plan.run.problem.summary.test != nil, evaluated)
+        state.showsProbes = plan.run.showsProbes
         do {
             return try run(&state, progress)
         } catch  where plan.run.capabilities.host?.queue.isCancelled == true {
@@ -157,7 +158,8 @@ public final class TrainingRun {
             let seen = state.points.count
             let isLast = segment == count || end == .over
             status = try state.append(
-                finite: end != .notFinite, isModelFinite: { runner.isFinite }, isLast: isLast, stop: stop,
+                finite: end != .notFinite, isModelFinite: { runner.isFinite }, isLast: isLast,
+                isProbe: runner.isProbe(segment - 1), stop: stop,
                 keep: runner.keep, evaluated)
             progress(state.points.count > seen ? state.progressWithPoint : state.progress)
             if end == .over { status = status ?? .completed }
@@ -199,6 +201,7 @@ public final class TrainingRun {
             (record.secondsToTarget, record.epochsToTarget) = (point?.seconds, point?.epoch)
             record.updatesToTarget = point?.updates
         }
+        record.probes = state.probes.isEmpty ? nil : state.probes
         record.rounds = options.algorithm.facts.takesRounds ? options.rounds : nil
         record.updatesAreRounds = plan.updatesAreRounds ? true : nil
         for figure in options.figuresOfSteps { record.add(figure) }

@@ -25,6 +25,10 @@ struct TrainingState {
     private let options: TrainingOptions
     private let hasHeldOutRows: Bool
     private(set) var points: [TrainingPoint]
+    /// The evaluations between the points, none of which met the target.
+    private(set) var probes: [TrainingPoint] = []
+    /// Whether probes become points.
+    var showsProbes = false
     /// The index in `points` of the kept model.
     private(set) var keptPoint = 0
     /// The initial value of what `hasDiverged` monitors: the loss plus the penalty, on the test rows if there are any.
@@ -78,21 +82,35 @@ struct TrainingState {
     /// - `isModelFinite`: returns whether all parameters are finite. It reads the whole model, so it is only called for
     ///   an evaluation.
     /// - `isLast`: whether the workers have ended.
+    /// - `isProbe`: whether the segment ends with a probe. It becomes a point if it meets the target.
     /// - `keep`: called to save the current model: with early stopping if it is the best so far, otherwise if it is finite.
     mutating func append(
-        finite: Bool, isModelFinite: () -> Bool, isLast: Bool, stop: StopRequest, keep: () -> Void,
+        finite: Bool, isModelFinite: () -> Bool, isLast: Bool, isProbe: Bool = false, stop: StopRequest,
+        keep: () -> Void,
         _ evaluate: Evaluate
     ) throws(InputError) -> RunStatus? {
-        segments += 1
+        if !isProbe { segments += 1 }
         // Without updates since the last evaluation, the figures would be the same.
-        let isDue = options.isEvaluated(afterSegments: segments) && updates > points[points.count - 1].updates
-        if !isLast && finite && !isDue { return nil }
+        let isDue =
+            (isProbe || options.isEvaluated(afterSegments: segments)) && updates > points[points.count - 1].updates
+        if !isLast && finite {
+            guard isDue, try !isProbe || showsProbes || probeMeetsTarget(evaluate) else { return nil }
+        }
         let finite = finite && isModelFinite()
         let figures = try timed(figures(isEnd: isLast && options.patience == nil), ofKept: false, evaluate)
         points.append(point(figures))
         let status = status(finite: finite && !hasDiverged(figures), isLast: isLast, stop: stop, keep: keep)
         if status != nil || isLast { try complete(evaluate) }
         return status
+    }
+
+    private mutating func probeMeetsTarget(_ evaluate: Evaluate) throws(InputError) -> Bool {
+        guard updates > probes.last?.updates ?? 0 else { return false }
+        let wanted = hasHeldOutRows ? .heldOut : figures(isEnd: false).intersection([.training, .sample])
+        let probe = point(try timed(wanted, ofKept: false, evaluate))
+        if options.isTarget(probe) { return true }
+        probes.append(probe)
+        return false
     }
 
     /// Adds a point without figures for a model that can no longer be evaluated. Returns whether to keep that model.

@@ -101,6 +101,7 @@ public struct TrainingOptions: Sendable {
     /// Whether to limit evaluations to a fifth of the training time. `EvaluationBudget` then sets `epochsPerEvaluation`, `trainLoss` and
     /// `samplesTrainingRows`.
     public var limitsEvaluation = false
+    package var probing = Probing.forTarget
     /// When to compute the squared norm of the gradient over the training rows.
     public var gradientNorm: EvaluationTimes = .never
     /// Stop when the loss is at most this: the test loss, if there are test rows.
@@ -160,6 +161,8 @@ public struct TrainingOptions: Sendable {
         order = algorithm.facts.order
         stepSize = algorithm.facts.stepSize
     }
+
+    package var hasTarget: Bool { targetLoss != nil || targetAccuracy != nil }
 
     /// Whether the model of `point` has the target loss or the target accuracy.
     package func isTarget(_ point: TrainingPoint) -> Bool {

@@ -18,6 +18,8 @@ final class RankRunner: Runner {
     /// The workers' models at the latest standstill, if each has its own.
     private(set) var own: OwnModels?
     private var hasCutWaitsShort = false
+    /// Whether the latest standstill was for a probe. The recorder's stretches are the usual segments.
+    private var isAtProbe = false
 
     init(_ group: any RankGroup) throws(InputError) {
         (self.group, plan) = (group, group.local.plan)
@@ -49,6 +51,8 @@ final class RankRunner: Runner {
     func segmentsPerEpoch(evaluations: Int) -> Int { min(evaluations, plan.steps.perEpoch) }
     func segmentCount(perEpoch: Int, epochs: Int) -> Int { plan.steps.segmentCount(perEpoch: perEpoch) }
 
+    func isProbe(_ segment: Int) -> Bool { plan.steps.probes.place(of: segment).probe != nil }
+
     func train(
         segment: Int, of count: Int, _ state: inout TrainingState, _ progress: (TrainingProgress) -> Void
     ) throws -> SegmentEnd {
@@ -56,7 +60,8 @@ final class RankRunner: Runner {
         // Threads make updates until all ranks have paused. The end of this segment may have been passed in an earlier one.
         let last = schedule.segmentCount - 1
         if segment < last && schedule.end(ofSegment: segment) <= state.updates {
-            recorder.endSegment(updates: state.updates, hasSteps: false)
+            recorder.endSegment(updates: state.updates, hasSteps: isAtProbe)
+            isAtProbe = false
             return .goesOn
         }
         if !schedule.standsStill(atEndOf: segment) { return .goesOn }
@@ -82,7 +87,8 @@ final class RankRunner: Runner {
         }
         state.seconds = seconds ?? schedule.reachedSeconds
         note(home.steps, in: &state)
-        recorder.endSegment(updates: state.updates, hasSteps: true)
+        isAtProbe = isProbe(segment)
+        if !isAtProbe { recorder.endSegment(updates: state.updates, hasSteps: true) }
         own = nil  // The old models need not be in memory together with the new ones.
         own = home.ownModels(in: group, atEndOf: standstill == .paused ? segment : nil)
         if standstill == .overflowed || group.local.workers.contains(where: \.sawNonFinite) { return .notFinite }
@@ -126,6 +132,7 @@ final class RankRunner: Runner {
     }
 
     func finish(_ state: TrainingState, _ status: RunStatus) throws -> RunnerResult {
+        if isAtProbe { recorder.endSegment(updates: state.updates, hasSteps: true) }
         try group.end()
         var result = try recorder.finalResult(state, status, start: start, kept: kept, own: own)
         try group.complete(&result)
