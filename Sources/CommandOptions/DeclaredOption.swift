@@ -121,6 +121,25 @@ func choice(
     }
 }
 
+/// A search for the step size.
+public struct StepSearch: Sendable {
+    /// Nil for as many as it needs.
+    public let trials: Int?
+}
+
+/// `step-size`, or `step-size:trials=K`.
+func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits) -> DeclaredOption<StepSearch> {
+    let choices = [Setting.stepSize.name]
+    return declared(name, "option", help, verbs, traits, choices: choices, example: choices[0], takesHyphens: false) {
+        (text, place) throws(InputError) in
+        var settings = try NamedSettings(parsing: text, at: place)
+        guard choices.contains(settings.name) else { throw InputError(at: place, unknown: text, expected: choices) }
+        let trials = try settings.integer("trials", default: 0, in: 1...80)
+        try settings.finish()
+        return StepSearch(trials: trials == 0 ? nil : trials)
+    }
+}
+
 /// A whole number such as 64, 25M or 25e6.
 func count(
     _ name: Setting, value valueName: String = "count", in range: ClosedRange<Int> = 1...1_000_000_000, _ help: String,

@@ -127,8 +127,8 @@ public final class RunSection: OptionSection {
             soughtAs: ["grid", "vary"], separator: "\n", help: [.train: swept, .staleness: swept]),
         example: "epochs=1,2")
 
-    public let tune = choice(
-        "tune", "option", ["step-size"], "step-size: search for the best, to compare fairly.", .training,
+    public let tune = search(
+        "tune", "step-size[:trials=K]: search, to compare fairly.", .training,
         OptionTraits(soughtAs: ["search", "lr-find"]))
 
     public let jobs = count(

@@ -42,7 +42,7 @@ public final class Experiment {
     public var records: [RunRecord?] { scheduler.records }
 
     /// The number of runs that the searches for step sizes have made so far.
-    public var trialCount: Int { scheduler.trials.count.withLock { $0 } }
+    public var trialCount: Int { scheduler.trialCount }
 
     /// The summary of each series that has a run which was not interrupted.
     public var summaries: [RunSummary] { series.compactMap { RunSummary(of: $0.records) } }

@@ -15,8 +15,12 @@ enum FinishedRuns {
         var found = [RunRecord?](repeating: nil, count: identities.count)
         let place = "\(Setting("resume")): \(path)"
         for record in stored where record.status != .interrupted {
-            guard let identity = record.identity else {
+            guard var identity = record.identity else {
                 throw InputError(at: place, found: "a run without the key \"identity\"", expected: "a newer record")
+            }
+            // A search without a schedule in its record has kept that of the run, whether it was named or not.
+            if open[identity] == nil, let tuning = record.tuning, tuning.schedule == nil, identity.isCanonical {
+                identity[RunIdentity.keepsSchedule] = ""
             }
             guard let index = open[identity]?.popLast() else { throw refusal(identity, identities, at: place) }
             found[index] = record

@@ -49,8 +49,8 @@ public struct PreparedRun: Sendable {
     private let rankPlacement: Placement?
     /// The theorem that determined the step size.
     private var theory: RunRecord.Theory?
-    /// Until the step size is known: the options of the first seed, with which the search is made.
-    private var searchOptions: TrainingOptions?
+    /// The search for the step size, before its first trial; nil once the step size is known.
+    private(set) var tuner: StepSizeTuner?
     /// The search that has found the step size.
     private var tuning: StepSizeTuning?
 
@@ -67,6 +67,7 @@ public struct PreparedRun: Sendable {
         guard request.workers >= 1 else {
             throw InputError(at: .workers, found: "\(request.workers)", expected: "at least 1")
         }
+        guard request.tuningTrials ?? 1 >= 1 else { throw InputError(at: Setting("tune"), "needs at least one trial") }
         // All seeds have the same number of workers.
         let choice =
             request.choosesWorkers
@@ -82,7 +83,7 @@ public struct PreparedRun: Sendable {
             if stop?.isRequested == true { throw CancellationError() }
             var run = try PreparedRun(request, seed: seed, workers: workers, identity, team: team, place: place)
             run.workerChoice = choice
-            if request.tunesStepSize { run.searchOptions = (runs.first ?? run).options }
+            if request.tunesStepSize { run.tuner = runs.first?.tuner ?? run.makeTuner(for: request) }
             runs.append(run)
         }
         return runs
@@ -121,10 +122,30 @@ public struct PreparedRun: Sendable {
         placement = try Placement(placement.policy, workers: choice.workers, on: machine)
     }
 
-    var needsTuning: Bool { searchOptions != nil }
+    private func makeTuner(for request: RunRequest) -> StepSizeTuner {
+        var (own, annealed) = (options.stepSize, options)
+        (own.start, annealed.stepSize) = (nil, StepSize(needs.stepSize, annealing: .cosine()))
+        let other = try? RunNeeds(
+            problem: problem, workers: workers, evaluators: placement.workers.count, options: annealed)
+        // Some algorithms leave shared memory to follow a schedule, and may then need threads that this run does not have.
+        let takesCosine = other.map { [needs.rankThreads, placement.workers.count].contains($0.rankThreads) } ?? false
+        let falling = takesCosine ? StepSize(nil, annealing: .cosine()) : own
+        return StepSizeTuner(
+            schedules: request.keepsSchedule || falling == StepSize(nil) ? [own] : [StepSize(nil), falling],
+            near: needs.stepSize, seeds: request.seeds, budget: request.tuningTrials)
+    }
+
+    /// The run as a trial of the search.
+    func trial(with stepSize: StepSize) -> PreparedRun {
+        var trial = self
+        (trial.options, trial.tuner) = (options.watchingAllTheWay(on: problem), nil)
+        trial.options.stepSize = stepSize
+        return trial
+    }
 
     mutating func use(_ tuning: StepSizeTuning) {
-        (self.tuning, searchOptions, options.stepSize.start) = (tuning, nil, tuning.stepSize)
+        options.stepSize = tuner?.schedules.first { $0.description == tuning.schedule } ?? options.stepSize
+        (self.tuning, tuner, options.stepSize.start) = (tuning, nil, tuning.stepSize)
     }
 
     /// Whether other runs on the machine change nothing in the results: the clock is virtual, and measures no times.
@@ -136,28 +157,23 @@ public struct PreparedRun: Sendable {
 
     // MARK: Making
 
-    /// Searches for the step size if that is still to do, then trains. `searching` and `progress` are called from time to
-    /// time during the one and the other, and `tried` after each trial of the search.
+    /// Trains. `progress` is called from time to time. A run whose search was stopped counts as interrupted.
     ///
     /// The threads of `team` evaluate. For algorithms in shared memory they are also the workers. Algorithms that
     /// exchange messages get threads of their own. Under the virtual clock one thread runs all ranks.
     package func make(
-        team: WorkerTeam, stop: StopRequest, checkpoint: ((RunRecord) -> Void)? = nil, searching: () -> Void = {},
-        tried: () -> Void = {},
+        team: WorkerTeam, stop: StopRequest, checkpoint: ((RunRecord) -> Void)? = nil,
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> TrainingResult {
-        var run = self
-        if let searchOptions { try run.tune(from: searchOptions, team: team, stop: stop, searching, tried) }
-        let wasSearchStopped = needsTuning && stop.isRequested
         // The other processes wait for this, and then call `follow`.
         try options.clock.processes?.group.broadcast(ControlMessage((workers, number)))
-        let training = try run.training(run.options, team: team, stop: stop)
-        let figures = [workerChoice?.figure, run.tuning?.figure].compactMap(\.self)
+        let training = try training(team: team, stop: stop)
+        let figures = [workerChoice?.figure, tuning?.figure].compactMap(\.self)
         func completed(_ record: RunRecord) -> RunRecord {
             var record = labelled(record)
             record.theory = theory
             for figure in figures { record.add(figure) }
-            if wasSearchStopped { record.status = .interrupted }
+            if tuner != nil { record.status = .interrupted }
             return record
         }
         if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
@@ -168,7 +184,7 @@ public struct PreparedRun: Sendable {
 
     /// Takes part in the run that process 0 makes. Only for the other processes.
     package func follow(team: WorkerTeam, stop: StopRequest) throws {
-        try training(options, team: team, stop: stop).follow()
+        try training(team: team, stop: stop).follow()
     }
 
     /// `record` with the run's place in its experiment.
@@ -180,24 +196,7 @@ public struct PreparedRun: Sendable {
         return record
     }
 
-    private mutating func tune(
-        from first: TrainingOptions, team: WorkerTeam, stop: StopRequest, _ searching: () -> Void, _ ended: () -> Void
-    ) throws {
-        let tuning = try StepSizeTuning(first, on: problem, stop: stop) { tried in
-            // A time for a minibatch that was measured once holds for all trials, and for the run itself.
-            var tried = tried
-            tried.clock.computeSeconds = options.clock.computeSeconds
-            let record = try training(tried, team: team, stop: stop).run { _ in searching() }.record
-            if let exchange = record.exchange, exchange.computeWasMeasured {
-                (options.clock.computeSeconds, options.clock.computeWasMeasured) = (exchange.computeSeconds, true)
-            }
-            ended()
-            return record
-        }
-        use(tuning)
-    }
-
-    private func training(_ options: TrainingOptions, team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
+    private func training(team: WorkerTeam, stop: StopRequest) throws -> TrainingRun {
         try TrainingRun(
             problem: problem, workers: workers, team: team, ranks: rankPlacement.map { try WorkerTeam(placement: $0) },
             options: options, stop: stop)

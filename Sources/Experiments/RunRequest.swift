@@ -15,8 +15,10 @@ public struct RunRequest {
     /// Each seed replaces that of the options, of their faults and of their stragglers. At least one.
     public var seeds: [UInt64]
     /// Whether to search for the step size that reaches the target soonest, or without a target has the lowest training loss.
-    /// The search uses the first seed, and keeps the form of the schedule.
+    /// The search tries a constant and a cosine schedule, unless the options have another one than the default.
     public var tunesStepSize = false
+    /// The number of trials of that search, all with the first seed. Default: about 28, some with each seed.
+    public var tuningTrials: Int?
     /// The name of the series in tables. Default: the algorithm with its settings.
     public var label: String?
     /// The values that a sweep has given to this series, by name. Tables have a column for each name.
@@ -36,6 +38,8 @@ public struct RunRequest {
     package var startParameters: ((_ seed: UInt64) -> [Float])?
     /// The constants of the problem, if the step size is to come from the theorems.
     package var survey: ProblemSurvey?
+    /// Whether a search keeps the schedule of the options; nil to keep any but the algorithm's default.
+    package var namesSchedule: Bool?
     /// Whether a trial may give an algorithm in shared memory fewer workers.
     package var choosesWorkers = false
 
@@ -54,6 +58,8 @@ public struct RunRequest {
         return options
     }
 
+    var keepsSchedule: Bool { namesSchedule ?? (options.stepSize != options.algorithm.facts.stepSize) }
+
     /// The identity of the series. A value that a search or a theorem will give is named by that method.
     func identity(hasChosenWorkers: Bool) -> RunIdentity {
         var identity = problemIdentity ?? RunIdentity(of: problem)
@@ -62,6 +68,8 @@ public struct RunRequest {
         identity[.workers] = options.algorithm.facts.isSerial || hasChosenWorkers ? nil : "\(workers)"
         identity[.placement] = options.clock.kind.isVirtual || placement == .physicalFirst ? nil : "\(placement)"
         identity["tune"] = tunesStepSize ? Setting.stepSize.name : nil
+        identity["trials"] = tunesStepSize ? tuningTrials.map { "\($0)" } : nil
+        identity[RunIdentity.keepsSchedule] = tunesStepSize && keepsSchedule ? "" : nil
         if survey != nil { identity[.stepSize] = "theory" }
         return identity
     }

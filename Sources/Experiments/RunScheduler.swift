@@ -4,7 +4,6 @@
 internal import Measurement
 internal import Messaging
 internal import Platform
-internal import Theory
 internal import Training
 
 /// Makes the runs that have no record yet.
@@ -20,10 +19,16 @@ final class RunScheduler {
     /// The time of a minibatch as the first run has measured it. Later runs use it, so that the comparison is fair.
     private var computeSeconds: [Minibatch: Double] = [:]
 
-    /// The trials that all searches for step sizes have made. Any thread that makes a run counts them.
-    let trials = TrialCount()
+    /// The trials that all searches for step sizes have made.
+    private(set) var trialCount = 0
 
-    final class TrialCount: Sendable { let count = Locked(0) }
+    /// One of `runs`, or a trial of it.
+    private struct Job {
+        let index: Int
+        /// Nil unless it is a trial.
+        var stepSize: StepSize?
+        let end: (TrainingResult, WorkerTeam?) -> Void
+    }
 
     /// Minibatches that take equally long.
     private struct Minibatch: Hashable {
@@ -58,6 +63,8 @@ final class RunScheduler {
         for case (let index, let record?) in finished.enumerated() {
             records[index] = runs[index].labelled(record)
             learn(from: record, of: index)
+            guard runs[index].tuner != nil, let tuning = record.tuning else { continue }
+            for other in seeds[index] { runs[other].use(tuning) }
         }
         for seeds in series where runs[seeds.lowerBound].workerChoice != nil {
             let first = finished[seeds].compactMap(\.self).first
@@ -72,28 +79,66 @@ final class RunScheduler {
     ) throws {
         let call = Call(mostAtOnce: mostAtOnce, stop: stop, checkpoint: checkpoint, observer: observer)
         for index in runs.indices where records[index]?.status == .interrupted { records[index] = nil }
-        let missing = runs.indices.filter { records[$0] == nil }
-        // One run of each series searches for the step size. It ends before the other seeds start.
-        var searched: Set<Range<Int>> = []
-        try make(missing.filter { runs[$0].needsTuning && searched.insert(seeds[$0]).inserted }, call)
-        try make(missing.filter { records[$0] == nil }, call)
+        func makeMissing(_ indices: [Int]) throws {
+            let jobs = indices.filter { records[$0] == nil }.map { index in
+                Job(index: index) { result, team in
+                    self.records[index] = result.record
+                    observer.finished(index, result, team)
+                }
+            }
+            try make(jobs, call)
+        }
+        // Only a few series are tuned at a time, so that a long sweep has runs to save from its beginning.
+        var untuned = series.filter { runs[$0.lowerBound].tuner != nil && records[$0].contains { $0 == nil } }[...]
+        while let first = untuned.first {
+            let some = Array(
+                untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, mostAtOnce) : 1))
+            untuned.removeFirst(some.count)
+            try tune(some, call)
+            try makeMissing(some.flatMap(\.self))
+        }
+        try makeMissing(Array(runs.indices))
+    }
+
+    /// Gives these series their step sizes, unless a stop is requested.
+    private func tune(_ series: [Range<Int>], _ call: Call) throws {
+        var tuners = series.compactMap { runs[$0.lowerBound].tuner }
+        while !call.stop.isRequested {
+            var jobs: [Job] = []
+            for (place, seeds) in series.enumerated() {
+                for task in tuners[place].next() {
+                    let index = seeds.lowerBound + task.seed
+                    let job = Job(index: index, stepSize: tuners[place].stepSize(of: task.candidate)) { result, _ in
+                        tuners[place].add(result.record, of: task, isTarget: self.runs[index].options.isTarget)
+                        self.trialCount += 1
+                    }
+                    jobs.append(job)
+                }
+            }
+            if jobs.isEmpty { break }
+            try make(jobs, call)
+        }
+        if call.stop.isRequested { return }
+        for (seeds, tuning) in zip(series, tuners.map(\.result)) {
+            for index in seeds { runs[index].use(tuning) }
+        }
     }
 
     /// The first run starts even after a stop request, so that there is always a record and a model.
-    private func mayStart(_ call: Call) -> Bool { !call.stop.isRequested || records.allSatisfy { $0 == nil } }
+    private func mayStart(_ job: Job, _ call: Call) -> Bool {
+        !call.stop.isRequested || job.stepSize == nil && records.allSatisfy { $0 == nil }
+    }
 
-    private func make(_ indices: [Int], _ call: Call) throws {
-        let width = width(for: indices, most: call.mostAtOnce)
-        var together: [Int] = []
-        for index in indices where mayStart(call) {
-            if width > 1 && run(index).isIndependentOfLoad {
-                together.append(index)
-            } else {
-                try makeAlone(index, call)
-            }
+    private func make(_ jobs: [Job], _ call: Call) throws {
+        let width = width(for: jobs.map(\.index), most: call.mostAtOnce)
+        var together: [Job] = []
+        for job in jobs where mayStart(job, call) {
+            if width > 1 && run(job).isIndependentOfLoad { together.append(job) } else { try makeAlone(job, call) }
         }
         if together.count > 1 { try makeTogether(together, width: min(width, together.count), call) }
-        for index in together where records[index] == nil && mayStart(call) { try makeAlone(index, call) }
+        if let job = together.first, together.count == 1 || call.stop.isRequested, mayStart(job, call) {
+            try makeAlone(job, call)
+        }
     }
 
     /// How many of these runs fit side by side.
@@ -123,10 +168,10 @@ final class RunScheduler {
     }
 
     /// The run, with what it takes from earlier ones.
-    private func run(_ index: Int) -> PreparedRun {
-        var run = runs[index]
+    private func run(_ job: Job) -> PreparedRun {
+        var run = job.stepSize.map(runs[job.index].trial) ?? runs[job.index]
         if run.options.clock.kind.isModel, run.options.clock.computeSeconds == nil,
-            let seconds = computeSeconds[minibatch(index)]
+            let seconds = computeSeconds[minibatch(job.index)]
         {
             (run.options.clock.computeSeconds, run.options.clock.computeWasMeasured) = (seconds, true)
         }
@@ -138,43 +183,34 @@ final class RunScheduler {
         if let exchange = record.exchange, exchange.computeWasMeasured, computeSeconds[minibatch(index)] == nil {
             computeSeconds[minibatch(index)] = exchange.computeSeconds
         }
-        guard runs[index].needsTuning, record.status != .interrupted,
-            let tuning: StepSizeTuning = record.figures[StepSizeTuning.key]
-        else { return }
-        for other in seeds[index] { runs[other].use(tuning) }
     }
 
-    private func end(_ index: Int, _ result: TrainingResult, _ team: WorkerTeam?, _ call: Call) {
-        records[index] = result.record
-        learn(from: result.record, of: index)
-        call.observer.finished(index, result, team)
-    }
-
-    private func makeAlone(_ index: Int, _ call: Call) throws {
-        let run = run(index)
+    private func makeAlone(_ job: Job, _ call: Call) throws {
+        let run = run(job)
         let own = run.placement == team.placement ? team : try WorkerTeam(placement: run.placement)
-        let result = try run.make(
-            team: own, stop: call.stop, checkpoint: call.checkpoint, searching: { call.observer.progress(nil) },
-            tried: { trials.count.withLock { $0 += 1 } }, progress: { call.observer.progress((index, $0)) })
-        end(index, result, own, call)
+        let result = try run.make(team: own, stop: call.stop, checkpoint: call.checkpoint) {
+            call.observer.progress(job.stepSize == nil ? (job.index, $0) : nil)
+        }
+        learn(from: result.record, of: job.index)
+        job.end(result, own)
     }
 
-    private func makeTogether(_ indices: [Int], width: Int, _ call: Call) throws {
-        let tasks = indices.map { (index: $0, run: run($0)) }
+    private func makeTogether(_ jobs: [Job], width: Int, _ call: Call) throws {
+        let tasks = jobs.map { run($0) }
         let queue = Locked((next: 0, ended: [(index: Int, result: TrainingResult)](), failure: (any Error)?.none))
         func collect() {
             var ended: [(index: Int, result: TrainingResult)] = []
             queue.withLock { swap(&ended, &$0.ended) }
             for (index, var result) in ended {
                 // The record names the placement that was asked for, as that of a single run does.
-                result.record.settings.placement = runs[index].placement.policy.description
-                end(index, result, nil, call)
+                result.record.settings.placement = tasks[index].placement.policy.description
+                jobs[index].end(result, nil)
             }
             call.observer.progress(nil)
         }
         // The threads are not pinned, so that they share the machine with other programs.
         try WorkerTeam(placement: .unpinned(workers: width)).run(
-            { [stop = call.stop, trials] _ in
+            { [stop = call.stop] _ in
                 do {
                     let evaluator = try WorkerTeam(placement: .unpinned(workers: 1))
                     while !stop.isRequested {
@@ -183,10 +219,8 @@ final class RunScheduler {
                             return queue.failure == nil ? queue.next : tasks.count
                         }
                         guard next < tasks.count else { return }
-                        let (index, run) = tasks[next]
-                        let result = try run.make(
-                            team: evaluator, stop: stop, tried: { trials.count.withLock { $0 += 1 } })
-                        queue.withLock { $0.ended.append((index, result)) }
+                        let result = try tasks[next].make(team: evaluator, stop: stop)
+                        queue.withLock { $0.ended.append((next, result)) }
                     }
                 } catch { queue.withLock { $0.failure = $0.failure ?? error } }
             }, whileWaiting: collect, every: 0.02)

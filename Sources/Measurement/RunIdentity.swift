@@ -17,6 +17,8 @@ public struct RunIdentity: Hashable, Codable, Sendable {
     package static let files: Setting = "files"
     /// The key of the factor by which a lack of rows has lowered the default batch size.
     package static let shareOfUsualBatch: Setting = "share-of-usual-batch"
+    /// The key of a search for the step size that tries only one schedule.
+    package static let keepsSchedule: Setting = "keeps-schedule"
     /// The settings whose defaults can depend on the number of workers.
     package static let followingWorkers: [Setting] = [.batchSize, .stepSize, "rounds", shareOfUsualBatch]
     private static let version = (key: "version", value: "2")

@@ -1,6 +1,6 @@
 // Searches a geometric grid of step sizes for the best one. Any thread may use it.
 
-/// A search that widens its grid as long as the best step size is near the edge.
+/// A search that widens its grid as long as the best step size is at the edge.
 struct StepSizeSearch {
     /// The result of a run with one step size, compared with the previous ones.
     enum Trial {
@@ -13,8 +13,6 @@ struct StepSizeSearch {
     let factor: Double
     /// The largest ratio between a step size and the first one.
     let reach: Double
-    /// How many step sizes in a row must fail to be better before the search ends in one direction.
-    let patience: Int
 
     /// Tries `size`, then larger step sizes, and smaller ones if none of these is better. The caller keeps the best.
     func run(from size: Double, _ trial: (Double) throws -> Trial) rethrows {
@@ -33,11 +31,8 @@ struct StepSizeSearch {
 
     /// Tries the ratios after `start`. Returns whether one was better.
     private func climb(from start: Double, by step: Double, _ trial: (Double) throws -> Trial) rethrows -> Bool {
-        var (ratio, failures, hasImproved) = (start * step, 0, false)
-        while failures < patience && (1 / reach...reach).contains(ratio) {
-            if try trial(ratio) == .better { (failures, hasImproved) = (0, true) } else { failures += 1 }
-            ratio *= step
-        }
-        return hasImproved
+        var ratio = start * step
+        while (1 / reach...reach).contains(ratio), try trial(ratio) == .better { ratio *= step }
+        return ratio != start * step
     }
 }

@@ -86,7 +86,7 @@ public struct TargetRuns {
     }
 
     /// Advice needs only the order of magnitude of a step size, so its grid is coarse.
-    private static let search = StepSizeSearch(factor: 4, reach: 256, patience: 1)
+    private static let search = StepSizeSearch(factor: 4, reach: 256)
 
     /// The number of parameters of the trained model.
     var parameterCount: Int { problem.parameterCount }

@@ -146,7 +146,8 @@ struct LoadedVariant {
             var request = RunRequest(problem: problem, workers: workers, options: options, seeds: plan.seeds)
             request.problemIdentity = problemIdentity
             request.placement = try given.placementPolicy()
-            request.tunesStepSize = given.tune != nil
+            (request.tunesStepSize, request.tuningTrials) = (given.tune != nil, given.tune?.trials)
+            request.namesSchedule = given.stepSize != nil
             request.survey = plan.stepsByTheory ? survey : nil
             if let start { request.startParameters = { start.parameters(for: rows, seed: $0) } }
             if given.processes != nil { request.placeOwnRanks = given.place(ranks:) }

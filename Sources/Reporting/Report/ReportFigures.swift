@@ -59,10 +59,11 @@ public struct ReportFigures: Sendable {
     }
 
     var training: [Figure] {
-        ([speedUp, consensus, stalenessDistribution, mergeDelay, stalenessPerServer, stalenessOverTime] + delays + [
-            predictions
-        ])
-        .filter { !$0.isEmpty }
+        ([tuning, speedUp, consensus, stalenessDistribution, mergeDelay, stalenessPerServer, stalenessOverTime] + delays
+            + [
+                predictions
+            ])
+            .filter { !$0.isEmpty }
     }
 
     /// The figure with this name. If there is none, the error lists all names.

@@ -15,13 +15,15 @@ package struct RunNeeds: Sendable {
     package let collective: String?
     /// The bytes that the run takes in addition to its problem.
     package let bytes: Int
+    /// The first step size, with a number for `auto`.
+    package let stepSize: Double
 
     /// Throws what `TrainingRun.init` would throw, but touches no memory. `evaluators` threads evaluate.
     package init(problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions)
         throws(InputError)
     {
         let plan = try ResolvedPlan.resolve(problem, workers: workers, options)
-        epochs = plan.run.options.epochs
+        (epochs, stepSize) = (plan.run.options.epochs, plan.step.size.start ?? 1)
         switch plan.workers {
         case .inPlace: (ranks, rankThreads, collective) = (plan.run.workers, nil, nil)
         case .replay(let own, _): (ranks, rankThreads, collective) = (own.rankCount, nil, own.exchange.name)

@@ -95,9 +95,14 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
                 expected: "values that are scaled to about 1")
         }
         var copy = self
-        let scale = pow(10, 3 - floor(log10(value)))
-        copy.start = (value * scale).rounded() / scale
+        copy.start = Self.rounded(value)
         return copy
+    }
+
+    /// A positive number with four digits.
+    package static func rounded(_ value: Double) -> Double {
+        let scale = pow(10, 3 - floor(log10(value)))
+        return (value * scale).rounded() / scale
     }
 
     /// The schedule for a run of `epochs` epochs, if this one suits `usual` epochs. A longer run decays more slowly, so
@@ -115,15 +120,11 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     /// The rest of the schedule after a run of `epochs` epochs with `updates` updates, rounded to four digits.
     package func continued(afterEpochs epochs: Int, updates: Double) -> StepSize {
         guard let start, decay < 1 || power != .constant else { return self }
-        func rounded(_ value: Double) -> Double {
-            let scale = pow(10, 3 - floor(log10(value)))
-            return (value * scale).rounded() / scale
-        }
         let passed = power == .constant ? 1 : 1 + growth * updates
         let divisor = power == .inverseSquareRoot ? passed.squareRoot() : passed
         return StepSize(
-            rounded(start * pow(decay, Double(epochs)) / divisor), decay: decay, power: power,
-            growth: rounded(growth / passed))
+            Self.rounded(start * pow(decay, Double(epochs)) / divisor), decay: decay, power: power,
+            growth: Self.rounded(growth / passed))
     }
 
     /// Parses the forms above. Throws an error at `--step-size` for any other text.

@@ -1,14 +1,14 @@
 // Turns the options of a run into those of a trial, whose whole curve is judged. Any thread may use it.
 
 extension TrainingOptions {
-    /// The fewest evaluations of a trial. A rise of the loss that falls between two of them is short.
-    private static let evaluationsOfTrial = 24
+    /// The fewest evaluations of a trial. Without a target, they only show whether the loss has risen on the way.
+    private var evaluationsOfTrial: Int { hasTarget ? 24 : 6 }
 
     /// The same training without stop rules, and with the training loss at enough points to show its shape. Evaluations
     /// that were asked for more often stay.
     package func watchingAllTheWay(on problem: any MinibatchProblem) -> TrainingOptions {
         var trial = self
-        let hasTarget = targetLoss != nil || targetAccuracy != nil
+        trial.probing = hasTarget ? .forTrial : .off
         (trial.targetLoss, trial.targetAccuracy, trial.patience) = (nil, nil, nil)
         (trial.limitsEvaluation, trial.isOnlyRun) = (false, false)
         (trial.trainLoss, trial.gradientNorm, trial.recordingCost) = (.every, .never, .never)
@@ -16,7 +16,7 @@ extension TrainingOptions {
         trial.samplesTrainingRows =
             problem.rowCount >= EvaluationBudget.fewRows && (!hasTarget || problem.summary.test != nil)
         // A model of the user's own is evaluated by code whose cost is unknown.
-        let wanted = Self.evaluationsOfTrial / (problem.capabilities.isHosted ? 3 : 1)
+        let wanted = evaluationsOfTrial / (problem.capabilities.isHosted ? 3 : 1)
         if let steps, evaluationsPerEpoch <= 1 {
             trial.stepsPerEvaluation = min(stepsPerEvaluation ?? steps, max(1, steps / wanted))
             trial.evaluationsPerEpoch = 1

@@ -1,0 +1,132 @@
+// Chooses the trials of `--tune step-size`, and the best of them. It makes no runs. One thread uses a tuner.
+
+internal import Glibc
+internal import Measurement
+internal import Training
+
+/// A search among the step sizes 2^k with each of some schedules. It asks for trials in batches, which can run side by side.
+///
+/// With the first seed, it widens the range of each schedule around its best step size, and tries the overall best times and
+/// divided by sqrt(2). The best four then run with all seeds. The mean time to the target decides, and then the mean loss.
+struct StepSizeTuner {
+    struct Candidate: Hashable {
+        let schedule: Int
+        /// The step size is sqrt(2) to this power.
+        let power: Int
+
+        fileprivate func moved(by powers: Int) -> Candidate { Candidate(schedule: schedule, power: power + powers) }
+    }
+
+    /// `seed` is a place among the seeds.
+    typealias Task = (candidate: Candidate, seed: Int)
+
+    private enum Stage { case widening, refining, finals }
+    private static let finalistCount = 4
+    /// How far the search goes from its start: a factor of 2^20.
+    private static let reach = 40
+
+    let schedules: [StepSize]
+    private let start: Int
+    private let seeds: [UInt64]
+    private let budget: Int?
+    private var stage = Stage.widening
+    private var finalists: [Candidate] = []
+    /// By the place of the seed.
+    private var trials: [Candidate: [Int: StepSizeTuning.Trial]] = [:]
+    private var firstObjective = Double.infinity
+
+    /// Starts near `stepSize`. With a `budget`, there are so many trials, all with the first seed.
+    init(schedules: [StepSize], near stepSize: Double, seeds: [UInt64], budget: Int?) {
+        (self.schedules, self.seeds, self.budget) = (schedules, seeds, budget)
+        start = 2 * min(126, max(-126, Int(log2(stepSize).rounded())))
+    }
+
+    func stepSize(of candidate: Candidate) -> StepSize {
+        var size = schedules[candidate.schedule]
+        let value = exp2(Double(candidate.power) / 2)
+        size.start = candidate.power.isMultiple(of: 2) ? value : StepSize.rounded(value)
+        return size
+    }
+
+    /// The trials that are needed now; empty at the end of the search. Add all their records before the next call.
+    mutating func next() -> [Task] {
+        if let budget { return trials.count < budget ? nearest.map { [($0, 0)] } ?? [] : [] }
+        if stage == .widening {
+            let wider = schedules.indices.flatMap(neighbours).filter(isOpen)
+            if !wider.isEmpty { return wider.map { ($0, 0) } }
+            stage = .refining
+            return [-1, 1].map { (ranked[0].moved(by: $0), 0) }
+        }
+        guard stage == .refining else { return [] }
+        (stage, finalists) = (.finals, Array(ranked.prefix(Self.finalistCount)))
+        return finalists.flatMap { candidate in seeds.indices.dropFirst().map { (candidate, $0) } }
+    }
+
+    mutating func add(_ record: RunRecord, of task: Task, isTarget: (TrainingPoint) -> Bool) {
+        if task.seed == 0 { firstObjective = record.points[0].objective ?? .infinity }
+        trials[task.candidate, default: [:]][task.seed] = StepSizeTuning.Trial(
+            stepSize: stepSize(of: task.candidate).start ?? 0, schedule: schedules[task.candidate.schedule].description,
+            record, isTarget: isTarget)
+    }
+
+    /// The outcome of a search that has ended.
+    var result: StepSizeTuning {
+        func summary(_ candidate: Candidate) -> StepSizeTuning.Trial {
+            var first = all(candidate)[0]
+            if all(candidate).contains(where: { $0.blewUp == true }) { first.blewUp = true }
+            if all(candidate).count > 1, objective(candidate).isFinite { first.meanObjective = objective(candidate) }
+            return first
+        }
+        // If all finalists have diverged with some seed, the next best is the safer choice.
+        let best = ranked.first { finalists.contains($0) && objective($0).isFinite } ?? ranked[0]
+        let sorted = trials.keys.sorted { ($0.schedule, $0.power) < ($1.schedule, $1.power) }
+        return StepSizeTuning(sorted.map(summary), best: summary(best), seed: seeds[0])
+    }
+
+    private func all(_ candidate: Candidate) -> [StepSizeTuning.Trial] {
+        trials[candidate, default: [:]].sorted { $0.key < $1.key }.map(\.value)
+    }
+
+    private func objective(_ candidate: Candidate) -> Double {
+        Double.mean(of: all(candidate).map { $0.objective ?? .infinity })
+    }
+
+    private func isTooLarge(_ candidate: Candidate) -> Bool {
+        trials[candidate] != nil && !(objective(candidate) <= firstObjective)
+    }
+
+    private func isOpen(_ candidate: Candidate) -> Bool {
+        trials[candidate] == nil && abs(candidate.power - start) <= Self.reach && abs(candidate.power) <= 252
+    }
+
+    /// The best first. Of equal results, that next to the start counts, but of diverged ones the smallest step size.
+    private var ranked: [Candidate] {
+        func rank(_ candidate: Candidate) -> (Double, Double, Int, Int, Int) {
+            let seconds = Double.mean(of: all(candidate).map { $0.secondsToTarget ?? .infinity })
+            let distance = objective(candidate).isFinite ? abs(candidate.power - start) : 0
+            return (seconds, objective(candidate), distance, candidate.power, candidate.schedule)
+        }
+        return trials.keys.map { ($0, rank($0)) }.sorted { $0.1 < $1.1 }.map(\.0)
+    }
+
+    /// What must be worse than a schedule's best step size: two below it, and three above it or one that is too large.
+    private func neighbours(in schedule: Int) -> [Candidate] {
+        let own = ranked.filter { $0.schedule == schedule }
+        guard let best = own.first, let least = own.min(by: { $0.power < $1.power }) else {
+            return [0, 2].map { Candidate(schedule: schedule, power: start + $0) }
+        }
+        if isTooLarge(best) { return [-2, -4].map(least.moved) }
+        return [-2, -4].map(best.moved) + [2, 4, 6].map(best.moved).prefix { !isTooLarge($0) }
+    }
+
+    /// The next trial within a budget: factors of 4 from the best so far, then finer ones and the other schedules.
+    private var nearest: Candidate? {
+        guard let best = ranked.first else { return Candidate(schedule: schedules.count - 1, power: start) }
+        let wider = (0...2 * Self.reach).flatMap { distance in
+            schedules.indices.flatMap { schedule in
+                [distance, -distance].map { Candidate(schedule: schedule, power: best.power + $0) }
+            }
+        }
+        return ((isTooLarge(best) ? [-4, -8] : [4, -4, 2, -2]).map(best.moved) + wider).first(where: isOpen)
+    }
+}

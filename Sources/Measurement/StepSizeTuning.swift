@@ -1,0 +1,67 @@
+// Defines what a record says about `--tune step-size`. Any thread may use these plain values.
+
+/// The step sizes that were tried for a series of runs, and the best one.
+package struct StepSizeTuning: Codable, Sendable, Equatable {
+    package struct Trial: Codable, Sendable, Equatable {
+        /// The first step size of the schedule.
+        package let stepSize: Double
+        /// Such as `auto*cosine`; nil in records whose search kept the schedule of the run.
+        package let schedule: String?
+        /// The training loss plus the penalty at the end of the run; nil if the run has diverged.
+        package let objective: Double?
+        /// True if the objective rose to more than twice its initial value on the way; otherwise nil.
+        package var blewUp: Bool?
+        /// The time from which all evaluations met the target. A single lucky evaluation would not repeat with another seed.
+        package let secondsToTarget: Double?
+        /// The mean `objective` of all seeds, if all were run and none has diverged.
+        package var meanObjective: Double?
+
+        package init(stepSize: Double, schedule: String, _ record: RunRecord, isTarget: (TrainingPoint) -> Bool) {
+            let (values, all) = (record.points.compactMap(\.objective), record.evaluations)
+            let last = record.status == .diverged ? nil : record.points[record.keptPoint].objective
+            (self.stepSize, self.schedule, objective) = (stepSize, schedule, last?.isFinite == true ? last : nil)
+            blewUp = objective != nil && values.contains { $0 - values[0] > abs(values[0]) } ? true : nil
+            let lastMiss = all.lastIndex { !isTarget($0) } ?? -1
+            secondsToTarget = objective == nil ? nil : all.dropFirst(lastMiss + 1).first?.seconds
+        }
+    }
+
+    fileprivate static let key = "tuning"
+
+    /// By schedule and increasing step size.
+    package let trials: [Trial]
+    /// Those of the best trial.
+    package let stepSize: Double
+    package let schedule: String?
+    /// The seed of the trials.
+    package let seed: UInt64
+
+    package init(_ trials: [Trial], best: Trial, seed: UInt64) {
+        (self.trials, stepSize, schedule, self.seed) = (trials, best.stepSize, best.schedule, seed)
+    }
+
+    /// Why the choice may be a poor one; nil if nothing is known against it.
+    package var warning: String? {
+        let sizes = trials.map(\.stepSize)
+        if stepSize == sizes.min() || stepSize == sizes.max() {
+            return "tuning found no minimum: the step size is at the edge of those that were tried"
+        }
+        let rose = trials.contains { ($0.stepSize, $0.blewUp == true) == (stepSize, true) && $0.schedule == schedule }
+        return rose ? "at the tuned step size, the loss first rose to twice its start" : nil
+    }
+
+    package var figure: AlgorithmFigure {
+        let sizes = trials.map(\.stepSize)
+        let isByTime = trials.contains { $0.secondsToTarget != nil }
+        var text: FigureText = isByTime ? "the time to the target is the shortest" : "the training loss is the lowest"
+        text += " of \(trials.count) trials with step sizes from \(.number(sizes.min() ?? 0, digits: 3))"
+        text += " to \(.number(sizes.max() ?? 0, digits: 3))"
+        if let warning { text += "; \(warning)" }
+        return AlgorithmFigure(Self.key, self, text: text)
+    }
+}
+
+extension RunRecord {
+    /// Nil unless a search has found the step size.
+    package var tuning: StepSizeTuning? { figures[StepSizeTuning.key] }
+}

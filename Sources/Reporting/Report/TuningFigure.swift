@@ -1,0 +1,43 @@
+// Draws the trials of the searches for step sizes. Any thread may use it.
+
+internal import Measurement
+
+extension ReportFigures {
+    /// The loss of each contestant against its step size, with a curve for each schedule. Empty if none was tuned.
+    var tuning: Figure {
+        let tuned = groups.compactMap { group in group.runs[0].tuning.map { (group: group, search: $0) } }
+        let showsWorkers = Set(tuned.map(\.group.workers)).count > 1
+        let curves = tuned.enumerated().flatMap { index, contestant in
+            let (group, search) = contestant
+            return search.trials.map(\.schedule).distinct.enumerated().map { dash, schedule in
+                let trials = search.trials.filter { $0.schedule == schedule }
+                let form = schedule.map { $0 == "auto" ? ", constant" : ", " + $0.replacing("auto*", with: "") } ?? ""
+                var curve = CurveLook(color: Figure.Curve.color(ofSeries: index), dash: dash).curve(
+                    (showsWorkers ? group.label : group.algorithm) + form,
+                    trials.compactMap { trial in trial.objective.map { Figure.Point(trial.stepSize, $0) } })
+                curve.divergedAt = trials.filter { $0.objective == nil }.map(\.stepSize)
+                return curve
+            }
+        }
+        var (x, y) = (Figure.Axis("step size", .logarithmic), Figure.Axis("final training loss"))
+        let sizes = tuned.flatMap(\.search.trials).map(\.stepSize).filter { $0.isNormal && $0 > 0 }
+        if let least = sizes.min()?.exponent, let most = sizes.max()?.nextDown.exponent {
+            let gap = (most - least) / 8 + 1
+            x.tics = stride(from: least, through: most + gap, by: gap).map {
+                Double(sign: .plus, exponent: $0, significand: 1)
+            }
+            x.ticNames = x.tics.map { Quantity.shortest($0, digits: 2) }
+        }
+        // Trials that blew up would flatten the minima.
+        let minima = curves.compactMap { $0.points.map(\.y).min() }
+        if let low = minima.min(), let worst = minima.max(), let top = curves.flatMap(\.points).map(\.y).max(),
+            low < top
+        {
+            y.most = Figure.top(of: y, from: low, to: min(top, worst + abs(worst) / 2 + (worst - low)), curves: curves)
+        }
+        return Figure(
+            "tuning", title: "Training loss against the step size",
+            caption: "The trials with the first seed. The table has the step sizes that were chosen.", x: x, y: y,
+            .curves(curves))
+    }
+}
