@@ -130,17 +130,17 @@ public final class Experiment {
 
     /// A table with a line for each series that has records. A short one fits 80 columns.
     public func table(isDetailed: Bool = false) -> String {
-        table(swept: Set(runs.flatMap(\.swept.keys)).sorted(), isDetailed: isDetailed)
+        table(swept: Set(runs.flatMap(\.swept.keys)).sorted())?.rendered(isDetailed: isDetailed) ?? "nothing was run\n"
     }
 
-    /// `swept` has the names of the axes in the order of their columns.
-    package func table(swept: [String], isDetailed: Bool) -> String {
+    /// `swept` has the names of the axes in the order of their columns. Nil without records.
+    package func table(swept: [String]) -> ExperimentTable? {
         let rows = series.map { index, records in
             let run = runs[scheduler.series[index].lowerBound]
             return ExperimentTable.Row(run.label, swept: run.swept, isTuned: run.isTuned, runs: records)
         }
-        if rows.isEmpty { return "nothing was run\n" }
+        if rows.isEmpty { return nil }
         let showsExchange = runs.allSatisfy(\.options.algorithm.facts.isDataParallel)
-        return ExperimentTable(rows, swept: swept, showsExchange: showsExchange).rendered(isDetailed: isDetailed)
+        return ExperimentTable(rows, swept: swept, showsExchange: showsExchange)
     }
 }

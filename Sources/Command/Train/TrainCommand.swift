@@ -52,7 +52,9 @@ struct TrainCommand: VerbCommand {
         let isList = series.count > 1 || seeds.count > 1 || !grid.swept.isEmpty
         let making = try ExperimentRun(grid, series, team: team, environment: environment) { groups in
             let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil
-            return RunRecords(groups.flatMap(\.self), summary: summary, isList: isList)
+            var records = RunRecords(groups.flatMap(\.self), summary: summary, isList: isList)
+            records.verdict = RunVerdict(of: groups)
+            return records
         }
         notes.show()
         let display = TrainingDisplay(output.running(), grid, series.map(\.runs), isDetailed: output.isDetailed)

@@ -9,7 +9,7 @@ import Reporting
 import Training
 
 /// Prints a line per evaluation for a single run, a line per seed for one algorithm, and otherwise one table that
-/// compares the algorithms and swept values. With `--details`, a comparison without a sweep grows run by run.
+/// compares the algorithms and swept values. With `--details`, a comparison without a sweep has other columns.
 final class TrainingDisplay {
     private let running: RunningOutput?
     private let algorithms: [String]
@@ -86,6 +86,11 @@ final class TrainingDisplay {
     /// Call this after each run.
     func show(_ record: RunRecord) {
         records.append(record)
+        // A comparison waits for its verdict.
+        if algorithms.count == 1 { showLine(record) }
+    }
+
+    private func showLine(_ record: RunRecord) {
         guard let running, !isOneTable, seeds > 1 || algorithms.count > 1 else { return }
         if seeds == 1 {
             if comparison == nil {
@@ -121,11 +126,14 @@ final class TrainingDisplay {
     func end(_ experiment: Experiment) {
         guard let running, let first = records.first else { return }
         if let hidden { running.show(evaluationTable?.line(hidden) ?? "") }
+        if isOneTable || algorithms.count > 1, let table = experiment.table(swept: swept) {
+            running.show(isOneTable ? table.rendered(isDetailed: isDetailed) : table.head)
+            records.forEach(showLine)
+        }
         // If the runs were stopped before the last seed, this summary has not been shown yet.
         showSummary()
-        if isOneTable { running.show(experiment.table(swept: swept, isDetailed: isDetailed)) }
         running.show(evaluationTable?.rest ?? comparison?.rest ?? seedsTable?.rest ?? "")
-        if comparison != nil || seedsTable != nil { running.show(TrainingTables.warning(on: records)) }
+        if algorithms.count == 1 && seedsTable != nil { running.show(TrainingTables.warning(on: records)) }
         running.show(!swept.isEmpty ? sweepNote : isDetailed ? details(first) : outline(first))
         if isDetailed {
             var shown: Set<[String?]> = []

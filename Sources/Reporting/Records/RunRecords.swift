@@ -10,6 +10,7 @@ public struct RunRecords: Encodable, Sendable {
     public let summary: [RunSummary]?
     /// For each run, its line in the printed table, counted from 1; nil if the runs are in the order of the table.
     private(set) var tableLines: [Int]?
+    package var verdict: RunVerdict?
     private let isList: Bool
 
     /// If `isList` is true, the JSON is an object with the list `runs`. Otherwise it is the record of the only run. A
@@ -35,7 +36,7 @@ public struct RunRecords: Encodable, Sendable {
     }
 
     public func encode(to encoder: any Encoder) throws {
-        let list: JSONObject = ["runs": runs, "summary": summary, "tableLines": tableLines]
+        let list: JSONObject = ["runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict]
         try isList ? list.encode(to: encoder) : runs[0].encode(to: encoder)
     }
 

@@ -45,7 +45,7 @@ struct PageLayout {
             sections.map { $0.filter { !$0.isSinglePoint && (report.swept.count < 2 || !$0.isCrowded) } }
                 .filter { !$0.isEmpty }
         }
-        let verb = report.records.first { !$0.runs.isEmpty }?.content.commandLine?.dropFirst().first
+        let verb = report.verb
         answers = readable(verb == "staleness" ? staleness : loss)
         details =
             readable(verb == "staleness" ? speed + loss + others + training : others + speed + staleness + training)

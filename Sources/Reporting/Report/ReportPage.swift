@@ -22,7 +22,7 @@ extension ReportFigures {
         if survey != nil {
             return Self.document(title: title ?? surveyTitle, theme: theme, try surveyBody(targetLoss: targetLoss))
         }
-        var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + warningList
+        var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList
         let layout = PageLayout(self)
         for figures in layout.answers { page += try Self.section(figures) }
         if !groups.isEmpty { page += "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n" }
@@ -57,16 +57,20 @@ extension ReportFigures {
         """
     }
 
+    /// Empty for `relaxed staleness`, whose runs do not compete.
+    private var verdictOnRuns: String {
+        guard verb != "staleness", let verdict = RunVerdict(groups.map { ($0.label, $0.summary) }) else { return "" }
+        return "<p class=\"verdict\">\(HTML.escaped(verdict.text.asTitle)).</p>\n"
+    }
+
+    /// The verb that wrote the first record with runs.
+    var verb: String? { records.first { !$0.runs.isEmpty }?.content.commandLine?.dropFirst().first }
+
     var origin: String { "<section><h2>Where the figures come from</h2>\n" + environments + "</section>\n" }
 
     /// Why the figures of the page could mislead. Groups with the same warning share a line.
     var warnings: [String] {
-        let all = groups.flatMap { group in (group.summary.warnings ?? []).map { (text: $0, label: group.label) } }
-        let lines = all.map(\.text).distinct.map { text in
-            let labels = all.filter { $0.text == text }.map(\.label)
-            let more = labels.count > 3 ? " and \(labels.count - 3) more" : ""
-            return labels.prefix(3).joined(separator: "; ") + more + ": " + text
-        }
+        let lines = RunWarnings.lines(groups.map { ($0.label, $0.summary.warnings ?? []) })
         let kept = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
             (record.content.warnings ?? []).map { (records.count > 1 ? file + ": " : "") + $0 }
         }

@@ -29,8 +29,8 @@ package struct ExperimentTable {
     private let swept: [String]
     private let showsExchange: Bool
     private let shared: SharedSettings
-    /// A short table of a sweep has at most this many lines: those with the lowest loss.
-    private static let mostRows = 24
+    /// A short table of a sweep has at most this many lines: the first at the target, or those with the lowest loss.
+    private static let mostRows = 22
 
     /// `swept` has the names of the axes. With `showsExchange`, the table has the cost of an iteration instead of the
     /// rate of updates. There must be at least one row.
@@ -44,8 +44,8 @@ package struct ExperimentTable {
     package func rendered(isDetailed: Bool) -> String {
         var shown = rows
         if !isDetailed && !swept.isEmpty && rows.count > Self.mostRows {
-            let losses = rows.map(\.loss)
-            shown = rows.indices.sorted { (losses[$0], $0) < (losses[$1], $1) }.prefix(Self.mostRows).sorted()
+            let ranks = rows.enumerated().map { ($1.summary[.secondsToTarget]?.mean ?? .infinity, $1.loss, $0) }
+            shown = rows.indices.sorted { ranks[$0] < ranks[$1] }.prefix(Self.mostRows).sorted()
                 .map { rows[$0] }
         }
         var columns = (names + figures).filter { column in
@@ -64,12 +64,9 @@ package struct ExperimentTable {
             }
         }
         let table = TextTable(shown, columns.map(\.field))
-        let head =
-            [best, RunWarnings.worseThanConstant(rows.flatMap(\.runs)) ?? ""].filter { !$0.isEmpty }
-            + RunWarnings.unfairDefaults(of: rows.map { $0.runs[0] })
         let hidesSteps = showsSteps && !columns.contains { $0.field.column.header == Self.stepHeader }
         let steps = shown.map { (shared.removed(from: $0.label), $0.runs[0].settings.stepSize) }
-        return head.map { $0.printable.wrapped() + "\n" }.joined()
+        return head
             + table.rendered(width: isDetailed ? Terminal.width : Terminal.shortWidth)
             + footer(hidden: rows.count - shown.count).printable.wrapped() + "\n"
             + (hidesSteps ? TrainingTables.stepSizes(of: steps).wrapped() : "")
@@ -89,12 +86,17 @@ package struct ExperimentTable {
 
     private func differ(_ value: (RunRecord) -> Int) -> Bool { rows.contains { value($0.runs[0]) != value(first) } }
 
-    /// The line that answers a sweep's question; empty without a sweep.
-    private var best: String {
-        guard !swept.isEmpty, let row = rows.min(by: { $0.loss < $1.loss }), row.loss.isFinite else { return "" }
-        let values = swept.compactMap { name in row.swept[name].map { ", \(name) \($0)" } }.joined()
-        let loss = RunColumn.loss(of: first)
-        return "lowest \(loss.header(for: first)): \(loss.format(row.loss)) with \(row.label)\(values)"
+    /// The verdict, and what speaks against it.
+    package var head: String {
+        let named = rows.map { row in
+            let values = swept.compactMap { name in row.swept[name].map { ", \(name) \($0)" } }
+            return (label: shared.removed(from: row.label) + values.joined(), summary: row.summary)
+        }
+        let lines =
+            [RunVerdict(named)?.text, RunWarnings.poorEnd(rows.flatMap(\.runs))].compactMap(\.self)
+            + RunWarnings.lines(named.map { ($0.label, RunWarnings.doubts(on: $0.summary.runs)) })
+            + RunWarnings.unfairDefaults(of: rows.map { $0.runs[0] })
+        return lines.map { $0.printable.wrapped() + "\n" }.joined()
     }
 
     /// The columns that say what was run.

@@ -16,18 +16,59 @@ enum RunWarnings {
         let interrupted = Estimate(any: runs.compactMap(\.staleness.interruptedShare))?.mean ?? 0
         let all: [String?] = [
             diverged == 0 ? nil : runs.count == 1 ? "it diverged" : "\(diverged) of \(runs.count) seeds diverged",
-            worseThanConstant(runs),
+            poorEnd(runs),
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
             takesTurns || interrupted < largeInterruptedShare
                 ? nil : busyMachine,
             runs.contains { $0.status != .diverged && $0.isSampled($0.kept) }
                 ? "the loss is that of a sample of the rows" : nil,
         ]
-        return all.compactMap(\.self)
+        return all.compactMap(\.self) + doubts(on: runs)
+    }
+
+    /// Why the seeds of a contestant may say nothing about its method.
+    static func doubts(on runs: [RunRecord]) -> [String] {
+        let whole = runs.filter { $0.status != .diverged && $0.status != .interrupted }
+        let few = whole.map(\.updates).max().flatMap { $0 < 10 ? Int($0) : nil }
+        // On the native clock, workers can also meet in shared memory.
+        let silent = whole.count {
+            $0.settings.workers > 1 && $0.exchange?.clock != "native" && $0.exchange?.messagesPerIteration == 0
+        }
+        return [
+            few.map { "it made only \(Quantity.plural($0, "iteration"))" },
+            silent == 0 ? nil : "its workers never communicated" + Quantity.some(silent, of: runs.count),
+            runs.first?.tuning?.warning,
+        ].compactMap(\.self)
+    }
+
+    /// A line for each text, with the contestants that it is about.
+    static func lines(_ notes: [(label: String, texts: [String])]) -> [String] {
+        notes.flatMap(\.texts).distinct.map { text in
+            let labels = notes.filter { $0.texts.contains(text) }.map(\.label)
+            let more = labels.count > 3 ? " and \(labels.count - 3) more" : ""
+            return labels.prefix(3).joined(separator: "; ") + more + ": " + text
+        }
+    }
+
+    /// Says that runs have ended above their first loss, or above that of a constant; nil if none has.
+    static func poorEnd(_ runs: [RunRecord]) -> String? {
+        let risen = runs.filter { run in
+            let first = run.points[0]
+            // A sample of the rows has a slightly different loss.
+            let margin = run.isSampled(first) == run.isSampled(run.kept) ? 1e-4 : 0.05
+            return run.status != .diverged && run.kept.loss > first.loss + margin * abs(first.loss)
+        }
+        guard let first = risen.first else { return worseThanConstant(runs) }
+        let text = QualityFields.lossText(first.kept)
+        let rise =
+            runs.count == 1
+            ? "the run ended above its first loss (\(text(first.kept.loss)) against \(text(first.points[0].loss)))"
+            : "\(risen.count) of \(runs.count) runs ended above their first loss"
+        return [rise, worseThanConstant(runs)].compactMap(\.self).joined(separator: "; ")
     }
 
     /// Says how many of the runs have ended above the loss of a model that ignores the features; nil if none has.
-    static func worseThanConstant(_ runs: [RunRecord]) -> String? {
+    private static func worseThanConstant(_ runs: [RunRecord]) -> String? {
         let constants = runs.compactMap { run -> Double? in
             guard let constant: Double = run.figures["constantLoss"], run.status != .diverged,
                 run.status != .interrupted, !run.isSampled(run.kept)

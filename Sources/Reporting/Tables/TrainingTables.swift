@@ -68,15 +68,15 @@ public enum TrainingTables {
         return ComparisonTable(.exchange, first: first).rendered(records) + notes(below: records)
     }
 
-    /// A line if runs have ended worse than a constant prediction, for tables that grow while the runs are made.
+    /// A line if runs have ended above their start or a constant prediction, for tables that grow while the runs are made.
     package static func warning(on records: [RunRecord]) -> String {
-        RunWarnings.worseThanConstant(records).map { "warning: \($0)".wrapped() + "\n" } ?? ""
+        let texts = [RunWarnings.poorEnd(records)] + records.map(\.tuning?.warning)
+        return texts.compactMap(\.self).distinct.map { "warning: \($0)".wrapped() + "\n" }.joined()
     }
 
     /// The lines on the step sizes of a comparison whose table does not show them.
     package static func stepSizes(of records: [RunRecord]) -> String {
         stepSizes(of: records.map { ($0.settings.algorithm, $0.settings.stepSize) })
-            + RunWarnings.unfairDefaults(of: records).map { $0 + "\n" }.joined()
     }
 
     /// A line with the names that have each step size; empty if all have the same.
@@ -102,7 +102,7 @@ public enum TrainingTables {
     private static func lines(of record: RunRecord) -> [String] {
         let settings = record.settings
         let lines = [
-            RunWarnings.worseThanConstant([record]).map { "warning: " + $0 },
+            RunWarnings.poorEnd([record]).map { "warning: " + $0 },
             "\(settings.algorithm), \(settings.objective), step size \(settings.stepSize), order \(settings.order), "
                 + "batch \(settings.batchSize), seed \(settings.seed)",
             record.modelIn.map { "started from the model \($0.printable)" }, end(of: record), keptModel(of: record),

@@ -94,7 +94,8 @@ struct TrainingState {
         let isDue =
             (isProbe || options.isEvaluated(afterSegments: segments)) && updates > points[points.count - 1].updates
         if !isLast && finite {
-            guard isDue, try !isProbe || showsProbes || probeMeetsTarget(evaluate) else { return nil }
+            if !isDue { return nil }
+            if isProbe && !showsProbes, try !probeMeetsTarget(evaluate) { return nil }
         }
         let finite = finite && isModelFinite()
         let figures = try timed(figures(isEnd: isLast && options.patience == nil), ofKept: false, evaluate)

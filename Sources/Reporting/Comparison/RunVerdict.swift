@@ -1,0 +1,99 @@
+// Says which of some series of runs is the best, or that their seeds cannot tell. Any thread may use it.
+
+package import Measurement
+internal import Platform
+
+/// The answer of a comparison. A contestant wins if Welch's test at 5 percent separates it from each other one.
+package struct RunVerdict: Encodable, Sendable {
+    typealias Contestant = (label: String, summary: RunSummary)
+
+    /// What a contestant has achieved. Lower is better.
+    private struct Score {
+        let label: String
+        /// For each seed: the result, and the least that it can have been.
+        let values, least: [Double]
+        /// False if some seeds have missed the target.
+        var canWin = true
+        var isBound = false
+
+        var mean: Double { Double.mean(of: values) }
+    }
+
+    let text: String
+    /// Nil unless one contestant leads by more than the noise.
+    private(set) var winner: String?
+
+    /// Each of `series` has the seeds of one contestant. Nil if there are fewer than two.
+    package init?(of series: [[RunRecord]]) { self.init(series.map { ($0[0].variantName, RunSummary(ofAll: $0)) }) }
+
+    init?(_ all: [Contestant]) {
+        guard all.count > 1, let first = all.first?.summary.runs[0], first.points[0].loss.isFinite else { return nil }
+        let whole = all.filter { $0.summary.runs[0].status != .interrupted }
+        let usable = whole.filter { $0.summary.loss.mean.isFinite }
+        let runs = usable.flatMap(\.summary.runs)
+        let isByTime = runs.contains { $0.secondsToTarget != nil }
+        if isByTime && Set(runs.map { [$0.settings.targetLoss, $0.targetAccuracy] }).count > 1 {
+            text = "no winner: the runs have different targets"
+            return
+        }
+        let loss = RunColumn.loss(of: first)
+        var scores = usable.compactMap { isByTime ? Self.time(of: $0) : Self.score(of: $0, in: loss) }
+            .sorted { $0.mean < $1.mean }
+        guard let place = scores.firstIndex(where: \.canWin) else {
+            text =
+                "no winner: nothing " + (isByTime ? "reached the target" : "ended with a finite loss")
+                + " with every seed"
+            return
+        }
+        let best = scores.remove(at: place)
+        let result =
+            isByTime
+            ? "first at the target: \(best.isBound ? "< " : "")\(Quantity.seconds(best.mean)) with \(best.label)"
+            : "lowest \(loss.header(for: first)): \(loss.format(best.mean)) with \(best.label)"
+        if whole.count < all.count {
+            text = result + "; no winner, because runs were interrupted"
+        } else if whole.contains(where: { $0.summary.runs.count < 2 }) {
+            text = result + "; one seed shows no winner, so try \(Setting.seeds) 3"
+        } else if case let tied = scores.filter({ !Self.leads(best.values, $0.least) }), !tied.isEmpty {
+            let names = tied.prefix(3).map(\.label) + (tied.count > 3 ? ["\(tied.count - 3) more"] : [])
+            let noise =
+                "the noise of the seeds" + (tied.contains(where: \.isBound) ? " and the gaps between evaluations" : "")
+            text = result + "; a tie with \(names.joined(separator: " and ")), within \(noise)"
+        } else {
+            let reason = scores.isEmpty ? "as the only one to get there" : "by more than the noise of the seeds"
+            (text, winner) = (result + "; it wins " + reason, best.label)
+        }
+    }
+
+    private static func score(of contestant: Contestant, in column: RunColumn) -> Score? {
+        let values = contestant.summary.runs.compactMap(column.value)
+        return values.count < contestant.summary.runs.count
+            ? nil : Score(label: contestant.label, values: values, least: values)
+    }
+
+    /// A seed that has missed the target would have needed more than its whole time. Nil if all have missed it.
+    private static func time(of contestant: Contestant) -> Score? {
+        let runs = contestant.summary.runs
+        let reached = runs.count { $0.secondsToTarget != nil }
+        if reached == 0 { return nil }
+        return Score(
+            label: contestant.label, values: runs.map { $0.secondsToTarget ?? $0.seconds },
+            least: runs.map { $0.targetCrossing?.earliestSeconds ?? $0.secondsToTarget ?? $0.seconds },
+            canWin: reached == runs.count, isBound: runs.contains { $0.targetCrossing?.isBound == true })
+    }
+
+    /// Whether the mean of `a` is below that of `b` by more than chance. Both have at least two values.
+    private static func leads(_ a: [Double], _ b: [Double]) -> Bool {
+        let (first, second) = (Estimate(a), Estimate(b))
+        let lead = second.mean - first.mean
+        // Runs without any noise still differ by rounding.
+        guard lead > 1e-5 * abs(first.mean) else { return false }
+        let variances = [first, second].map { $0.standardError ?? 0 }.map { $0 * $0 }
+        let sum = variances[0] + variances[1]
+        guard sum > 0 else { return true }
+        let share = variances[0] / sum
+        let freedom = 1 / (share * share / Double(a.count - 1) + (1 - share) * (1 - share) / Double(b.count - 1))
+        // With few seeds, Welch's degrees of freedom are too low on average, so most fractions are rounded up.
+        return lead > sum.squareRoot() * RatioError.quantile(above: 0.025, freedom: (freedom - 0.05).rounded(.up))
+    }
+}
