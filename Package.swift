@@ -162,7 +162,7 @@ let package = Package(
             ],
             swiftSettings: strict),
         .target(
-            name: "DataTools", dependencies: ["Datasets", "Kernels", "Platform", "Reporting", "CommandOptions"],
+            name: "DataTools", dependencies: ["Datasets", "Kernels", "Platform", "Reporting"],
             swiftSettings: strict),
         .target(
             name: "Prediction", dependencies: ["Objectives", "Datasets", "Kernels", "Platform", "Reporting"],

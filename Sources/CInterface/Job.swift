@@ -9,6 +9,8 @@ import Training
 final class Job: Sendable {
     static let open = Handles<Job>("job")
 
+    typealias Additions = (parts: [HostedPart], followsRuns: Bool)
+
     let host: Host
     let queue = RequestQueue()
     /// How the job has ended; nil until then.
@@ -18,10 +20,12 @@ final class Job: Sendable {
     private let thread = Locked<pthread_t?>(nil)
 
     /// Starts the job.
-    init(_ words: [String], problem: HostedProblem.Facts?, parts: [HostedPart]?) throws(CallError) {
+    init(_ words: [String], problem: HostedProblem.Facts?, additions: Additions?) throws(CallError) {
         let problem = problem.map { [queue] in HostedProblem($0, queue: queue) }
         host = Host(
-            words, problem: problem, parts: parts.map { [queue] in HostedParts($0, queue: queue, problem: problem) })
+            words, problem: problem,
+            parts: additions.map { [queue] in HostedParts($0.parts, queue: queue, problem: problem) },
+            follower: additions?.followsRuns == true ? queue : nil)
         try start()
     }
 

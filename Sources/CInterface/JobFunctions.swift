@@ -43,8 +43,8 @@ public func startJob(
         unsafe job.pointee = 0
         let words = unsafe try texts(words, count: checked(count, in: 1...1 << 20, "count"), "words")
         var facts = unsafe try problem.map { unsafe try HostedProblem.Facts($0) }
-        let parts = unsafe try additions.map { unsafe try read($0, into: &facts) }
-        unsafe job.pointee = Job.open.add(try Job(words, problem: facts, parts: parts))
+        let added = unsafe try additions.map { unsafe try read($0, into: &facts) }
+        unsafe job.pointee = Job.open.add(try Job(words, problem: facts, additions: added))
     }
 }
 
@@ -89,9 +89,19 @@ public func textOfJob(
     perform {
         let report = try Job.open[handle].host.report
         // In the order of `relaxed_text`.
-        let texts = [report.output, report.notes, report.activity, report.records]
+        let texts = [report.output, report.notes, report.activity, report.records, report.errorPlace]
         let chosen = texts[try checked(which, in: 0...texts.count - 1, "which")]
         unsafe try copy(chosen, to: text, capacity: capacity, length: length)
+    }
+}
+
+@_cdecl("relaxed_summarise")
+public func summarise(
+    _ records: UnsafePointer<CChar>?, _ target: UnsafeMutablePointer<CChar>?, _ capacity: Int,
+    _ length: UnsafeMutablePointer<Int>?
+) -> Int32 {
+    perform {
+        unsafe try copy(Host.summary(of: text(records, "records")), to: target, capacity: capacity, length: length)
     }
 }
 

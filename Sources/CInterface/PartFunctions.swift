@@ -8,19 +8,8 @@ import Training
 public func callOfRequest(_ handle: UInt64, _ id: UInt64, _ target: UnsafeMutablePointer<relaxed_call>?) -> Int32 {
     perform {
         let call = try Job.open[handle].queue.call(of: id)
-        let kind =
-            switch call.kind {
-            case .step: RELAXED_STEP
-            case .encode: RELAXED_ENCODE
-            case .decode: RELAXED_DECODE
-            case .stepSizes: RELAXED_STEP_SIZES
-            case .start: RELAXED_START
-            case .resume: RELAXED_RESUME
-            case .point: RELAXED_POINT
-            case .shapes: RELAXED_SHAPES
-            }
         unsafe try checked(target, "call").pointee = relaxed_call(
-            kind: Int32(kind.rawValue), part: Int32(call.part), instance: call.instance,
+            kind: call.kind.rawValue, part: Int32(call.part), instance: call.instance,
             oldest_instance: call.oldestInstance, rank: Int64(call.rank),
             values: UnsafeMutablePointer(bitPattern: call.values),
             gradient: UnsafeMutablePointer(bitPattern: call.gradient), count: Int64(call.count),
@@ -34,21 +23,22 @@ public func callOfRequest(_ handle: UInt64, _ id: UInt64, _ target: UnsafeMutabl
 public func replyToCall(_ handle: UInt64, _ id: UInt64, _ given: UnsafePointer<relaxed_answer>?) -> Int32 {
     perform {
         let given = unsafe try checked(given, "answer").pointee
-        var answer = HostAnswer()
-        guard let operation = unsafe HostAnswer.Operation(rawValue: Int(given.operation)) else {
-            throw InputError(at: "operation", found: "\(unsafe given.operation)", expected: "a relaxed_operation")
-        }
-        (answer.operation, answer.number) = (operation, unsafe Int(given.number))
-        answer.length = unsafe try checked(given.length, in: 0...Int(UInt32.max), "length")
-        answer.real = unsafe try checked(given.real, "real")
-        answer.values = unsafe Array(try buffer(given.values, count: given.count, "values"))
+        let answer = unsafe try HostAnswer(
+            operation: Int(given.operation), number: Int(given.number),
+            length: checked(given.length, in: 0...Int(UInt32.max), "length"), real: checked(given.real, "real"),
+            values: Array(buffer(given.values, count: given.count, "values")))
         try Job.open[handle].queue.reply(to: id, with: .answer(answer))
     }
 }
 
+@_cdecl("relaxed_reply_text")
+public func replyWithText(_ handle: UInt64, _ id: UInt64, _ given: UnsafePointer<CChar>?) -> Int32 {
+    perform { unsafe try Job.open[handle].queue.reply(to: id, with: .answer(HostAnswer(text: text(given, "text")))) }
+}
+
 /// Checks and copies a caller's additions. Those about rows and points go to `problem`.
 func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout HostedProblem.Facts?) throws(InputError)
-    -> [HostedPart]
+    -> Job.Additions
 {
     let size = unsafe UnsafeRawPointer(try checked(pointer, "additions")).load(as: UInt.self)
     // Programs that were compiled with an earlier header have no fields from `details` on.
@@ -72,11 +62,18 @@ func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout Hoste
         problem?.shapes = unsafe try shapes(Array(buffer(given.shapes, count: given.shape_count, "shapes")), of: count)
     }
     let parts = unsafe try buffer(given.parts, count: given.part_count, "parts")
-    return try (0..<parts.count).map { index throws(InputError) in
+    problem?.fingerprint = unsafe try optionalText(given.fingerprint, "fingerprint")
+    problem?.followsRuns = unsafe given.follows_runs != 0
+    let all = try (0..<parts.count).map { index throws(InputError) in
         var part = unsafe try HostedPart(parts[index])
-        part.takesShapes = unsafe given.details?[index].takes_shapes ?? 0 != 0
+        if let details = unsafe given.details { unsafe try part.add(details[index]) }
         return part
     }
+    return (all, unsafe given.follows_runs != 0)
+}
+
+private func optionalText(_ pointer: UnsafePointer<CChar>?, _ name: String) throws(InputError) -> String? {
+    unsafe pointer == nil ? nil : try text(pointer, name)
 }
 
 /// Reads shapes that each begin with their number of extents, and have `count` elements in all.
@@ -93,11 +90,29 @@ private func shapes(_ numbers: [Int64], of count: Int) throws(InputError) -> [[I
 }
 
 extension HostedPart {
-    fileprivate init(_ given: relaxed_part) throws(InputError) {
-        let name = unsafe try text(given.name, "name")
-        guard !name.isEmpty, name.allSatisfy({ $0.isLetter || $0.isNumber || "-_".contains($0) }) else {
-            throw InputError(at: "name", found: "\"\(name)\"", expected: "letters, digits, - and _")
+    fileprivate mutating func add(_ details: relaxed_part_details) throws(InputError) {
+        takesShapes = unsafe details.takes_shapes != 0
+        fingerprint = unsafe try optionalText(details.fingerprint, "fingerprint")
+        if unsafe details.shown_name != nil { shownName = unsafe try Self.word(details.shown_name, "shown_name") }
+        guard unsafe details.settings != nil else { return }
+        let given = unsafe try buffer(details.settings, count: details.setting_count, "settings")
+        settings = try (0..<given.count).map { index throws(InputError) in
+            let (key, value) = unsafe try (Self.word(given[index].key, "key"), text(given[index].value, "value"))
+            let typed =
+                unsafe given[index].is_text != 0
+                ? .text(value) : SettingValue(parsing: value, Algorithm.syntax.parts[key])
+            return (SettingTree.Entry(key, typed), unsafe given[index].is_given != 0)
         }
+    }
+
+    private static func word(_ pointer: UnsafePointer<CChar>?, _ place: String) throws(InputError) -> String {
+        let word = unsafe try text(pointer, place)
+        if !word.isEmpty, word.allSatisfy({ $0.isLetter || $0.isNumber || "-_".contains($0) }) { return word }
+        throw InputError(at: place, found: "\"\(word)\"", expected: "letters, digits, - and _")
+    }
+
+    fileprivate init(_ given: relaxed_part) throws(InputError) {
+        let name = unsafe try Self.word(given.name, "name")
         switch unsafe relaxed_part_kind(UInt32(bitPattern: given.kind)) {
         case RELAXED_OPTIMIZER:
             let step = unsafe try checked(given.step_size, "step_size")

@@ -192,6 +192,11 @@ public final class RunSection: OptionSection {
         adamw, --step-size auto is 0.001. Default: sgd.
         """, .training, OptionTraits(rare: true), example: "sgd", takesHyphens: false)
 
+    public let outerOptimizer = text(
+        "outer-optimizer", "name",
+        "The optimizer of the outer step of diloco, fedavg and their relatives: their setting outer.",
+        .training, OptionTraits(rare: true), example: "adam", takesHyphens: false)
+
     public let momentum = number(
         .momentum, "mu", "Heavy-ball momentum, above -1 and below 1. Default: 0.", .training,
         OptionTraits(rare: true), expected: "above -1 and below 1"

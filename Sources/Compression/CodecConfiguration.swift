@@ -7,6 +7,8 @@ public import Platform
 public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     /// The text that named the codec.
     public let description: String
+    /// Nil for a codec that a program makes itself.
+    package private(set) var tree: SettingTree?
     private let place: String
     private let factory: @Sendable (_ count: Int) throws(InputError) -> any Codec
 
@@ -17,9 +19,11 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     public init(
         parsing text: String, option: String = "\(Setting.codec)", of kinds: [CodecKind] = CodecKind.builtIn
     ) throws(InputError) {
+        let tree = SettingTree(parsing: text, Self.syntax)
         self.init(text, option: option) { count throws(InputError) in
-            try Self.makeCodec(text, at: option, of: kinds, count: count)
+            try Self.makeJoined(tree, at: option, of: kinds, count: count)
         }
+        self.tree = tree
         _ = try makeCodec(count: 1)
     }
 
@@ -34,6 +38,10 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
         place = option
         factory = makeCodec
     }
+
+    package static let syntax = SettingSyntax(
+        plus: .joinsParts,
+        keys: CodecKind.builtIn.reduce(into: [:]) { $0[$1.facts.name] = $1.facts.settings.map(\.key) })
 
     public static func == (a: Self, b: Self) -> Bool { a.description == b.description && a.place == b.place }
 
@@ -60,44 +68,37 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
         "randomk": "random-k", "sketch": "count-sketch",
     ]
 
-    private static func makeCodec(
-        _ text: String, at place: String, of kinds: [CodecKind], count: Int
+    private static func makeJoined(
+        _ tree: SettingTree, at place: String, of kinds: [CodecKind], count: Int
     ) throws(InputError) -> any Codec {
-        guard let plus = plusSign(in: text) else {
-            return try makeCodec(text[...], at: place, of: kinds, count: count).codec
+        let (first, firstNumber) = try makeCodec(tree, at: place, of: kinds, count: count)
+        guard let next = tree.joined.first else { return first }
+        guard tree.joined.count == 1 else {
+            throw InputError(at: place, found: "\"\(tree)\"", expected: "at most two codecs")
         }
-        let (first, firstNumber) = try makeCodec(text[..<plus], at: place, of: kinds, count: count)
         guard let first = first as? any Sparsifier else {
             throw InputError(
-                at: place, found: "\"\(text)\"", expected: "a sparsifier, such as top-k, before the plus sign")
+                at: place, found: "\"\(tree)\"", expected: "a sparsifier, such as top-k, before the plus sign")
         }
-        let (second, secondNumber) = try makeCodec(
-            text[text.index(after: plus)...], at: place, of: kinds, count: first.largestKept)
+        let (second, secondNumber) = try makeCodec(next, at: place, of: kinds, count: first.largestKept)
         guard first.keepsFixedNumber || second is any ResizableCodec else {
             throw InputError(
-                at: place, found: "\"\(text)\"",
+                at: place, found: "\"\(tree)\"",
                 expected: "a second codec that takes any number of elements, or a first that keeps a fixed number")
         }
         return CompositionCodec(first: first, second: second, numbers: (firstNumber, secondNumber))
     }
 
-    /// The plus sign between two codecs. A plus sign inside a number is followed by a digit.
-    private static func plusSign(in text: String) -> String.Index? {
-        text.indices.first { at in
-            text[at] == "+" && !(text[at...].dropFirst().first?.isNumber ?? false)
-        }
-    }
-
     private static func makeCodec(
-        _ text: Substring, at place: String, of kinds: [CodecKind], count: Int
+        _ tree: SettingTree, at place: String, of kinds: [CodecKind], count: Int
     ) throws(InputError) -> (codec: any Codec, number: UInt8) {
-        var settings = try NamedSettings(parsing: text, at: place)
+        var settings = try NamedSettings(tree, at: place)
         guard let kind = kinds.first(where: { $0.facts.name == settings.name }) else {
             let names = kinds.map(\.facts).filter { $0.number != CompositionCodec.facts.number }.map(\.name)
-            let listed = settings.name.split(separator: ",").map(String.init)
+            let listed = SettingTree.items(of: settings.name)
             if listed.count > 1 && listed.allSatisfy(names.contains) {
                 throw InputError(
-                    at: place, found: "\"\(text)\"",
+                    at: place, found: "\"\(tree)\"",
                     expected: "semicolons between codecs, in quotes for the shell: '\(listed.joined(separator: ";"))'")
             }
             throw InputError(

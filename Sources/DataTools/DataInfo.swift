@@ -1,6 +1,5 @@
 // Computes what `relaxed data info` shows, as text and as JSON. The main thread uses it.
 
-import CommandOptions
 package import Datasets
 package import Platform
 package import Reporting
@@ -134,7 +133,7 @@ package struct DataInfo {
             ("columns", "\(Quantity.grouped(columns.count)): \(dataset.columns.kinds)"),
             ("missing values", Quantity.grouped(missing)), ("means", means.text),
             ("deviations", "\(deviations.text), \(Quantity.grouped(constant)) constant columns"),
-            ("labels", dataset.labelName.map { "from \($0)" } ?? "none; \(Options.data.label) says where they are"),
+            ("labels", dataset.labelName.map { "from \($0)" } ?? "none; \(Setting.label) says where they are"),
         ]
         if let range = labels.range { lines.append(("label values", range)) }
         lines += [("in memory", Quantity.bytes(dataset.byteCount)), ("read", reading.line)]

@@ -1,6 +1,5 @@
 // Writes the rows of `relaxed data generate quadratic`. The main thread uses it.
 
-package import CommandOptions
 package import Datasets
 package import Platform
 import Reporting
@@ -20,29 +19,27 @@ package struct QuadraticRows {
     /// s, the noise of a row.
     private let noise: Double
 
-    package init(_ given: GivenOptions) throws(InputError) {
-        let (lipschitz, sigma, varsigma) = (given.lipschitz ?? 1, given.sigma ?? 4, given.varsigma ?? 0)
-        let (gap, parameters) = (given.gap ?? 0.1, given.parameters ?? 16)
-        let workers = try given.workerCount(in: 1...100_000) ?? 8
+    package init(lipschitz: Double, sigma: Double, varsigma: Double, gap: Double, parameters: Int, workers: Int)
+        throws(InputError)
+    {
         // Within these limits all numbers of the rows are finite as 32-bit floats.
-        let tools = Options.tools
         for (option, value, least) in [
-            (tools.lipschitz, lipschitz, 1e-15), (tools.sigma, sigma, 0), (tools.varsigma, varsigma, 0),
-            (tools.gap, gap, 0),
+            (Setting("lipschitz"), lipschitz, 1e-15), (Setting("sigma"), sigma, 0), (Setting("varsigma"), varsigma, 0),
+            (Setting("gap"), gap, 0),
         ] where !(least...1e15).contains(value) {
-            throw InputError(at: "\(option)", found: "\(value)", expected: "\(least.shortest) to 1e15")
+            throw InputError(at: option, found: "\(value)", expected: "\(least.shortest) to 1e15")
         }
         guard (1...100_000).contains(parameters) else {
-            throw InputError(at: "\(tools.parameters)", found: "\(parameters)", expected: "1 to 100000")
+            throw InputError(at: Setting("parameters"), found: "\(parameters)", expected: "1 to 100000")
         }
         guard 2 * parameters * workers <= 100_000_000 else {
             throw InputError(
-                at: "\(tools.parameters)", found: "\(parameters) for \(workers) workers",
+                at: Setting("parameters"), found: "\(parameters) for \(workers) workers",
                 expected: "at most \(50_000_000 / workers): each parameter needs 2 rows per worker, "
                     + "and the limit is 100000000 rows")
         }
         if workers == 1 && varsigma > 0 {
-            throw InputError(at: "\(tools.varsigma)", "needs \(Options.run.workers) 2 or more")
+            throw InputError(at: Setting("varsigma"), "needs \(Setting.workers) 2 or more")
         }
         let d = Double(parameters)
         eigenvalues = (0..<parameters).map { lipschitz * (1 - 0.75 * Double($0) / max(1, d - 1)) }
@@ -52,11 +49,11 @@ package struct QuadraticRows {
         guard noiseSquared >= 0 else {
             let least = (mean * (d * (2 * gap + shiftSquared) - 2 * gap)).squareRoot()
             throw InputError(
-                at: "\(tools.sigma)", found: "\(sigma)",
+                at: Setting("sigma"), found: "\(sigma)",
                 // The limit is printed a little too large, so that the rounded number is accepted.
                 expected:
-                    "at least \(Quantity.number(1.001 * least)), or a smaller \(tools.gap), \(tools.varsigma) "
-                    + "or \(tools.parameters)"
+                    "at least \(Quantity.number(1.001 * least)), or a smaller \(Setting("gap")), \(Setting("varsigma")) "
+                    + "or \(Setting("parameters"))"
             )
         }
         self.workers = workers

@@ -74,6 +74,12 @@ public final class Experiment {
         return found.count { $0 != nil }
     }
 
+    /// Takes a finished record or nil for each run. The runs at the places `skipping` will not be made.
+    package func take(_ finished: [RunRecord?], skipping: Set<Int>) throws(InputError) {
+        try scheduler.take(finished, on: machine)
+        scheduler.skipped = skipping
+    }
+
     // MARK: Running
 
     /// Makes the runs that have no record yet. `finished` is called after each, on the calling thread.

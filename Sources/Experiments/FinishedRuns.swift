@@ -3,6 +3,7 @@
 
 internal import Measurement
 internal import Platform
+internal import Training
 
 enum FinishedRuns {
     /// For each of `identities`, its record among `stored`; nil if it is missing or was interrupted.
@@ -15,18 +16,22 @@ enum FinishedRuns {
         var found = [RunRecord?](repeating: nil, count: identities.count)
         let place = "\(Setting("resume")): \(path)"
         for record in stored where record.status != .interrupted {
-            guard var identity = record.identity else {
+            guard var identity = record.identity?.reparsed else {
                 throw InputError(at: place, found: "a run without the key \"identity\"", expected: "a newer record")
             }
             // A search without a schedule in its record has kept that of the run, whether it was named or not.
             if open[identity] == nil, let tuning = record.tuning, tuning.schedule == nil, identity.isCanonical {
                 identity[RunIdentity.keepsSchedule] = ""
             }
+            // A sweep over two spellings of one value has made the same run twice.
+            if open[identity] == [] && record.varied != nil && record.deterministic { continue }
             guard let index = open[identity]?.popLast() else { throw refusal(identity, identities, at: place) }
             found[index] = record
         }
         // An interrupted run is made again, but one of another command must not be overwritten.
-        if stored.allSatisfy({ $0.status == .interrupted }), let other = stored.first?.identity, open[other] == nil {
+        if stored.allSatisfy({ $0.status == .interrupted }), let other = stored.first?.identity?.reparsed,
+            open[other] == nil
+        {
             throw refusal(other, identities, at: place)
         }
         return found

@@ -58,7 +58,9 @@ public struct RunRequest {
         return options
     }
 
-    var keepsSchedule: Bool { namesSchedule ?? (options.stepSize != options.algorithm.facts.stepSize) }
+    var keepsSchedule: Bool {
+        namesSchedule ?? ![options.algorithm.facts.stepSize, options.usualStepSize].contains(options.stepSize)
+    }
 
     /// The identity of the series. A value that a search or a theorem will give is named by that method.
     func identity(hasChosenWorkers: Bool) -> RunIdentity {

@@ -15,6 +15,8 @@ final class RunScheduler {
     let series: [Range<Int>]
     /// For each run, the places of its series.
     private let seeds: [Range<Int>]
+    /// The places of the runs that another program makes.
+    var skipped: Set<Int> = []
     private let team: WorkerTeam
     /// The time of a minibatch as the first run has measured it. Later runs use it, so that the comparison is fair.
     private var computeSeconds: [Minibatch: Double] = [:]
@@ -79,8 +81,9 @@ final class RunScheduler {
     ) throws {
         let call = Call(mostAtOnce: mostAtOnce, stop: stop, checkpoint: checkpoint, observer: observer)
         for index in runs.indices where records[index]?.status == .interrupted { records[index] = nil }
+        func isMissing(_ index: Int) -> Bool { records[index] == nil && !skipped.contains(index) }
         func makeMissing(_ indices: [Int]) throws {
-            let jobs = indices.filter { records[$0] == nil }.map { index in
+            let jobs = indices.filter(isMissing).map { index in
                 Job(index: index) { result, team in
                     self.records[index] = result.record
                     observer.finished(index, result, team)
@@ -89,7 +92,7 @@ final class RunScheduler {
             try make(jobs, call)
         }
         // Only a few series are tuned at a time, so that a long sweep has runs to save from its beginning.
-        var untuned = series.filter { runs[$0.lowerBound].tuner != nil && records[$0].contains { $0 == nil } }[...]
+        var untuned = series.filter { runs[$0.lowerBound].tuner != nil && $0.contains(where: isMissing) }[...]
         while let first = untuned.first {
             let some = Array(
                 untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, mostAtOnce) : 1))
@@ -106,6 +109,14 @@ final class RunScheduler {
         while !call.stop.isRequested {
             var jobs: [Job] = []
             for (place, seeds) in series.enumerated() {
+                if runs[seeds.lowerBound].options.hasHostedSteps && tuners[place].hasNoEffect {
+                    throw InputError(
+                        at: Setting("tune"),
+                        found: "the same result at every step size for \(runs[seeds.lowerBound].label)",
+                        expected:
+                            "code that uses it: give your optimizer lr=worker.step_size at each step, or use worker.descend()"
+                    )
+                }
                 for task in tuners[place].next() {
                     let index = seeds.lowerBound + task.seed
                     let job = Job(index: index, stepSize: tuners[place].stepSize(of: task.candidate)) { result, _ in

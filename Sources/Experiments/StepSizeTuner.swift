@@ -69,6 +69,12 @@ struct StepSizeTuner {
             record, isTarget: isTarget)
     }
 
+    /// Whether several trials have changed the loss, all by exactly as much.
+    var hasNoEffect: Bool {
+        let ends = Set(trials.values.map { $0[0]?.objective })
+        return trials.count > 1 && ends.count == 1 && ends.isDisjoint(with: [nil, firstObjective])
+    }
+
     /// The outcome of a search that has ended.
     var result: StepSizeTuning {
         func summary(_ candidate: Candidate) -> StepSizeTuning.Trial {

@@ -127,7 +127,8 @@ extension Graph {
 /// A graph by name with its settings, such as `torus:rows=4`.
 public struct GraphChoice: Sendable, CustomStringConvertible {
     public let type: any Graph.Type
-    public let settings: String
+    private let value: SettingValue
+    public var settings: String { String(description.dropFirst(facts.name.count + 1)) }
 
     /// The graphs of this library.
     public static let builtIn: [any Graph.Type] = [
@@ -138,28 +139,35 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
 
     public init(_ type: any Graph.Type, settings: String = "") {
         self.type = type
-        self.settings = settings
+        value = SettingValue(parsing: type.facts.name + (settings.isEmpty ? "" : ":") + settings, Self.syntax)
     }
+
+    package static let syntax = SettingSyntax(plus: .separatesSettings)
 
     /// Parses `NAME` or `NAME:key=value`. Commas separate settings; within the settings of an algorithm, `+` separates them.
     public init(
         parsing text: some StringProtocol, at place: String = "topology", among known: [any Graph.Type] = builtIn
     ) throws(InputError) {
-        let halves = String(text).split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-        guard let type = known.first(where: { $0.facts.name == halves[0] }) else {
-            throw InputError(at: place, unknown: halves[0], expected: known.map { $0.facts.name })
+        try self.init(SettingValue(parsing: text, Self.syntax), at: place, among: known)
+    }
+
+    package init(_ value: SettingValue, at place: String, among known: [any Graph.Type] = builtIn) throws(InputError) {
+        // Settings that were read without this syntax have a graph as words.
+        let value = if case .words = value { SettingValue(parsing: value.text, Self.syntax) } else { value }
+        let name = Self.tree(of: value).name
+        guard let type = known.first(where: { $0.facts.name == name }) else {
+            throw InputError(at: place, unknown: name, expected: known.map { $0.facts.name })
         }
-        self.type = type
-        settings = halves.count > 1 ? halves[1] : ""
+        (self.type, self.value) = (type, value)
     }
 
     public var facts: GraphFacts { type.facts }
-    public var description: String { facts.name + (settings.isEmpty ? "" : ":" + settings) }
+    public var description: String { value.text }
 
     /// Makes the graph for N workers.
     public func make(workers: Int, seed: UInt64 = 1, at place: String = "topology") throws(InputError) -> any Graph {
         guard workers >= 1 else { throw InputError(at: place, found: "\(workers) workers", expected: "at least 1") }
-        var named = try namedSettings(at: place)
+        var named = try NamedSettings(Self.tree(of: value), at: place)
         let graph = try type.init(&named, workers: workers, seed: seed)
         try named.finish()
         return graph
@@ -170,19 +178,16 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
         -> any Graph
     {
         guard type == FileGraph.self else { return try make(workers: usual, seed: seed, at: place) }
-        var named = try namedSettings(at: place)
+        var named = try NamedSettings(Self.tree(of: value), at: place)
         let graph = try FileGraph(&named, workers: 1...most, usual: usual)
         try named.finish()
         return graph
     }
 
-    private func namedSettings(at place: String) throws(InputError) -> NamedSettings {
-        var separated = settings.replacing("+", with: ",")
-        if facts.name == FileGraph.facts.name {
-            // A path may contain `+`, so it is not changed.
-            separated = settings.hasPrefix("path=") || settings.isEmpty ? settings : "path=" + settings
-        }
-        return try NamedSettings(name: facts.name, settings: separated, at: place)
+    /// `file:PATH` is the graph `file` with the setting `path`.
+    private static func tree(of value: SettingValue) -> SettingTree {
+        guard case .file(let marker, let path) = value else { return value.tree }
+        return SettingTree(SettingTree(parsing: marker).name, path.isEmpty ? [] : [.init("path", .text(path))])
     }
 }
 

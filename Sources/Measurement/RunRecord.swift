@@ -28,6 +28,8 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
     public var consensusDistance: Double?
     /// Bytes that all workers and servers have sent so far; nil if they do not exchange messages.
     public var bytesSent: Int?
+    /// The same as the clock has charged them; nil unless it prices a model of another size.
+    public var pricedBytesSent: Double?
     /// Further figures of a model in C or Python, by name, on the same rows as `loss`; nil if there are none.
     public var figures: [String: Double]?
     /// The number of training rows from which this point's figures on training rows were estimated; nil if all were used.
@@ -52,7 +54,7 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
 }
 
 extension TrainingPoint {
-    /// Writes null for figures that do not apply or were not requested. Only the last five keys are left out instead.
+    /// Writes null for figures that do not apply or were not requested. Only the last six keys are left out instead.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(epoch, forKey: .epoch)
@@ -67,6 +69,7 @@ extension TrainingPoint {
         try container.encode(gradientNormSquared, forKey: .gradientNormSquared)
         try container.encodeIfPresent(consensusDistance, forKey: .consensusDistance)
         try container.encodeIfPresent(bytesSent, forKey: .bytesSent)
+        try container.encodeIfPresent(pricedBytesSent, forKey: .pricedBytesSent)
         try container.encodeIfPresent(figures, forKey: .figures)
         try container.encodeIfPresent(rmse, forKey: .rmse)
         try container.encodeIfPresent(sampledRows, forKey: .sampledRows)

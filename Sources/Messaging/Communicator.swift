@@ -10,7 +10,7 @@ internal import SwitchModel
     /// The number of ranks, N.
     public let count: Int
     /// All traffic of this rank so far.
-    private(set) var traffic = AllTraffic()
+    var traffic = AllTraffic()
     /// The messages that this rank has sent.
     public var sent: Traffic { traffic.sent }
     /// The messages that this rank has received.
@@ -54,7 +54,7 @@ internal import SwitchModel
     private var steps: UInt64
     private var scratchMemory: PageBuffer<UInt8>?
 
-    init(fabric: Fabric, rank: Int) {
+    init(fabric: Fabric, rank: Int, lane: Int = 0) {
         self.fabric = fabric
         self.rank = rank
         count = fabric.count
@@ -62,7 +62,7 @@ internal import SwitchModel
         signals = fabric.failure.signals
         shared = fabric.sharedMemory(of: rank)
         isModel = fabric.clock.isModel
-        transport = fabric.makeTransport(rank: rank)
+        transport = fabric.makeTransport(rank: rank, lane: lane)
         processes = transport as? ProcessTransport
         let nativeTransport = transport as? NativeTransport
         unsafe nativeWindows = nativeTransport.map { unsafe .passUnretained($0) }
@@ -460,7 +460,7 @@ internal import SwitchModel
         leaveRun(.lengthMismatch(from: peer, to: rank, foundBytes: found, expectedBytes: expected))
     }
 
-    private func count(_ traffic: inout Traffic, _ bytes: Int) {
+    func count(_ traffic: inout Traffic, _ bytes: Int) {
         traffic.bytes &+= bytes
         traffic.messages &+= 1
     }

@@ -105,11 +105,12 @@ public final class Fabric: Sendable {
     /// With `processes`, this process runs only some of the ranks, and `placement` is theirs. The clock must be native.
     ///
     /// - `passiveRanks`: how many of the last ranks only own windows.
+    /// - `lanes`: on the virtual clock, how many tasks each rank can have in flight: see `VirtualRank`.
     /// - `meetsByTree`: overrides the choice of a `TreeRendezvous`, which otherwise depends on the number of cores.
     package init(
         count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
         placement: Placement? = nil, keptEvents: Int = 0, processes: RankLayout?, passiveRanks: Int = 0,
-        meetsByTree: Bool? = nil
+        meetsByTree: Bool? = nil, lanes: Int = 0
     ) throws(InputError) {
         precondition(count >= 1, "a fabric of \(count) ranks")
         precondition(processes.map { !clock.isModel && count <= $0.capacity } ?? true, "\(count) ranks in processes")
@@ -160,7 +161,7 @@ public final class Fabric: Sendable {
         case .virtual(let cost):
             wall = nil
             scheduler = try VirtualScheduler(
-                count: count, cost: cost, failure: failure,
+                owners: count, lanes: lanes, cost: cost, failure: failure,
                 recorder: keptEvents > 0 ? TimelineRecorder(most: keptEvents, ranks: count) : nil)
         }
     }
@@ -285,8 +286,8 @@ public final class Fabric: Sendable {
             seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals, byTree: meetsByTree)
     }
 
-    func makeTransport(rank: Int) -> any Transport {
-        if let scheduler { return VirtualTransport(fabric: self, rank: rank, scheduler: scheduler) }
+    func makeTransport(rank: Int, lane: Int) -> any Transport {
+        if let scheduler { return VirtualTransport(fabric: self, rank: rank, lane: lane, scheduler: scheduler) }
         if let wall { return WallTransport(fabric: self, rank: rank, wall: wall) }
         if let post { return ProcessTransport(fabric: self, rank: rank, post: post) }
         return NativeTransport(fabric: self, rank: rank)

@@ -114,6 +114,11 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
 
     /// What happens to the message from rank `from` to rank `to` in a round.
     public func passage(from: Int, to: Int, round: UInt64) -> Passage {
+        passage(from: from, to: to, round: round, message: round)
+    }
+
+    /// The same if a round can have several such messages. `message` differs between all of them.
+    package func passage(from: Int, to: Int, round: UInt64, message: UInt64) -> Passage {
         if isStopped(from, round: round) || isStopped(to, round: round) { return .missing }
         var isLost = false
         for (index, fault) in faults.enumerated() {
@@ -124,7 +129,7 @@ public struct Faults: Sendable, Equatable, CustomStringConvertible {
             case .loss(let rate):
                 // Each pair of ranks, round and loss rate has a random stream of its own.
                 var stream = RandomStream(
-                    seed: seed &+ UInt64(index), for: .fault, rank: UInt32(from), step: round << 24 | UInt64(to))
+                    seed: seed &+ UInt64(index), for: .fault, rank: UInt32(from), step: message << 24 | UInt64(to))
                 isLost = isLost || stream.nextUnitDouble() < rate
             }
         }

@@ -35,7 +35,7 @@ public struct Hierarchy: Sendable {
     /// Parses `hierarchical`, which takes the groups of `links`, or `hierarchical:groups=G`, which makes G groups of
     /// consecutive ranks. Nil for other names.
     public init?(parsing text: String, workers: Int, links: NetworkLinks?, at place: String) throws(InputError) {
-        guard text.prefix(while: { $0 != ":" }) == Self.name else { return nil }
+        guard SettingTree(parsing: text).name == Self.name else { return nil }
         var settings = try NamedSettings(parsing: text, at: place)
         let count = try settings.integer("groups", default: 0, in: 1...workers)
         try settings.finish()

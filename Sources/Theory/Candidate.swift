@@ -105,7 +105,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
     /// other candidates, and if several fragments may be in flight.
     func streaming() throws(InputError) -> (plain: Algorithm, fragments: Int, delay: Int, period: Int)? {
         guard let period = longPeriod else { return nil }
-        var settings = try NamedSettings(parsing: algorithm.description, at: "\(Setting.algorithm)")
+        var settings = try NamedSettings(algorithm.tree, at: "\(Setting.algorithm)")
         let fragments = try settings.integer("fragments", default: 1, in: 1...period)
         let delay = try settings.integer("delay", default: 0, in: 0...period - 1)
         guard fragments > 1 || delay > 0, delay <= period / fragments else { return nil }
@@ -141,7 +141,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
 
     /// The steps between two exchanges, if they are more than the 16 of any candidate of `all`.
     package var longPeriod: Int? {
-        var settings = try? NamedSettings(parsing: algorithm.description, at: "\(Setting.algorithm)")
+        var settings = try? NamedSettings(algorithm.tree, at: "\(Setting.algorithm)")
         return settings?.take("period").flatMap { Int($0) }.flatMap { $0 > 16 ? $0 : nil }
     }
 

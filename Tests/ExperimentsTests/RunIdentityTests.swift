@@ -49,7 +49,7 @@ import Testing
 
     /// Options that only decide what is kept, measured or refused, or that another part of the identity covers.
     private static let others: Set = [
-        "seed", "rowGroups", "countsStalenessTogether", "mostComparedWorkers", "probing", "isTrial",
+        "seed", "rowGroups", "countsStalenessTogether", "mostComparedWorkers", "probing", "usualStepSize", "isTrial",
         "comparesStalenessMethods",
         "recordingCost", "keepsUpdateLog", "recordsOrder", "keepsComputeTrace", "keptEvents", "files", "isOnlyRun",
         "former", "allowsBias", "computeWasMeasured", "messageScale", "processes", "exchange", "stepRule", "clock",
@@ -81,7 +81,7 @@ import Testing
     @Test func `numbers keep their value and lose their spelling`() {
         var text = CanonicalText()
         #expect(text.value("loss:.10+stop:03:1e2:5") == "loss:0.1+stop:3:100:5")
-        #expect(CanonicalText.number(0.1 + 0.2) == "0.3" && CanonicalText.number(1.000001) == "1.000001")
-        #expect([0, -2, .leastNonzeroMagnitude].map(CanonicalText.number) == ["0", "-2", "5e-324"])
+        #expect(RunIdentity.number(0.1 + 0.2) == "0.3" && RunIdentity.number(1.000001) == "1.000001")
+        #expect([0, -2, .leastNonzeroMagnitude].map(RunIdentity.number) == ["0", "-2", "5e-324"])
     }
 }

@@ -125,7 +125,9 @@ enum relaxed_text {
     /// What is running, such as "1 of 3 runs done, diloco".
     RELAXED_ACTIVITY = 2,
     /// The records of all runs, as --json writes them and report reads them. Empty until the job has ended.
-    RELAXED_RECORDS = 3
+    RELAXED_RECORDS = 3,
+    /// What the job's error is about: an option such as --workers, a file, or "ranks" if these could not continue.
+    RELAXED_ERROR_PLACE = 4
 };
 
 /// Copies a `relaxed_text` of the job, in the same way as `relaxed_describe`.
@@ -133,6 +135,9 @@ int relaxed_job_text(relaxed_job job, int which, char *text, size_t capacity, si
 
 /// Copies the record of one run as JSON, in the same way. Runs count from 0, in the order of the table.
 int relaxed_run_record(relaxed_job job, int64_t run, char *text, size_t capacity, size_t *length);
+
+/// Summarises a JSON list with the records of one series, as an entry of `summary` does. Writes in the same way.
+int relaxed_summarise(const char *records, char *text, size_t capacity, size_t *length);
 
 typedef struct relaxed_run_facts {
     int64_t parameter_count;
@@ -255,10 +260,27 @@ typedef struct relaxed_part {
     const char *settings;
 } relaxed_part;
 
+/// One setting of an algorithm.
+typedef struct relaxed_setting {
+    const char *key;
+    const char *value;
+    /// Whether the value is text with any characters. Otherwise it is read as on the command line.
+    int32_t is_text;
+    /// Whether it counts as written after the algorithm's name. Otherwise it is a default.
+    int32_t is_given;
+} relaxed_setting;
+
 /// More about a part. Fields that are 0 or null have their defaults.
 typedef struct relaxed_part_details {
     /// Codec: whether each instance gets RELAXED_SHAPES first. Its default collective is then all-gather.
     int32_t takes_shapes;
+    /// A text that changes whenever the part's results would. Runs with different ones are never seeds of one series.
+    const char *fingerprint;
+    /// Algorithm: its name in tables and records, which several parts may share. Default: `name`.
+    const char *shown_name;
+    /// Algorithm: they replace the part's `settings`. In RELAXED_START, each then ends with a 0 instead of a line break.
+    const relaxed_setting *settings;
+    int64_t setting_count;
 } relaxed_part_details;
 
 /// What a job has besides its problem. Fields that are 0 or null have their defaults.
@@ -279,6 +301,10 @@ typedef struct relaxed_additions {
     /// extents, and then the extents. Default: a vector for each layer.
     const int64_t *shapes;
     int64_t shape_count;
+    /// That of the problem: see `relaxed_part_details`.
+    const char *fingerprint;
+    /// Whether the job makes the calls from RELAXED_PLAN on.
+    int32_t follows_runs;
 } relaxed_additions;
 
 /// `relaxed_job_start` with additions. If such a job is cancelled during a run of your problem, the results end with
@@ -302,13 +328,28 @@ enum relaxed_call_kind {
     /// and `factor` N times its share of all rows. `bytes` has a line `key=value` for each setting.
     RELAXED_START = 4,
     /// Take the result of the rank's operation, and answer with its next one. A run can end without resuming a rank.
+    /// `first` is the task: 0 for the program itself, otherwise a result of RELAXED_START_TASK.
     RELAXED_RESUME = 5,
     /// `bytes` is JSON with `run`, `algorithm` and `point`. The model is that of the first RELAXED_LOSS or RELAXED_TEST
     /// since the run's previous point. Answer with `number` 1 to end the run.
     RELAXED_POINT = 6,
     /// `bytes` is JSON with the shapes of the tensors in the vectors of this instance of a codec, such as [[8, 3], [8]].
     /// A chunk of a model is one vector.
-    RELAXED_SHAPES = 7
+    RELAXED_SHAPES = 7,
+    /// Before the first run. `bytes` is a JSON list with each run's `identity`, `series`, `isTuned` and `measuresCompute`.
+    /// `relaxed_reply_text` may answer with JSON: `records` has a finished record or null for each run, and `skipped` the
+    /// indices of runs to leave out. The job makes the others.
+    RELAXED_PLAN = 8,
+    /// Run `number` of the plan has ended. `bytes` is its record, and `values` are the parameters that it has kept.
+    RELAXED_FINISHED = 9,
+    /// A run or trial of your problem begins with `seed`. `first` is 1 if each worker is a client. `number` is 1 if all
+    /// workers make the same steps, 2 if they are clients of a server, and otherwise 0. Answer with `number` 1 to get
+    /// RELAXED_ROUND.
+    RELAXED_BEGIN = 10,
+    /// Worker `rank` of a built-in algorithm begins local steps from the common model. `number` grows with that model.
+    RELAXED_ROUND = 11,
+    /// Write the labels of the `count` rows to `values`, and answer with `number` 1; or with 0 if there are none.
+    RELAXED_LABELS = 12
 };
 
 /// The arguments of a RELAXED_CALL. The pointers are valid until the reply.
@@ -352,9 +393,11 @@ enum relaxed_operation {
     /// Averages `values` with the neighbours in the graph's next round. Result: `values`.
     RELAXED_MIX = 6,
     /// Describes the graph's next round. Result: `values` with `number` targets, then the sources, then their weights.
+    /// `bytes` has the same ranks as int64_t.
     RELAXED_NEIGHBOURS = 7,
     RELAXED_BARRIER = 8,
     /// Sends `length` bytes to rank `number`. The library orders and prices messages, and their content stays with you.
+    /// Result: `number` is -1 if a fault keeps the message from arriving. The same holds for a push.
     RELAXED_SEND = 9,
     /// Waits for a message of rank `number`, or of any rank if that is -1. Result: the sender as `number`.
     RELAXED_RECEIVE = 10,
@@ -367,10 +410,21 @@ enum relaxed_operation {
     /// Sends `length` bytes to the window. When they arrive, an extra RELAXED_RESUME has the window as `values`, tau as
     /// `number`, and `step_size`: change the window, and answer with anything. Result: tau as `number`.
     RELAXED_PUSH_OWN = 14,
-    /// Result: the ranks that `participants` draws for the current step, as `values`.
+    /// Result: the ranks that `participants` draws for the current step, as `values`, and in `bytes` as int64_t.
     RELAXED_DRAW_CLIENTS = 15,
-    /// Records the staleness `number` for a worker with a model of its own.
-    RELAXED_RECORD_STALENESS = 16
+    /// Records the staleness `number`. A server records it for the sender of its latest message. A window measures its own.
+    RELAXED_RECORD_STALENESS = 16,
+    /// RELAXED_RECEIVE for a message that arrives until the time `real`. `number` is -1 if none does.
+    RELAXED_RECEIVE_UNTIL = 17,
+    /// Begins a task, which communicates beside the program. Result: its `number`, from 1. It gets RELAXED_RESUME until it
+    /// returns, and exchanges messages only with the same task of other ranks.
+    RELAXED_START_TASK = 18,
+    /// Waits for the end of task `number`.
+    RELAXED_AWAIT_TASK = 19,
+    /// Ends this worker's part in the run. It is not resumed.
+    RELAXED_LEAVE = 20,
+    /// Add this to an operation whose messages do not grow with --as-parameters.
+    RELAXED_FIXED_SIZE = 256
 };
 
 typedef struct relaxed_answer {
@@ -387,6 +441,7 @@ typedef struct relaxed_answer {
 
 int relaxed_request_call(relaxed_job job, uint64_t id, relaxed_call *call);
 int relaxed_reply_call(relaxed_job job, uint64_t id, const relaxed_answer *answer);
+int relaxed_reply_text(relaxed_job job, uint64_t id, const char *text);
 
 // MARK: Codecs
 

@@ -17,13 +17,12 @@ extension PreparedRun {
             + Options.files.options.map(\.facts).filter { ![.modelIn, .replay].contains($0.setting) }
         var former = RunIdentity(typedOptions: given.texts(without: ignored))
         let algorithm = options.algorithm
-        let settings = algorithm.description.dropFirst(algorithm.name.count + 1).split(separator: ",").sorted()
+        let settings = SettingTree(parsing: algorithm.description).entries.map(\.description).sorted()
         former[.algorithm] = algorithm.name + (settings.isEmpty ? "" : ":") + settings.joined(separator: ",")
         for setting in [.seed, .workers, .batchSize, .epochs, RunIdentity.data] { former[setting] = identity[setting] }
         former[.codec] = options.exchange.codec?.description
-        let faults: [String?] = given.faults?.split(separator: "+").map { String($0) } ?? []
-        let paths = NamedFiles.paths(in: [algorithm.description, given.straggler] + faults)
-        let sums = (paths + [given.network].compactMap(\.self)).compactMap(NamedFiles.checksum(ofFile:))
+        let paths = algorithm.tree.paths + given.tracePaths + [given.network].compactMap(\.self)
+        let sums = paths.compactMap { RunIdentity.checksum(ofFile: $0).flatMap { UInt64($0, radix: 16) } }
         former[RunIdentity.files] = sums.isEmpty ? nil : String(sums.reduce(0, &+), radix: 16)
         return former
     }

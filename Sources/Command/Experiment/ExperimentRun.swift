@@ -40,7 +40,7 @@ final class ExperimentRun {
                 at: "\(Options.run.jobs)",
                 "needs \(Options.clock.clock) virtual: runs on real clocks would disturb each other's times")
         }
-        var kept = 0
+        var kept = try host?.plan(experiment, seeds: plan.seeds.count) ?? 0
         if given.resume != nil {
             guard let path = plan.output.recordFile else {
                 throw InputError(at: "\(Options.output.resume)", "needs \(Options.output.json) with an ordinary file")
@@ -52,7 +52,9 @@ final class ExperimentRun {
         if kept == runs.count, let option = CheckedVariant.fileOptions(given).first, !plan.variesWorkers {
             throw InputError(at: "\(option)", "needs a run, but \(Options.output.resume) has found it finished")
         }
-        if kept > 0 { plan.output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))") }
+        if kept > 0 && host == nil {
+            plan.output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
+        }
         // A host's model may have state, such as that of batch normalisation, so its runs never overlap.
         experiment.mostAtOnce = host?.problem == nil && console.parts.isEmpty ? given.jobs ?? team.count : 1
         stop = console.stopRequest()
@@ -95,11 +97,12 @@ final class ExperimentRun {
         }
         observer.finished = { [self] index, result, team in
             host?.keep(index, result.parameters)
+            host?.show(finished: result, index)
             made += 1
             showNext(skipsMissing: false)
             if let team { trained(TrainedModel(result, rows: loaded(index).rows, team: team)) }
         }
-        if kept == 1, let evaluated { records[0].points.forEach(evaluated) }
+        if kept == 1, let evaluated { records.first?.points.forEach(evaluated) }
         let saved = output.recordFile.map { RecordFile($0, environment, arrange: file) }
         do { try experiment.run(savingTo: saved, stop: stop, observer) } catch {
             line.clear()
@@ -155,5 +158,21 @@ final class ExperimentRun {
     func end() throws {
         let usable = records.filter { $0.status != .diverged && $0.status != .unchanged }
         try Interruption.endOfRuns(grid.swept.isEmpty || usable.isEmpty ? records : usable, stop: stop)
+    }
+}
+
+extension [ExperimentRun.Series] {
+    /// Removes the points of a sweep that repeat an earlier one, such as `1e-2` after `0.01`, and says so.
+    mutating func removeRepetitions(_ notes: inout Notes) {
+        var firsts: [String: [RunIdentity: [String: String]]] = [:]
+        removeAll { _, runs in
+            let (run, name) = (runs[0], "\(runs[0].label) \(runs[0].workers)")
+            let first = firsts[name]?[run.identity] ?? run.swept
+            firsts[name, default: [:]][run.identity] = first
+            for (key, value) in run.swept.sorted(by: <) where first[key] != value {
+                notes.add(["\(key) \(value) gives the same run as \(first[key] ?? ""), which is made once"])
+            }
+            return first != run.swept
+        }
     }
 }

@@ -2,66 +2,49 @@
 // may use these plain values.
 
 import CommandOptions
-import Compression
 import Platform
 import Training
 
 /// One algorithm of a list, as in `csgd:codec=qsgd:levels=4,bucket=64,step-size=0.1`.
 struct ListedAlgorithm {
-    let facts: AlgorithmFacts
+    /// The algorithm without its options.
+    private(set) var algorithm: Algorithm
     /// The algorithm as it was typed, for tables.
     let label: String
-    /// The algorithm's own settings, each as `key=value`.
-    private(set) var settings: [String] = []
     private(set) var options: [(option: OptionFacts, value: String)] = []
 
     /// A key means the algorithm's setting if there is one, otherwise the option. `--key` always means the option.
-    /// After `codec=NAME:`, `optimizer=NAME:` or `outer=NAME:`, the keys that NAME has belong to it.
-    init(_ algorithm: Algorithm, for verb: Verb) throws(InputError) {
-        (facts, label) = (algorithm.facts, algorithm.description)
-        let text = label.dropFirst(facts.name.count + 1)
-        var (partKeys, isInOption) = ([String](), false)
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) where !text.isEmpty {
-            let key = String(part.prefix { $0 != "=" })
-            if partKeys.contains(key) {
-                if isInOption { options[options.count - 1].value += "," + part } else { settings.append(String(part)) }
+    /// The algorithm gets the optimizer `outer` if it has an outer step.
+    init(_ typed: Algorithm, outer: String?, for verb: Verb) throws(InputError) {
+        algorithm = typed
+        if let outer, typed.facts.settings.contains(where: { $0.key == Self.outerKey }) {
+            algorithm.tree.entries.insert(Self.entry(Self.outerKey, outer), at: 0)
+        }
+        label = algorithm.description
+        for entry in algorithm.tree.entries {
+            // The algorithm refuses a key that it does not know.
+            guard !hasSetting(entry.key), let option = Options.named(key: entry.key), option.canVary(in: verb) else {
                 continue
             }
-            let value = String(part.dropFirst(key.count + 1))
-            (partKeys, isInOption) = (Self.keys(after: key, value), true)
-            guard !hasSetting(key), let option = Options.named(key: key), option.canVary(in: verb) else {
-                // The algorithm refuses a key that it does not know.
-                settings.append(String(part))
-                isInOption = false
-                continue
-            }
-            if value.isEmpty || options.contains(where: { $0.option.name == option.name }) {
+            guard let value = entry.value, !options.contains(where: { $0.option.name == option.name }) else {
                 throw InputError(
-                    at: "\(Options.run.algorithm)", found: "\"\(part)\"",
-                    expected: "options of the form \(key)=\(option.isFlag ? "yes" : "value"), each once")
+                    at: "\(Options.run.algorithm)", found: "\"\(entry)\"",
+                    expected: "options of the form \(entry.key)=\(option.isFlag ? "yes" : "value"), each once")
             }
-            options.append((option, value))
+            options.append((option, value.text))
+            algorithm.tree[entry.key] = nil
         }
     }
 
-    /// The keys of the codec or optimizer that `key=value` names with a colon; otherwise none.
-    private static func keys(after key: String, _ value: String) -> [String] {
-        let parts: [(name: String, settings: [SettingFacts])] =
-            switch Options.named(key: key)?.name ?? key {
-            case Setting.codec.name: CodecFacts.all.map { ($0.name, $0.settings) }
-            case Setting.optimizer.name, "outer", "server":
-                OptimizerKind.builtIn.map { ($0.facts.name, $0.facts.settings) }
-            default: []
-            }
-        return parts.first { value.hasPrefix($0.name + ":") }?.settings.map(\.key) ?? []
+    static let outerKey = "outer"
+
+    /// A setting whose value was typed apart from its algorithm.
+    static func entry(_ key: String, _ text: String) -> SettingTree.Entry {
+        .init(key, SettingValue(parsing: text, Algorithm.syntax.parts[key]))
     }
 
+    var facts: AlgorithmFacts { algorithm.facts }
     func hasSetting(_ key: String) -> Bool { facts.settings.contains { $0.key == key } }
-
-    /// The algorithm without its options, and with `more` settings.
-    func text(adding more: [String] = []) -> String {
-        (settings + more).isEmpty ? facts.name : facts.name + ":" + (settings + more).joined(separator: ",")
-    }
 
     /// What a sweep changes for an algorithm.
     enum Target {
@@ -71,7 +54,7 @@ struct ListedAlgorithm {
 
     /// What `axis` changes; nil if the algorithm has a value of its own, or no use for one. It then runs only once.
     func target(of axis: SweepAxis, in verb: Verb) -> Target? {
-        if hasSetting(axis.key) { return settings.contains { $0.hasPrefix(axis.key + "=") } ? nil : .setting(axis.key) }
+        if hasSetting(axis.key) { return algorithm.tree[axis.key] != nil ? nil : .setting(axis.key) }
         guard let option = axis.option, option.canVary(in: verb),
             !options.contains(where: { $0.option.name == option.name }),
             option.setting != .workers || !facts.isSerial

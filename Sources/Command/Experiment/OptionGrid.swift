@@ -11,6 +11,8 @@ struct OptionGrid {
     struct Variant {
         /// The options, each with a single value.
         let given: GivenOptions
+        /// The algorithms of --algorithm, without their options; nil without it.
+        var algorithms: [Algorithm]?
         /// Nil if the variant has all algorithms of `given`, or the default ones.
         var focus: CheckedVariant.Focus?
         /// The algorithm as it was typed; nil without `focus`.
@@ -39,16 +41,27 @@ struct OptionGrid {
         let axes = Self.verbs.contains(verb) ? try SweepAxis.take(from: &texts, for: verb) : []
         swept = axes.map(Self.name)
         var listed: [ListedAlgorithm] = []
-        if let list = texts[Options.run.algorithm.facts.name], Self.verbs.contains(verb),
-            !axes.isEmpty || list.contains("=")
-        {
+        let outer = texts[Options.run.outerOptimizer.facts.name]
+        if let list = texts[Options.run.algorithm.facts.name], Self.verbs.contains(verb), list != "help" {
             for algorithm in try Algorithm.list(parsing: list, adding: console.parts.algorithms) {
-                listed.append(try .init(algorithm, for: verb))
+                listed.append(try .init(algorithm, outer: outer, for: verb))
             }
+        }
+        if outer != nil && !listed.contains(where: { $0.hasSetting(ListedAlgorithm.outerKey) }) {
+            let takers = Algorithm.builtIn.map { $0.facts }.filter {
+                $0.settings.contains { $0.key == ListedAlgorithm.outerKey }
+            }
+            throw InputError(
+                at: "\(Options.run.outerOptimizer)",
+                "needs an algorithm of " + takers.map(\.name).joined(separator: ", "))
         }
         isPlain = axes.isEmpty && listed.allSatisfy(\.options.isEmpty)
         if isPlain {
-            variants = [Variant(given: try GivenOptions(texts, for: verb))]
+            variants = [
+                Variant(
+                    given: try GivenOptions(texts, for: verb),
+                    algorithms: listed.isEmpty ? nil : listed.map(\.algorithm))
+            ]
             return
         }
 
@@ -130,11 +143,12 @@ struct OptionGrid {
             points.flatMap { point in axis.0.values.map { point + [$0] } }
         }
         for point in points {
-            var (texts, options, settings) = (shared, typed, [String]())
+            var (texts, options, algorithms) = (shared, typed, listed.map(\.algorithm))
+            texts[Options.run.outerOptimizer.facts.name] = nil
             for ((_, target), value) in zip(axes, point) {
                 switch target {
-                case .setting(let key): settings.append("\(key)=\(value)")
-                case .option(let option): options.append((option, value))
+                case .setting(let key): algorithms[index ?? 0].tree.entries.append(ListedAlgorithm.entry(key, value))
+                case .option(let option): options.append((option, SettingValue(parsing: value).text))
                 }
             }
             for (option, value) in options { try Self.set(option, to: value, in: &texts) }
@@ -144,16 +158,14 @@ struct OptionGrid {
             let lengths = [Options.run.epochs, Options.run.rounds, Options.run.steps].map(\.facts.name)
             let own = lengths.filter { name in typed.contains { $0.option.name == name } }
             for name in lengths where own.count == 1 && name != own[0] { texts[name] = nil }
-            if let index {
-                texts[Options.run.algorithm.facts.name] = listed.indices
-                    .map { listed[$0].text(adding: $0 == index ? settings : []) }.joined(separator: ",")
-            }
             variants.append(
                 Variant(
-                    given: try GivenOptions(texts, for: verb),
+                    given: try GivenOptions(texts, for: verb), algorithms: listed.isEmpty ? nil : algorithms,
                     focus: index.map { CheckedVariant.Focus(index: $0, own: Set(options.map(\.option.setting))) },
                     label: index.map { listed[$0].label },
-                    swept: Dictionary(uniqueKeysWithValues: zip(axes.map { Self.name(of: $0.0) }, point)),
+                    swept: Dictionary(
+                        uniqueKeysWithValues: zip(
+                            axes.map { Self.name(of: $0.0) }, point.map { SettingValue(parsing: $0).text })),
                     own: Dictionary(uniqueKeysWithValues: typed.map { ($0.option.name, $0.value) })))
         }
     }

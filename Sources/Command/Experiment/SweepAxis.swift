@@ -26,16 +26,7 @@ struct SweepAxis {
     }
 
     private init(_ key: String, list: String, at place: String) throws(InputError) {
-        var values: [String] = []
-        let separator: Character = list.contains(";") ? ";" : ","
-        for part in list.split(separator: separator, omittingEmptySubsequences: false) {
-            let isSetting = separator == "," && part.contains("=") && !part.prefix { $0 != "=" }.contains(":")
-            if isSetting, values.last?.contains(":") == true {
-                values[values.count - 1] += "," + part
-            } else {
-                values.append(String(part.drop(while: \.isWhitespace)))
-            }
-        }
+        let values = SettingTree.items(of: list, semicolons: true).map { String($0.drop(while: \.isWhitespace)) }
         var seen: Set<String> = []
         for value in values {
             // 1,024 is more likely one number than two.
@@ -94,7 +85,8 @@ extension OptionFacts {
         let run = Options.run
         let fixed =
             [run.algorithm.facts, run.seed.facts, run.seeds.facts, run.sweep.facts, run.tune.facts, run.jobs.facts]
-            + [Options.data.log.facts] + (Options.output.options + Options.files.options).map(\.facts)
+            + [run.outerOptimizer.facts, Options.data.log.facts]
+            + (Options.output.options + Options.files.options).map(\.facts)
         return verbs.contains(verb) && !fixed.contains { $0.name == name }
     }
 }

@@ -16,7 +16,7 @@ extension Host {
         (Options.data.options + Options.model.options).map(\.facts.name)
             + [Options.files.modelIn.facts, Options.files.modelOut.facts, Options.run.jobs.facts].map(\.name))
 
-    /// The options that no host can use. A resumed run would have no parameters.
+    /// The options that no host can use. A host resumes through RELAXED_PLAN, because it keeps the parameters.
     private static let forCommand = [Options.output.resume.facts, Options.clock.ranksPerProcess.facts]
 
     /// The version and the options as JSON; `relaxed.h` explains the keys.

@@ -41,19 +41,24 @@ package final class Host: Console {
         /// The finished runs, and their file as JSON. Both are empty until no more runs follow.
         package var runs: [Run] = []
         package var records = ""
+        /// See RELAXED_ERROR_PLACE.
+        package var errorPlace = ""
     }
 
     let commandLine: [String]
     /// The problem that takes the place of the data; nil for a built-in model.
     let problem: HostedProblem?
     fileprivate let ownParts: HostedParts?
+    /// The way to a host that follows the runs.
+    let follower: RequestQueue?
     package let stop = StopRequest()
     private let reported = Locked(Report())
     /// The models of the finished runs, by the index of the run.
     private let models = Locked<[Int: Run]>([:])
 
     /// `words` begin with the verb.
-    package init(_ words: [String], problem: HostedProblem?, parts: HostedParts? = nil) {
+    package init(_ words: [String], problem: HostedProblem?, parts: HostedParts? = nil, follower: RequestQueue? = nil) {
+        self.follower = follower
         (commandLine, self.problem, ownParts) = (["relaxed"] + words, problem, parts)
     }
 
@@ -64,7 +69,7 @@ package final class Host: Console {
 
     /// Runs the command on the calling thread.
     package func run() -> Outcome {
-        MappingGuard.allowsMapping.withValue(false) { boundConsole.withValue(self) { runCommand() } }
+        MappingGuard.allowsMapping.withValue(false) { boundConsole.withValue(self) { InputFiles().serve(runCommand) } }
     }
 
     private func runCommand() -> Outcome {
@@ -83,6 +88,7 @@ package final class Host: Console {
             show(Relaxed.fullMessage(for: error) + "\n")
         } catch {
             let line = Relaxed.line(of: error, in: words).printable
+            reported.withLock { $0.errorPlace = error is FabricError ? "ranks" : (error as? InputError)?.place ?? "" }
             return hasStarted && Relaxed.code(of: error) == 1 ? .failed(line) : .invalid(line)
         }
         if !stop.isRequested { reported.withLock { $0.fraction = 1 } }

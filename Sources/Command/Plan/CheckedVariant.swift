@@ -48,7 +48,8 @@ struct CheckedVariant {
         }
         return try grid.variants.enumerated().map { index, variant throws(InputError) in
             var plan = try CheckedVariant(
-                variant.given, data: path, variesWorkers: variesWorkers, isPart: !grid.isPlain, focus: variant.focus,
+                variant.given, algorithms: variant.algorithms, data: path, variesWorkers: variesWorkers,
+                isPart: !grid.isPlain, focus: variant.focus,
                 isFirst: index == 0)
             plan.variant = variant
             return plan
@@ -58,7 +59,8 @@ struct CheckedVariant {
     /// Throws if an option is invalid, as far as this can be checked without data. All variants write the same
     /// files, so only the first one checks that they are writable.
     init(
-        _ given: GivenOptions, data path: String?, variesWorkers: Bool = false, isPart: Bool = false,
+        _ given: GivenOptions, algorithms listed: [Algorithm]? = nil, data path: String?, variesWorkers: Bool = false,
+        isPart: Bool = false,
         focus: Focus? = nil, isFirst: Bool = true
     ) throws(InputError) {
         self.given = given
@@ -73,7 +75,7 @@ struct CheckedVariant {
         }
         data = try DataPlan(given, path: path)
         named = try given.algorithm.map { text throws(InputError) in
-            try Algorithm.list(parsing: text, adding: console.parts.algorithms)
+            if let listed { listed } else { try Algorithm.list(parsing: text) }
         }
         seeds = try Self.seeds(given)
         if let named {
@@ -98,9 +100,8 @@ struct CheckedVariant {
         }
         _ = try given.networkCost()
         _ = try given.codingTime()
-        let faults: [String?] = given.faults?.split(separator: "+").map { String($0) } ?? []
-        let texts = (named?.map(\.description) ?? []) + [given.straggler] + faults
-        output = try OutputPlan(given, inputs: data.inputs + NamedFiles.paths(in: texts), areWritable: !isFirst)
+        output = try OutputPlan(
+            given, inputs: data.inputs + (named ?? []).flatMap(\.tree.paths) + given.tracePaths, areWritable: !isFirst)
         if given.modelIn == "-" && (path == "-" || given.test == "-") {
             throw InputError(
                 at: "\(Options.files.modelIn) -", "needs data from a file, because standard input has the model")
@@ -187,17 +188,8 @@ struct CheckedVariant {
         var all: [TrainingOptions] = []
         for algorithm in algorithms(for: format) {
             var options = try options(of: algorithm, on: format)
-            let batch = given.batchSize ?? usualBatchSize(of: algorithm, on: format)
-            options.batchSize = given.batchSize ?? min(rowsPerWorker, batch)
-            options.shareOfUsualBatch = Double(options.batchSize) / Double(batch)
-            let usual = Self.usualEpochs(on: format)
-            options.epochs = given.epochs ?? epochs(usual, options.batchSize)
-            if given.stepSize == nil { options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs) }
-            options.epochsOfStepSize = given.stepSize == nil ? options.epochs : nil
-            // Local steps visit many rows in an update, so the usual epochs would give each client only a few uploads.
-            if variesWorkers && given.epochs == nil && given.steps == nil && algorithm.facts.evaluates.countsUpdates {
-                options.rounds = options.rounds ?? max(200, 2 * workers)
-            }
+            defaults(on: format).fit(&options, rowsPerWorker: rowsPerWorker, epochs: epochs)
+            if variesWorkers { defaults(on: format).lengthenForStaleness(&options, workers: workers) }
             options.replay = replay
             if given.order == nil, let order = replay?.rowOrder { options.order = order }
             if given.stepSize == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
@@ -214,17 +206,13 @@ struct CheckedVariant {
         return all
     }
 
-    /// The default batch size, if there are enough rows.
-    func usualBatchSize(of algorithm: Algorithm, on format: DataFormat) -> Int {
-        algorithm.facts.batchSize(among: compared(on: format))
+    /// What the given options leave open.
+    func defaults(on format: DataFormat) -> RunDefaults {
+        var defaults = RunDefaults(on: format, comparing: compared(on: format))
+        (defaults.batchSize, defaults.epochs) = (given.batchSize, given.epochs)
+        (defaults.order, defaults.keepsStepSize) = (given.order.flatMap(RowOrder.init), given.stepSize != nil)
+        return defaults
     }
-
-    /// The order of the rows: that of --order, or else the default of the algorithm.
-    func order(of algorithm: Algorithm, on format: DataFormat) -> RowOrder {
-        given.order.flatMap(RowOrder.init) ?? algorithm.facts.order(on: format)
-    }
-
-    static func usualEpochs(on format: DataFormat) -> Int { format == .ratings ? 20 : 5 }
 
     /// Whether algorithms in shared memory may use fewer workers than cores. They may not if an option depends on the
     /// number of workers, or asks for their staleness.
@@ -254,23 +242,17 @@ struct CheckedVariant {
         }
         options.searchesLine = given.lineSearch != nil
         options.startSpread = try given.start.flatMap(TrainingOptions.startSpread(parsing:))
-        options.epochs = given.epochs ?? Self.usualEpochs(on: format)
         options.rounds = given.rounds
         (options.steps, options.stepsPerEvaluation) = (given.steps, given.evaluateEvery)
-        options.batchSize = given.batchSize ?? options.batchSize
-        options.order = order(of: algorithm, on: format)
         options.orderVariant = given.order.flatMap(OrderVariant.init)
         if given.tune != nil, let text = given.stepSize, !text.hasPrefix("auto") {
             throw InputError(
                 at: "\(Options.run.tune)",
                 "cannot be combined with \(Options.run.stepSize) \(text); it can tune a schedule such as auto*cosine")
         }
-        options.stepSize =
-            if let text = given.stepSize, !stepsByTheory {
-                if let own = console.parts.stepSizes[text] { own } else { try StepSize(parsing: text) }
-            } else {
-                algorithm.facts.stepSize(on: format)
-            }
+        if let text = given.stepSize, !stepsByTheory {
+            options.stepSize = if let own = console.parts.stepSizes[text] { own } else { try StepSize(parsing: text) }
+        }
         options.partition = data.partition
         options.evaluationsPerEpoch = given.evaluationsPerEpoch ?? 1
         options.trainLoss = given.trainLoss.flatMap(EvaluationTimes.init) ?? options.trainLoss
@@ -300,21 +282,25 @@ struct CheckedVariant {
         options.keptEvents = output.keptEvents
         options.optimizerKinds += console.parts.optimizers
         try options.stepRule.set(optimizer: given.optimizer, of: options.optimizerKinds, momentum: given.momentum)
-        if given.stepSize == nil, let own = options.stepRule.optimizer.facts.ownStepSize {
-            options.stepSize = StepSize(own)
-        }
         options.stepRule.isNesterov = given.nesterov != nil
         options.stepRule.weightDecay = given.weightDecay ?? 0
         options.stepRule.clipNorm = given.clipGradient
         options.stepRule.warmUpEpochs = given.warmUp ?? 0
         options.stepRule.warmUpSteps = given.warmUpSteps ?? 0
         options.exchange = try given.exchangeOptions(of: algorithm, among: named ?? [], own: focus?.own ?? [])
+        defaults(on: format).fit(&options)
         try options.check()
         return options
     }
 }
 
 extension GivenOptions {
+    /// The files of --straggler and --faults.
+    var tracePaths: [String] {
+        SettingValue(parsing: self.straggler ?? "").paths
+            + SettingValue.list(parsing: self.faults ?? "", separator: "+").flatMap(\.paths)
+    }
+
     /// The options about messages between the workers of one of the `compared` algorithms.
     ///
     /// Some algorithms are the baselines of the others: see `AlgorithmFacts.takes`. Liars and the rule against them

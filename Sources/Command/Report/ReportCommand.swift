@@ -2,9 +2,11 @@
 
 import ArgumentParser
 import CommandOptions
+import Measurement
 import Platform
 import Reporting
 import SwitchModel
+import Training
 
 struct ReportCommand: VerbCommand {
     static let verb = Verb.report
@@ -50,7 +52,9 @@ struct ReportCommand: VerbCommand {
             throw InputError(at: place, found: "the record \(same)", expected: "another file")
         }
         let figures = try ReportFigures(
-            try records.map { path throws(InputError) in try StoredRecord(readingFrom: path) })
+            try records.map { path throws(InputError) in
+                try StoredRecord(readingFrom: path).mappingIdentities(\.reparsed)
+            })
         if let file, let (path, timeline, isRing) = figure.flatMap(figures.timeline(named:)) {
             if theme == .dark { throw InputError(at: "\(Options.tools.theme)", "cannot be dark for a timeline") }
             try file.write(timeline, title: given.pageTitle ?? path, isRing: isRing) { "\($0)" }

@@ -30,7 +30,7 @@ struct CompoundExchange {
             let names = Implementation.allCases.map(\.rawValue).listed("or")
             throw InputError(at: "\(clock.gradientMegabytes)", "needs \(tools.pattern) \(names)")
         }
-        guard given.layers != nil || names.contains(String(name.prefix { $0 != ":" })) else { return nil }
+        guard given.layers != nil || names.contains(SettingTree(parsing: name).name) else { return nil }
         let unused =
             [tools.updates.facts, tools.servers.facts, tools.pipelined.facts]
             + [given.layers == nil ? clock.compute.facts : tools.compression.facts]

@@ -39,6 +39,7 @@ struct StalenessCommand: VerbCommand {
             if Processes.isFollower { return try loaded.follow(team: team) }
             series += try ranges[index].series(of: loaded, &notes).map { (loaded, $0) }
         }
+        series.removeRepetitions(&notes)
         let making = try ExperimentRun(grid, series, team: team, environment: environment) { groups in
             let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil
             let runs = StalenessSpeedUps(groups.flatMap(\.self)).runs

@@ -36,7 +36,7 @@ struct TopologyCommand: VerbCommand {
         let (workers, seed, megabytes) = (
             try given.workerCount(in: 1...Self.mostWorkers) ?? 8, given.seed ?? 1, given.megabytes ?? 1
         )
-        let output = try OutputPlan(given, inputs: NamedFiles.paths(in: [graph]))
+        let output = try OutputPlan(given, inputs: graph.map { SettingValue(parsing: $0).paths } ?? [])
         let environment = console.environment(seed: seed)
         if let graph {
             let choice = try GraphChoice(parsing: graph, at: "relaxed topology")

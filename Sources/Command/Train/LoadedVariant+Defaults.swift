@@ -1,4 +1,4 @@
-// Fits the defaults of `train` and `staleness` to the data and the saved model, and says so. The main thread uses it.
+// Gives `RunDefaults` the facts of the data, and says what it has changed. The main thread uses it.
 
 import CommandOptions
 import Datasets
@@ -9,15 +9,10 @@ import Reporting
 import Training
 
 extension LoadedVariant {
-    /// The default number of workers on `cores` cores: fewer if a worker would not have the rows of a minibatch. Two
-    /// workers remain, so that a parallel algorithm stays parallel.
+    /// The default number of workers on `cores` cores.
     func workersThatFit(cores: Int) throws -> Int {
         if case .explicit = try plan.given.placementPolicy() { return cores }
-        let needed = algorithms.map { algorithm in
-            let block = algorithm.facts.isDataParallel ? plan.order(of: algorithm, on: format).rowsPerBlock : 1
-            return max(plan.given.batchSize ?? plan.usualBatchSize(of: algorithm, on: format), block)
-        }
-        let count = min(cores, rows.rowCount, max(2, rows.rowCount / (needed.max() ?? 1)))
+        let count = plan.defaults(on: format).workers(of: algorithms, rows: rows.rowCount, cores: cores)
         // Some options need more workers, such as a fault of rank 3.
         guard count < cores, (try? series(workers: count, team: .unpinned(workers: count))) != nil else { return cores }
         return count
@@ -34,7 +29,7 @@ extension LoadedVariant {
     func batchSizeNote(_ runs: [PreparedRun]) -> String? {
         guard plan.given.batchSize == nil else { return nil }
         for options in runs.map(\.options) {
-            let usual = plan.usualBatchSize(of: options.algorithm, on: format)
+            let usual = plan.defaults(on: format).batchSize(of: options.algorithm)
             if options.batchSize < usual {
                 return "the batch size is \(options.batchSize) instead of \(usual), because each worker has so few rows"
             }
@@ -49,7 +44,7 @@ extension LoadedVariant {
             last.epoch > 0,
             let start = (try? StepSize(parsing: record.settings.stepSize))?.start
         else { return nil }
-        let epochs = CheckedVariant.usualEpochs(on: format)
+        let epochs = plan.defaults(on: format).usualEpochs
         var usual = run.options.algorithm.facts.stepSize(on: format)
         usual.start = start
         let next = usual.continued(afterEpochs: epochs, updates: Double(epochs) * Double(last.updates) / last.epoch)

@@ -78,7 +78,7 @@ struct LoadedVariant {
         identity[.holdOut] = plan.data.holdOut.map {
             switch $0 {
             case .every(let count): "\(count)"
-            case .share(let share): CanonicalText.number(100 * share) + "%"
+            case .share(let share): RunIdentity.number(100 * share) + "%"
             }
         }
         return identity
@@ -145,6 +145,7 @@ struct LoadedVariant {
             if let priced { try options.clock.price(problem.parameterCount, as: priced) }
             var request = RunRequest(problem: problem, workers: workers, options: options, seeds: plan.seeds)
             request.problemIdentity = problemIdentity
+            request.problemIdentity?["code"] = console.parts.fingerprint(of: options)
             request.placement = try given.placementPolicy()
             (request.tunesStepSize, request.tuningTrials) = (given.tune != nil, given.tune?.trials)
             request.namesSchedule = given.stepSize != nil

@@ -49,6 +49,7 @@ struct TrainCommand: VerbCommand {
             series += try workers.series(of: loaded, &notes).map { (loaded, $0) }
             processLine = loaded.processLine(workers: workers.count)
         }
+        series.removeRepetitions(&notes)
         let isList = series.count > 1 || seeds.count > 1 || !grid.swept.isEmpty
         let making = try ExperimentRun(grid, series, team: team, environment: environment) { groups in
             let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil

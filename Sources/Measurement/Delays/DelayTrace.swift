@@ -17,7 +17,7 @@ package enum DelayTrace: Sendable, Equatable {
     /// `run` chooses a line of the table that was printed with the file, counted from 1. The seeds of a line are
     /// pooled. Without `run`, the table must have one line.
     package init(reading path: String, run: Int? = nil) throws(InputError) {
-        let (name, all) = try TextLines.contents(of: path, expected: Self.expected, atMost: TextLines.maximumBytes)
+        let (name, all) = try InputFiles.contents(of: path, expected: Self.expected, atMost: TextLines.maximumBytes)
         let bytes = all.dropFirst(all.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
         let kind = DelayFile(bytes)
         if let run, kind != .json, kind != .histograms {

@@ -1,10 +1,13 @@
 internal import CPlatformShims
 internal import HeapModule
 internal import Platform
-public import SwitchModel
+internal import SwitchModel
 
 /// Runs one rank at a time, always the one with the smallest (time, rank), so that the switch sees all messages in that order. Keeps the messages
 /// that are in flight.
+///
+/// A rank may have lanes, which communicate beside its program. Here each is a rank of its own, `lane` N + `rank`, that uses
+/// the ports of its owner.
 @safe final class VirtualScheduler: @unchecked Sendable {
     // Sendable: only the running rank accesses anything; `RankTurns` orders one rank after the other.
 
@@ -19,12 +22,24 @@ public import SwitchModel
         /// The rank's `Communicator.endsBefore`.
         var endsBefore = UInt64.max
 
+        /// The factor on the size of the rank's next messages, when they are priced.
+        var sizeFactor = 1.0
+        /// Whether its waits may end before a message that is in flight arrives.
+        var hasDeadlines = false
+
         static let nobody = -1
         static let anybody = -2
         static let window = -3
+        static let resumption = -4
     }
 
-    private let count: Int
+    /// N, and the number of ranks together with their lanes.
+    let owners, count: Int
+    /// The program of each lane.
+    private var lanes: [Int: () -> Void] = [:]
+    /// Messages of this instant that have not reserved their ports yet, and their senders.
+    private var batch: [(from: Int, to: Int, send: () -> Void)] = []
+    private var batchSenders: Set<Int> = []
     let turns: any RankTurns
     private var runnable: ReadyQueue
     private var actions = ActionQueue()
@@ -32,7 +47,8 @@ public import SwitchModel
     /// Whether a message can arrive before one that another rank has posted earlier to the same receiver.
     private let overtakes: Bool
     private let states: UnsafeMutablePointer<State>
-    private var inBarrier: [Int] = []
+    /// By lane.
+    private var barriers: [Int: [Int]] = [:]
     /// For each rank that waits for a message from any of several peers, those peers.
     private var peers: [Int: [Int]] = [:]
     /// The windows at which ranks may be waiting.
@@ -45,12 +61,14 @@ public import SwitchModel
     /// Records the run's first events; nil if none are requested.
     let recorder: TimelineRecorder?
 
-    /// Throws if there is not enough memory for `count` ranks.
-    init(count: Int, cost: NetworkCost, failure: FabricFailure, recorder: TimelineRecorder?) throws(InputError) {
+    /// Throws if there is not enough memory for `owners` ranks and their lanes.
+    init(owners: Int, lanes: Int, cost: NetworkCost, failure: FabricFailure, recorder: TimelineRecorder?)
+        throws(InputError)
+    {
         self.recorder = recorder
-        self.count = count
-        active = count
-        ports = Switch(ranks: count, cost: cost)
+        let count = owners * (1 + lanes)
+        (self.owners, self.count, active) = (owners, count, count)
+        ports = Switch(ranks: owners, cost: cost)
         overtakes = cost.hasCapacities
         self.failure = failure
         mail = VirtualMail(count: count)
@@ -67,10 +85,41 @@ public import SwitchModel
     /// The body of each of `threadCount` threads, which together run `body` on all ranks.
     func threadBody(_ body: @escaping @Sendable (Int) -> Void) -> @Sendable (Int) -> Void {
         turns.threadBody(first: runnable.popFirst()!.rank) { rank in
-            body(rank)
+            if rank < self.owners { body(rank) } else { self.serve(lane: rank) }
             return self.successor(of: rank)
         }
     }
+
+    /// Runs what `start` gives to the lane, until its owner has ended.
+    private func serve(lane: Int) {
+        while unsafe !failure.isOver && !states[lane % owners].hasEnded {
+            if let program = lanes.removeValue(forKey: lane) { program() } else { suspend(lane) }
+        }
+        lanes[lane] = nil
+    }
+
+    /// Gives an idle lane a program, from the time of its owner on.
+    func start(lane: Int, _ program: @escaping () -> Void) {
+        lanes[lane] = program
+        resume(lane, by: lane % owners)
+    }
+
+    /// Waits until another rank calls `resume`.
+    func suspend(_ rank: Int) {
+        if failure.isOver { return }
+        unsafe states[rank].awaited = State.resumption
+        leave(rank)
+    }
+
+    /// Lets `rank` continue at the time of `other`, if it is suspended.
+    func resume(_ rank: Int, by other: Int) {
+        if unsafe !failure.isOver && states[rank].awaited == State.resumption { wake(rank, at: seconds(of: other)) }
+    }
+
+    /// Sets the clock of a rank back, which must do nothing afterwards but end.
+    func rewind(_ rank: Int, to time: Double) { unsafe states[rank].seconds = time }
+
+    func setSizeFactor(of rank: Int, to factor: Double) { unsafe states[rank].sizeFactor = factor }
 
     /// Performs all actions that come before the next rank, and returns that rank; nil if none can continue.
     private func nextRank() -> Int? {
@@ -99,15 +148,17 @@ public import SwitchModel
         func ranks(_ condition: (State) -> Bool) -> [Int] { (0..<count).filter { unsafe condition(states[$0]) } }
         let waiting = ranks { $0.awaited >= 0 }
         let error = FabricError.deadlock(
-            waiting: waiting, for: waiting.map { unsafe states[$0].awaited }, inBarrier: inBarrier.sorted(),
+            waiting: waiting.map { $0 % owners }, for: waiting.map { unsafe states[$0].awaited % owners },
+            inBarrier: barriers.values.joined().map { $0 % owners }.sorted(),
             forAnybody: ranks { $0.awaited == State.anybody }, atWindow: ranks { $0.awaited == State.window })
-        failure.note(rank: rank, error)
+        failure.note(rank: rank % owners, error)
     }
 
     /// The rank that continues after the program of `rank` has ended; nil if all have ended.
     private func successor(of rank: Int) -> Int? {
         unsafe states[rank].hasEnded = true
         active -= 1
+        for lane in stride(from: rank + owners, to: count, by: owners) where rank < owners { resume(lane, by: rank) }
         // The end of this rank may make conditions true that other ranks wait for.
         for window in awaitedWindows {
             announceChange(of: window, by: rank)
@@ -166,6 +217,32 @@ public import SwitchModel
     func send(byteCount: Int, from rank: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
         if failure.isOver { return }
         let end = unsafe reserve(byteCount: byteCount, from: rank, to: peer, at: states[rank].seconds).end
+        unsafe deliver(byteCount: byteCount, from: rank, to: peer, at: end, fill)
+    }
+
+    /// Like `send`, for a message without content. It reserves its ports after all ranks have run at this instant, in an
+    /// order in which such messages do not wait for each other needlessly. Unless it `arrives`, it does nothing else.
+    func sendTogether(byteCount: Int, from rank: Int, to peer: Int, arrives: Bool) {
+        if failure.isOver { return }
+        let (time, factor) = unsafe (states[rank].seconds, states[rank].sizeFactor)
+        if batch.isEmpty { actions.push(ReadyQueue.Entry(time: time, rank: count)) { [unowned self] in flush() } }
+        batchSenders.insert(rank)
+        let send = { [unowned self] in
+            let end = reserve(byteCount: byteCount, times: factor, from: rank, to: peer, at: time).end
+            if arrives { unsafe deliver(byteCount: byteCount, from: rank, to: peer, at: end) { _ in } }
+        }
+        batch.append((rank % owners, peer % owners, send))
+    }
+
+    private func flush() {
+        let all = batch
+        (batch, batchSenders) = ([], [])
+        for index in SendOrder.of(all.map { ($0.from, $0.to) }) { all[index].send() }
+    }
+
+    @inline(__always) private func deliver(
+        byteCount: Int, from rank: Int, to peer: Int, at end: Double, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+    ) {
         let message = unsafe mail.make(byteCount: byteCount)
         unsafe message.pointee.arrivalSeconds = end
         unsafe message.pointee.endsBefore = states[rank].endsBefore
@@ -175,7 +252,7 @@ public import SwitchModel
         if awaited == rank {
             wake(peer, at: end)
         } else if awaited == State.anybody && peers[peer]!.contains(rank) {
-            if overtakes { remind(peer, at: end) } else { wake(peer, at: end) }
+            if unsafe overtakes || states[peer].hasDeadlines { remind(peer, at: end) } else { wake(peer, at: end) }
         }
         if unsafe states[peer].interrupter == rank && end < states[peer].seconds {
             unsafe states[peer].seconds = end
@@ -232,28 +309,60 @@ public import SwitchModel
     /// run is over. The caller must still receive the message.
     func firstToArrive(_ rank: Int, of peers: [Int]) -> Int? {
         while !failure.isOver {
-            var first: (arrival: Double, peer: Int)?
-            for peer in peers {
-                guard let message = unsafe mail.first(from: peer, to: rank) else { continue }
-                let found = (arrival: unsafe message.pointee.arrivalSeconds, peer: peer)
-                if first.map({ found < $0 }) ?? true { first = found }
-            }
-            if let first {
+            if let first = earliest(to: rank, of: peers) {
                 // If messages take the receive port in the order in which they are posted, no later one can arrive earlier.
                 if unsafe !overtakes || first.arrival <= states[rank].seconds { return first.peer }
                 remind(rank, at: first.arrival)
             }
-            unsafe states[rank].awaited = State.anybody
-            self.peers[rank] = peers
-            leave(rank)
-            self.peers[rank] = nil
+            awaitAny(rank, of: peers)
         }
         return nil
     }
 
+    /// The same for a message that arrives until `deadline`, which may have passed. Returns nil if none does.
+    func firstToArrive(_ rank: Int, of peers: [Int], until deadline: Double) -> Int? {
+        while !failure.isOver {
+            let first = earliest(to: rank, of: peers)
+            if let first, first.arrival <= min(deadline, seconds(of: rank)) { return first.peer }
+            if deadline <= seconds(of: rank) { return nil }
+            unsafe states[rank].hasDeadlines = true
+            remind(rank, at: min(deadline, first?.arrival ?? deadline))
+            awaitAny(rank, of: peers)
+        }
+        return nil
+    }
+
+    private func earliest(to rank: Int, of peers: [Int]) -> (arrival: Double, peer: Int)? {
+        var first: (arrival: Double, peer: Int)?
+        for peer in peers {
+            guard let message = unsafe mail.first(from: peer, to: rank) else { continue }
+            let found = (arrival: unsafe message.pointee.arrivalSeconds, peer: peer)
+            if first.map({ found < $0 }) ?? true { first = found }
+        }
+        return first
+    }
+
+    /// It may return early, because of a reminder for an earlier wait.
+    private func awaitAny(_ rank: Int, of peers: [Int]) {
+        unsafe states[rank].awaited = State.anybody
+        self.peers[rank] = peers
+        leave(rank)
+        self.peers[rank] = nil
+    }
+
     /// Reserves the ports for a transfer at `time`, which must be the running rank's time.
     func reserve(byteCount: Int, from sender: Int, to receiver: Int, at time: Double) -> Switch.Reservation {
-        let reservation = ports.reserve(at: time, from: sender, to: receiver, bytes: byteCount)
+        if !batch.isEmpty && batchSenders.contains(sender) { flush() }
+        return unsafe reserve(
+            byteCount: byteCount, times: states[sender].sizeFactor, from: sender, to: receiver, at: time)
+    }
+
+    @inline(__always) private func reserve(byteCount: Int, times factor: Double, from: Int, to: Int, at time: Double)
+        -> Switch.Reservation
+    {
+        let (sender, receiver) = from < owners ? (from, to) : (from % owners, to % owners)
+        let reservation = ports.reserve(
+            at: time, from: sender, to: receiver, megabytes: factor * Double(byteCount) / 1e6)
         recorder?.note(reservation, at: time, from: sender, to: receiver, bytes: byteCount)
         return reservation
     }
@@ -285,18 +394,19 @@ public import SwitchModel
     /// Waits for all ranks, and moves their clocks to the latest of them.
     func barrier(_ rank: Int) {
         if failure.isOver { return }
-        if inBarrier.count + 1 < count {
-            inBarrier.append(rank)
+        let lane = rank / owners
+        if barriers[lane, default: []].count + 1 < owners {
+            barriers[lane, default: []].append(rank)
             return leave(rank)
         }
-        let end = (0..<count).reduce(UInt64.max) { unsafe min($0, states[$1].endsBefore) }
-        for other in 0..<count { unsafe states[other].endsBefore = end }
+        let inBarrier = barriers.removeValue(forKey: lane) ?? []
+        let end = unsafe inBarrier.reduce(states[rank].endsBefore) { unsafe min($0, states[$1].endsBefore) }
+        for other in inBarrier + [rank] { unsafe states[other].endsBefore = end }
         let latest = unsafe inBarrier.reduce(states[rank].seconds) { unsafe max($0, states[$1].seconds) }
         for other in inBarrier {
             unsafe states[other].seconds = latest
             runnable.push(ReadyQueue.Entry(time: latest, rank: other))
         }
-        inBarrier = []
         advance(rank, to: latest)
     }
 }
@@ -326,59 +436,4 @@ struct ActionQueue {
     }
 
     mutating func popFirst() { _ = heap.popMin() }
-}
-
-/// The first messages and computations of a run, for drawings of its timeline.
-final class TimelineRecorder {
-    private let most: Int
-    private var passages: [Passage] = []
-    private var work: [RankWork] = []
-    private var stages: [RankStage] = []
-    /// By rank, the index of its last computation in `work`.
-    private var last: [Int?]
-
-    /// Records at most `most` messages and computations together.
-    init(most: Int, ranks: Int) {
-        self.most = most
-        last = Array(repeating: nil, count: ranks)
-    }
-
-    private var isFull: Bool { passages.count + work.count >= most }
-
-    func note(_ reservation: Switch.Reservation, at seconds: Double, from sender: Int, to receiver: Int, bytes: Int) {
-        if isFull { return }
-        passages.append(
-            Passage(
-                Posting(at: seconds, from: sender, to: receiver, megabytes: Double(bytes) / 1e6), reservation))
-    }
-
-    func note(_ rank: Int, isCoding: Bool, from start: Double, to end: Double) {
-        if isFull || end == start { return }
-        if !isCoding { last[rank] = work.count }
-        work.append(RankWork(rank: rank, isCoding: isCoding, start: start, end: end))
-    }
-
-    func note(_ stage: RankStage) {
-        // Stages without duration would otherwise be recorded indefinitely.
-        if !isFull && stages.count < 8 * most { stages.append(stage) }
-    }
-
-    func note(staleness: UInt64, of rank: Int) {
-        if let last = last[rank] { work[last].staleness = staleness }
-        last[rank] = nil
-    }
-
-    func timeline(cost: NetworkCost) -> Timeline {
-        var timeline = Timeline(recorded: passages, work: work, ranks: last.count, cost: cost)
-        timeline.stages = stages
-        return timeline
-    }
-}
-
-extension Fabric {
-    /// The recorded messages and computations; nil if none were requested.
-    public var timeline: Timeline? {
-        guard case .virtual(let cost) = clock, let recorder = scheduler?.recorder else { return nil }
-        return recorder.timeline(cost: cost)
-    }
 }

@@ -5,16 +5,20 @@ internal import SwitchModel
 /// One rank on the virtual clock.
 final class VirtualTransport: Transport {
     private let context: RankContext
-    private let rank: Int
-    private let scheduler: VirtualScheduler
+    /// The scheduler's numbers of this rank and of rank 0, both in this lane.
+    let rank, first: Int
+    let scheduler: VirtualScheduler
+    /// The senders of the messages that were received; nil if they are not recorded.
+    var senders: [Int]?
     /// When everything that this rank pulls has arrived.
     private var pulledSeconds = 0.0
     /// The arrival times of this rank's posted pushes. They are in order, because the pushes take turns at the rank's send port.
     private var posted: Deque<Double> = []
 
-    init(fabric: Fabric, rank: Int, scheduler: VirtualScheduler) {
+    init(fabric: Fabric, rank: Int, lane: Int = 0, scheduler: VirtualScheduler) {
         context = RankContext(fabric: fabric, rank: rank)
-        self.rank = rank
+        first = lane * fabric.count
+        self.rank = first + rank
         self.scheduler = scheduler
     }
 
@@ -30,7 +34,9 @@ final class VirtualTransport: Transport {
         try context.check()
         return isAtItsEnd
     }
-    func awaitSendPort() throws(FabricError) { try advance(to: max(now, scheduler.ports.sendPortFree(of: rank))) }
+    func awaitSendPort() throws(FabricError) {
+        try advance(to: max(now, scheduler.ports.sendPortFree(of: rank - first)))
+    }
 
     private func advance(to time: Double) throws(FabricError) {
         scheduler.advance(rank, to: time)
@@ -40,12 +46,14 @@ final class VirtualTransport: Transport {
     // MARK: Messages
 
     func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) -> Communicator.Posted {
-        unsafe scheduler.send(byteCount: bytes.count, from: rank, to: peer) { unsafe $0.copyMemory(from: bytes) }
+        unsafe scheduler.send(byteCount: bytes.count, from: rank, to: first + peer) {
+            unsafe $0.copyMemory(from: bytes)
+        }
         return Communicator.Posted(peer: peer, number: nil)
     }
 
     func send(byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
-        unsafe scheduler.send(byteCount: byteCount, from: rank, to: peer, fill)
+        unsafe scheduler.send(byteCount: byteCount, from: rank, to: first + peer, fill)
     }
 
     // Messages are copied, so no peer reads this rank's memory.
@@ -55,21 +63,24 @@ final class VirtualTransport: Transport {
     func awaitReaders() {}
 
     func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
-        guard let message = unsafe scheduler.receive(rank, from: peer) else { throw context.failure.forPeers }
+        guard let message = unsafe scheduler.receive(rank, from: first + peer) else { throw context.failure.forPeers }
+        senders?.append(peer)
         return unsafe UnsafeRawBufferPointer(message.bytes)
     }
 
-    func finish(from peer: Int, releasing: Bool) { scheduler.finish(rank, from: peer) }
+    func finish(from peer: Int, releasing: Bool) { scheduler.finish(rank, from: first + peer) }
 
     func hasArrived(from peer: Int) throws(FabricError) -> Bool {
-        if scheduler.hasArrived(rank, from: peer) { return true }
-        if scheduler.isLost(peer, to: rank) { throw context.lost(peer) }
+        if scheduler.hasArrived(rank, from: first + peer) { return true }
+        if scheduler.isLost(first + peer, to: rank) { throw context.lost(peer) }
         return false
     }
 
     func firstToArrive(of peers: [Int]) throws(FabricError) -> Int {
-        guard let peer = scheduler.firstToArrive(rank, of: peers) else { throw context.failure.forPeers }
-        return peer
+        guard let peer = scheduler.firstToArrive(rank, of: first == 0 ? peers : peers.map { first + $0 }) else {
+            throw context.failure.forPeers
+        }
+        return peer - first
     }
 
     // MARK: All ranks
@@ -152,9 +163,9 @@ final class VirtualTransport: Transport {
     }
 
     func awaitPosted(atMost count: Int) throws(FabricError) {
-        while let first = posted.first, posted.count > count || first <= now {
+        while let next = posted.first, posted.count > count || next <= now {
             posted.removeFirst()
-            try advance(to: max(now, first))
+            try advance(to: max(now, next))
         }
     }
 

@@ -1,5 +1,4 @@
-// Parses a name and its settings on the command line, such as `quantize:bits=4,bucket=512`. Any thread may use these
-// plain values.
+// Hands out the settings of a part, such as `quantize:bits=4,bucket=512`. Any thread may use these plain values.
 
 /// A name and its settings. The caller takes the settings one by one; `finish` then refuses any that are left.
 public struct NamedSettings: Sendable {
@@ -7,31 +6,35 @@ public struct NamedSettings: Sendable {
     public let name: String
     /// The option that has the settings, such as `--codec`, for errors.
     public let place: String
-    private var values: [String: String]
+    private var values: [String: SettingValue]
     /// The keys that the caller has tried to take, present or not.
     private var keys: Set<String> = []
 
     /// Reads `NAME` or `NAME:key=value,key=value`.
     public init(parsing text: some StringProtocol, at place: String) throws(InputError) {
-        let halves = String(text).split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-        try self.init(name: halves[0], settings: halves.count == 2 ? halves[1] : "", at: place)
+        try self.init(SettingTree(parsing: text), at: place)
     }
 
     /// Reads `key=value,key=value`. An empty text has no settings.
     public init(name: String, settings text: String, at place: String) throws(InputError) {
-        self.name = name
-        self.place = place
-        values = [:]
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) where !text.isEmpty {
-            let halves = part.split(separator: "=", maxSplits: 1)
-            guard halves.count == 2, values.updateValue(String(halves[1]), forKey: String(halves[0])) == nil else {
-                throw InputError(at: place, found: "\"\(part)\"", expected: "settings of the form key=value, each once")
+        try self.init(SettingTree(name, settings: text), at: place)
+    }
+
+    package init(_ tree: SettingTree, at place: String) throws(InputError) {
+        (name, self.place, values) = (tree.name, place, [:])
+        for entry in tree.entries {
+            guard let value = entry.value, values.updateValue(value, forKey: entry.key) == nil else {
+                throw InputError(
+                    at: place, found: "\"\(entry)\"", expected: "settings of the form key=value, each once")
             }
         }
     }
 
     /// Takes a setting as text; nil if it is absent.
-    public mutating func take(_ key: String) -> String? {
+    public mutating func take(_ key: String) -> String? { value(key)?.text }
+
+    /// Takes a setting; nil if it is absent.
+    package mutating func value(_ key: String) -> SettingValue? {
         keys.insert(key)
         return values.removeValue(forKey: key)
     }
@@ -95,7 +98,7 @@ public struct NamedSettings: Sendable {
     /// Takes a setting if its value is `word`, and returns whether it was.
     public mutating func word(_ key: String, _ word: String) -> Bool {
         keys.insert(key)
-        guard values[key] == word else { return false }
+        guard values[key]?.text == word else { return false }
         values[key] = nil
         return true
     }

@@ -23,7 +23,7 @@ public struct TextLines: Sendable {
 
     /// The same for a file of at most `limit` bytes.
     package init(reading path: String, expected: String, atMost limit: Int) throws(InputError) {
-        let (name, bytes) = try Self.contents(of: path, expected: expected, atMost: limit)
+        let (name, bytes) = try InputFiles.contents(of: path, expected: expected, atMost: limit)
         // An array that grows needs up to three times the size of its elements.
         let lineBytes = 3 * MemoryLayout<Substring>.stride * Self.lineCount(of: bytes[...])
         try Self.requireMemory(2 * bytes.count + lineBytes, toRead: name)

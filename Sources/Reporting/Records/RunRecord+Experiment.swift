@@ -1,5 +1,6 @@
 // Names a run within an experiment, and reads runs back from a file. Any thread may use it.
 
+import FoundationEssentials
 package import Measurement
 package import Platform
 
@@ -24,10 +25,20 @@ extension RunRecord {
 
 extension RunRecord.Settings {
     /// The algorithm without its settings.
-    var algorithmName: String { String(algorithm.prefix { $0 != ":" }) }
+    var algorithmName: String { SettingTree(parsing: algorithm).name }
 }
 
 extension RunRecords {
+    /// Reads JSON that has records of runs, which `runs` finds. Throws unless all are complete.
+    package static func decode<Value: Decodable>(_ json: String, runs: (Value) -> [RunRecord]) throws(InputError)
+        -> Value
+    {
+        guard let value = try? JSONDecoder().decode(Value.self, from: Data(json.utf8)),
+            runs(value).allSatisfy({ $0.points.indices.contains($0.keptPoint) })
+        else { throw InputError(at: "records", found: "other text", expected: "JSON with records of training runs") }
+        return value
+    }
+
     /// The runs in the record at `path`. Throws if it is not a record of runs.
     package static func runs(in path: String) throws(InputError) -> [RunRecord] {
         let runs = try StoredRecord(readingFrom: path).runs

@@ -1,6 +1,7 @@
 // Makes the figure of the codecs' errors against their bits per value. Any thread may use it.
 
 internal import Glibc
+internal import Platform
 
 extension ReportFigures {
     /// The error of each codec in records of `bench codecs`: for all tensors, or for the largest vector.
@@ -79,10 +80,9 @@ extension StoredRecord {
             // `bytes` is the size as float32.
             let point = Figure.Point(32 * encoded / row.bytes, error)
             guard (1e-12...1e12).contains(point.x) else { continue }
-            // A plus sign inside a number is followed by a digit.
-            let name = codec.split(separator: "+").filter { $0.first?.isNumber == false }
-                .map { $0.prefix { $0 != ":" } }.joined(separator: "+")
-            let settings = String((row.givenCodec ?? codec).drop { $0 != ":" }.dropFirst())
+            let tree = SettingTree(parsing: row.givenCodec ?? codec, SettingSyntax(plus: .joinsParts))
+            let name = ([tree] + tree.joined).map(\.name).joined(separator: "+")
+            let settings = ([tree] + tree.joined).flatMap(\.entries).map(\.description).joined(separator: ",")
             if let index = families.firstIndex(where: { $0.name == name }) {
                 families[index].points.append((settings, point))
             } else {

@@ -91,10 +91,13 @@ extension RunRecord {
     fileprivate func difference(from other: RunRecord) -> (found: String, expected: String)? {
         func rows(_ data: Data) -> String { "\(data.name) (\(Quantity.grouped(data.rows)) rows)" }
         func testRows(_ run: RunRecord) -> String { run.test.map { "test rows \(rows($0))" } ?? "no test rows" }
-        return [
-            (rows(train), rows(other.train)), (testRows(self), testRows(other)),
-            ("objective \(settings.objective)", "objective \(other.settings.objective)"),
-        ].first { $0.0 != $0.1 }
+        // Equal rows may have other names. A problem of another program has the checksum 0.
+        let checksum = identity?[RunIdentity.data]
+        let hasSameRows = checksum ?? "0" != "0" && checksum == other.identity?[RunIdentity.data]
+        let ofRows = hasSameRows ? [] : [(rows(train), rows(other.train)), (testRows(self), testRows(other))]
+        return (ofRows + [("objective \(settings.objective)", "objective \(other.settings.objective)")]).first {
+            $0.0 != $0.1
+        }
     }
 }
 

@@ -63,6 +63,13 @@ struct RunGroup {
 
     var label: String { "\(algorithm), N = \(workers)" }
 
+    /// What the runs of a group have in common. A seed that comes again begins another group.
+    private struct Pool: Hashable {
+        let series: Series
+        let file: String?
+        var repetition = 0
+    }
+
     /// Groups the runs of all records, in order of first appearance.
     ///
     /// Two files may have a run with the same settings and the same seed. Such runs do not count as repetitions, and
@@ -72,18 +79,23 @@ struct RunGroup {
         let files = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, name in
             record.runs.map { _ in name }
         }
-        var names = SeriesName.all(of: runs, records.flatMap(RunSettings.all))
+        let settings = records.flatMap(RunSettings.all)
+        var names = SeriesName.all(of: runs, settings)
         let series = names.map { $0.text(without: [Setting.workers.name]) }
         let bySeed = Dictionary(grouping: runs.indices) {
             "\(series[$0]) \(runs[$0].settings.workers) \(runs[$0].settings.seed)"
         }
         let repeated = Set(bySeed.values.filter { Set($0.map { files[$0] }).count > 1 }.map { series[$0[0]] })
         var members: [[Int]] = []
-        var (algorithms, counts, labels) = ([String: Int](), [Int: Int](), [String: Int]())
+        var (algorithms, counts, pools) = ([String: Int](), [Int: Int](), [Pool: Int]())
+        var seeds: [Pool: Set<UInt64>] = [:]
         for (number, run) in runs.enumerated() {
             if repeated.contains(series[number]) { names[number].file = files[number] }
             let (algorithm, workers) = (names[number].text(without: [Setting.workers.name]), run.settings.workers)
-            let index = place(of: "\(algorithm) \(workers)", in: &labels)
+            let known = Series(run, settings[number])
+            var pool = Pool(series: known ?? Series(formerly: run, named: algorithm), file: names[number].file)
+            while known != nil && !seeds[pool, default: []].insert(run.settings.seed).inserted { pool.repetition += 1 }
+            let index = place(of: pool, in: &pools)
             if index == members.count { members.append([]) }
             members[index].append(number)
             _ = (place(of: algorithm, in: &algorithms), place(of: workers, in: &counts))

@@ -30,7 +30,7 @@ struct RunSettings {
     private static let ignored: Set<Setting> = [
         .algorithm, .workers, .seed, .seeds, .trainLoss, .gradientNorm, .measureCost, .codec, .latency, .bandwidth,
         .transferPerMb, .network, .test, .cache, .cacheFile, .intercept, .json, .csv, .quiet, .details, .out, .modelOut,
-        .gradientOut, .updateLog, .stalenessOut, .recordOrder, .computeTrace, .svg, .trace,
+        .gradientOut, .updateLog, .stalenessOut, .recordOrder, .computeTrace, .svg, .trace, "outer-optimizer",
     ]
 
     private init(_ run: RunRecord, in record: StoredRecord.Content) {

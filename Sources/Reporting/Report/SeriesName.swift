@@ -12,6 +12,8 @@ struct SeriesName {
     /// The parts of the run's identity that tell it from other runs of this name, such as `, files 5b01c2`.
     private var distinction = ""
     private let algorithm: String
+    /// The settings of `algorithm`, and its name.
+    private let tree: SettingTree
     private let codec: String?
     /// False for the lossless codec of sparse rows, unless the algorithm also ran with another.
     private var showsCodec = true
@@ -21,16 +23,25 @@ struct SeriesName {
     /// The keys of `values` that differ between the runs of the report.
     private var differing: Set<String> = []
 
-    private static let links = [Setting.latency.name, Setting.bandwidth.name]
+    private static let links = [Setting.latency.name, Setting.bandwidth.name, Setting.network.name]
 
     private init(_ run: RunRecord, network: String?, options: [RunSettings.Part]) {
         (algorithm, codec) = (run.settings.algorithm, run.exchange?.codec)
         (self.network, self.options) = (network, options)
+        // The record has each whole value, which shows the keys of the parts within the algorithm.
+        let parts = (run.settings.algorithmSettings ?? [:]).mapValues { SettingTree(parsing: $0) }.filter {
+            $1.entries.count > 1
+        }
+        tree = SettingTree(
+            parsing: algorithm,
+            SettingSyntax(parts: parts.mapValues { SettingSyntax(keys: [$0.name: $0.entries.map(\.key)]) }))
         values = run.settings.algorithmSettings ?? [:]
         for option in options { values[option.name] = option.value }
         values[Setting.workers.name] = "\(run.settings.workers)"
         values[Setting.codec.name] = codec ?? run.settings.options?[Setting.codec.name]
+        values[Setting.network.name] = run.exchange?.network
         guard let exchange = run.exchange, exchange.network == nil else { return }
+        values[Setting.transferPerMb.name] = run.varied?[Setting.transferPerMb.name]
         values[Setting.latency.name] = exchange.latencySeconds.map { "\(Quantity.shortest($0)) s" }
         values[Setting.bandwidth.name] = exchange.secondsPerMegabyte.map { "\(Quantity.shortest(8e-3 / $0)) Gbit/s" }
     }
@@ -58,16 +69,9 @@ struct SeriesName {
 
     /// For each run, the first run of which it is another seed.
     private static func firstOfSeries(_ runs: [RunRecord], _ settings: [RunSettings]) -> [Int] {
-        struct Series: Hashable {
-            let identity: RunIdentity
-            let workers: Int
-            let machine: [String?]
-        }
         var known: [Series: (first: Int, seeds: Set<UInt64>)] = [:]
         return runs.enumerated().map { index, run in
-            guard let identity = run.identity, identity.isCanonical else { return index }
-            let series = Series(
-                identity: identity.series, workers: run.settings.workers, machine: settings[index].machine)
+            guard let series = Series(run, settings[index]) else { return index }
             let isNew = known[series, default: (index, [])].seeds.insert(run.settings.seed).inserted
             return isNew ? known[series]?.first ?? index : index
         }
@@ -98,10 +102,10 @@ struct SeriesName {
 
     /// The name without the settings `omitted`, such as `dsgd, step-size 0.1, N = 4`.
     func text(without omitted: Set<String>) -> String {
-        let pieces = algorithm.split(separator: ":", maxSplits: 1)
-        let own = pieces.dropFirst().flatMap { $0.split(separator: ",") }
-            .filter { !omitted.contains(String($0.prefix { $0 != "=" })) }
-        var text = String(pieces.first ?? "") + (own.isEmpty ? "" : ":" + own.joined(separator: ","))
+        let omitted = omitted.union(omitted.contains(Setting.transferPerMb.name) ? [Setting.bandwidth.name] : [])
+        var text =
+            tree.entries.contains { omitted.contains($0.key) }
+            ? tree.filter { !omitted.contains($0.key) }.description : algorithm
         if let codec, showsCodec, !omitted.contains(Setting.codec.name) { text += " " + codec }
         func part(_ key: String) -> String {
             differing.contains(key) && !omitted.contains(key) ? values[key].map { ", " + Self.text(key, $0) } ?? "" : ""
@@ -116,6 +120,21 @@ struct SeriesName {
     static func text(_ key: String, _ value: String) -> String {
         (key == Setting.workers.name ? "N =" : key) + " " + value
     }
+}
+
+/// What the seeds of one series have in common.
+struct Series: Hashable {
+    private let identity: RunIdentity
+    private let workers: Int
+    private let machine: [String?]
+
+    /// Nil for a record without an identity.
+    init?(_ run: RunRecord, _ settings: RunSettings) {
+        guard let identity = run.identity, identity.isCanonical else { return nil }
+        (self.identity, workers, machine) = (identity.series, run.settings.workers, settings.machine)
+    }
+
+    init(_ identity: RunIdentity, workers: Int) { (self.identity, self.workers, machine) = (identity, workers, []) }
 }
 
 extension RunRecord {

@@ -1,7 +1,7 @@
 // Reads records from files. It reads only the parts that figures need. Any thread may use it.
 
 import FoundationEssentials
-internal import Measurement
+package import Measurement
 public import Platform
 
 /// A record that `relaxed train`, `staleness`, `bench` or `simulate` wrote with `--json`.
@@ -80,6 +80,13 @@ public struct StoredRecord: Decodable, Sendable {
 
     /// The version of the record format that this program writes and reads.
     private static let schema = 1
+
+    /// The record with the identities that `change` returns.
+    package func mappingIdentities(_ change: (RunIdentity) -> RunIdentity) -> StoredRecord {
+        var record = self
+        for index in runs.indices { record.runs[index].identity = runs[index].identity.map(change) }
+        return record
+    }
 
     private enum CodingKeys: CodingKey { case schema, settings, runs, rows }
 

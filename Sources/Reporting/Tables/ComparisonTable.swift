@@ -47,6 +47,7 @@ extension RowTable where Row == RunRecord {
             .number("predicted") { Self.text($0.exchange?.predictedSecondsPerIteration, Quantity.seconds) },
             if: isLongExchange && (first.exchange?.clock ?? "native") != "native")
         add(RunColumn.bytesPerIteration.field(for: first), if: isExchange)
+        add(RunColumn.pricedBytes.field(for: first), if: first.points[0].pricedBytesSent != nil)
         add(.number("ratio") { Self.text($0.exchange?.compressionRatio) }, if: isLongExchange)
         add(.number("epochs") { Self.text($0.points[$0.points.count - 1].epoch) }, if: isLong)
         add(RunColumn.seconds.field(for: first))

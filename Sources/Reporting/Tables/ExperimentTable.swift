@@ -151,7 +151,7 @@ package struct ExperimentTable {
         let isByTime = rows.contains { $0.isTuned && $0.runs[0].secondsToTarget != nil }
         let diverged = rows.count(where: \.hasDiverged)
         let parts: [String?] = [
-            shared.settings.isEmpty ? nil : "all have " + shared.settings.joined(separator: ","),
+            shared.settings.isEmpty ? nil : "all have " + shared.settings.map(\.description).joined(separator: ","),
             differ(\.settings.workers) ? nil : Quantity.plural(first.settings.workers, "worker"),
             differ(\.settings.batchSize) ? nil : "batch size \(Quantity.grouped(first.settings.batchSize))",
             seeds == [1] ? nil : "means of \(seeds.map { "\($0)" }.joined(separator: " or ")) seeds",

@@ -32,7 +32,7 @@ struct RunColumn: Sendable {
 
     static let all: [RunColumn] = [
         secondsPerIteration, bytesPerIteration, updatesPerSecond, seconds, secondsToTarget, loss, rmse, accuracy, r2,
-        meanStaleness, maxStaleness, meanMergeDelay,
+        meanStaleness, maxStaleness, meanMergeDelay, pricedBytes,
     ]
 
     static let secondsPerIteration = RunColumn(
@@ -42,6 +42,10 @@ struct RunColumn: Sendable {
         key: "bytesPerIteration", header: "bytes/iteration", rank: 6, showsError: false,
         value: { $0.exchange?.bytesPerIteration },
         format: { Int(exactly: $0.rounded()).map { Quantity.bytes($0) } ?? "-" })
+    static let pricedBytes = RunColumn(
+        key: "pricedBytesSent", header: "priced bytes", rank: 2, showsError: false,
+        value: { $0.points.last?.pricedBytesSent },
+        format: bytesPerIteration.format)
     static let updatesPerSecond = RunColumn(
         key: "updatesPerSecond", header: "updates/s", rank: 7, showsError: false, value: { $0.updatesPerSecond },
         format: { Quantity.count($0) })

@@ -107,6 +107,9 @@ public enum TrainingTables {
                 + "batch \(settings.batchSize), seed \(settings.seed)",
             record.modelIn.map { "started from the model \($0.printable)" }, end(of: record), keptModel(of: record),
             repeatability(of: record), record.theory.map(text),
+            RunColumn.pricedBytes.value(record).map {
+                "the clock has priced all messages as " + RunColumn.pricedBytes.format($0)
+            },
         ]
         return (lines + record.allFigures.map { $0.text.map(text) } + [exchange(of: record)]).compactMap(\.self)
     }

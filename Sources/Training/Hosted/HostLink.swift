@@ -22,7 +22,7 @@ final class HostLink: Sendable {
 
         /// Waits for the host's answer. Returns nil if the job is cancelled.
         func ask(_ call: HostCall) -> HostAnswer? {
-            var call = call
+            var call = CallFields(call)
             (call.part, call.instance, call.oldestInstance) = (link.part, number, link.instances.withLock { $0.oldest })
             return link.queue.ask(call, serial: link.problem?.serial ?? 0, as: asker)
         }

@@ -8,19 +8,33 @@ internal import Platform
 ///
 /// The settings `topology`, `period` and `participants` mean what they do in the built-in algorithms, if the host
 /// declares them. All settings reach the host as text.
-struct HostedAlgorithm: RoundLeader, StaleAlgorithm {
+struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
     /// One algorithm of a host.
     struct Program: Sendable {
         let facts: AlgorithmFacts
         let link: HostLink
         let home: HostedHome
+        let fingerprint: String?
+        /// Whether the host has given its settings as values, which may hold any character.
+        let hasValues: Bool
+        private let defaults: [SettingTree.Entry]
 
-        init(_ name: String, _ link: HostLink, home: HostedHome, settings: [SettingFacts]) {
-            (self.link, self.home) = (link, home)
-            let hasRounds = home.hasLeader || !home.hasWindow && settings.contains { $0.key == "period" }
+        init(_ part: HostedPart, _ link: HostLink, home: HostedHome, defaults: [SettingTree.Entry]) {
+            (self.link, self.home, self.defaults) = (link, home, defaults)
+            (fingerprint, hasValues) = (part.fingerprint, part.settings != nil)
+            let hasRounds = home.hasServer || defaults.contains { $0.key == "period" }
             facts = AlgorithmFacts(
-                name: name, summary: "your own algorithm", section: "", settings: settings, options: home.options,
-                ownSettings: hasRounds ? [.rounds] : [], evaluates: home.evaluates, isRacing: home.hasWindow)
+                name: part.shownName ?? part.name, summary: "your own algorithm", section: "",
+                settings: defaults.map { SettingFacts($0.key, default: $0.value?.text, "") }, options: home.options,
+                ownSettings: hasRounds ? [.rounds] : [], evaluates: home.evaluates, isRacing: home.hasWindow,
+                underFaults: "such messages never arrive")
+        }
+
+        /// `tree` with the defaults of the settings that it lacks.
+        func completed(_ tree: SettingTree) -> SettingTree {
+            var whole = tree
+            whole.entries += defaults.filter { tree[$0.key] == nil }
+            return whole
         }
     }
 
@@ -30,14 +44,17 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm {
     let plan: RunPlan
     let home: HostedHome
     let host: HostLink.Instance
-    /// A line `key=value` for each setting.
+    /// As RELAXED_START has them.
     let settings: String
     /// These are nil if the algorithm cannot use them.
     let graph: GraphSettings?
     let collective: PlainSum?
     let serverOptimizer: ServerOptimizer?
     let draw: ClientDraw
-    private let period: Int
+    let period: Int
+    let count = WorkCount()
+    let progress: any HostedProgress
+    let team: HostedTeam
 
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let algorithm = run.options.algorithm
@@ -45,16 +62,26 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm {
         try run.requireVirtualClock()
         (plan, home, host) = (run, program.home, program.link.makeInstance())
         let values = algorithm.values
-        self.settings = values.map { "\($0.key)=\($0.value)\n" }.joined()
+        self.settings = values.map { "\($0.key)=\($0.value)" + (program.hasValues ? "\0" : "\n") }.joined()
         for key in values.keys { _ = settings.take(key) }
 
-        let known = ["topology", "weights", "period", "participants"].compactMap { key in
-            values[key].map { "\(key)=\($0)" }
-        }
-        var given = try NamedSettings(name: algorithm.name, settings: known.joined(separator: ","), at: settings.place)
+        var given = try NamedSettings(program.completed(algorithm.tree), at: settings.place)
         graph = values["topology"] == nil ? nil : try GraphSettings(&given, for: run)
         period = try given.integer("period", default: 1, in: 1...1_000_000)
         draw = try ClientDraw(&given, for: run)
+        let (options, workers) = (run.options, run.workers)
+        progress =
+            if home.hasWindow {
+                PushedGradients(count, workers: workers, quota: options.rounds.map { [period] in $0 * period })
+            } else if home.hasLeader {
+                ServedGradients(count, perRound: options.rounds == nil ? draw.count * period : nil)
+            } else {
+                SteppedGradients(
+                    count, workers: workers,
+                    countsSteps: options.steps != nil || options.rounds != nil && program.facts.takesRounds,
+                    waitsForAll: home.hasOwnModels)
+            }
+        team = HostedTeam(workers: workers, faults: options.faults)
         serverOptimizer = home.hasWindow ? try ServerOptimizer(for: run) : nil
         collective = home.hasServer ? nil : try run.plainSum()
         if let collective, collective.ranks(workers: run.workers) > run.workers {
@@ -65,6 +92,9 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm {
     }
 
     func ranks(workers: Int) -> Int { home.hasServer ? workers + 1 : workers }
+    var stepsPerRound: Int { home.hasWindow ? plan.workers * period : home.hasLeader ? 1 : period }
+    /// Each lane has a stack, which takes two of the 65,530 mappings that Linux allows by default.
+    var lanes: Int { max(0, min(8, 24_000 / plan.workers - 1)) }
     var serverEnds: Bool { home.hasLeader }
     var minibatchesPerRound: Int? { home.hasLeader ? draw.count * period : nil }
     func expectedStaleness(workers: Int) -> Double { home.hasWindow ? Double(workers - 1) : 0 }
@@ -80,7 +110,8 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm {
     }
 
     func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let rank = HostedRank(self, worker, communicator)
+        guard let link = VirtualRank(communicator) else { preconditionFailure("the clock is not virtual") }
+        let rank = HostedRank(self, worker, link)
         if home.hasLeader && !worker.isServer { return try communicator.withoutPauses(rank.run) }
         try rank.run()
     }

@@ -44,13 +44,7 @@ final class HostedCodec: LayeredCodec {
     }
 
     private func ask(_ call: HostCall) -> HostAnswer? {
-        if let shapes = shapes.take() {
-            var first = HostCall(.shapes)
-            _ = unsafe Array("\(shapes)".utf8).withUnsafeBytes {
-                (first.bytes, first.length) = (UInt(bitPattern: $0.baseAddress), $0.count)
-                return host.ask(first)
-            }
-        }
+        if let shapes = shapes.take() { _ = host.ask(.shapes(shapes)) }
         return host.ask(call)
     }
 
@@ -61,12 +55,11 @@ final class HostedCodec: LayeredCodec {
             unsafe largestMagnitude($0.baseAddress!, count: $0.count).isFinite
         }
         guard isFinite else { throw .notFinite(in: vector) }
-        var call = HostCall(.encode)
-        call.values = unsafe vector.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
-        call.bytes = unsafe bytes.withUnsafeMutableBytes { UInt(bitPattern: $0.baseAddress) }
-        (call.count, call.length) = (count, maximumEncodedBytes)
-        (call.seed, call.rank, call.number) = (draw.seed, Int(draw.rank), Int(truncatingIfNeeded: draw.step))
-        guard let length = ask(call)?.length else { throw Self.cancelled }
+        let call = HostCall.encode(
+            vector: unsafe vector.withUnsafeBufferPointer { unsafe .init($0) },
+            room: unsafe bytes.bytes.extracting(first: maximumEncodedBytes).withUnsafeBytes { unsafe .init(bytes: $0) },
+            seed: draw.seed, rank: Int(draw.rank), step: draw.step)
+        guard let length = ask(call)?.messageBytes else { throw Self.cancelled }
         guard length <= maximumEncodedBytes else { throw .wrongLength(found: length, expected: maximumEncodedBytes) }
         return length
     }
@@ -74,10 +67,9 @@ final class HostedCodec: LayeredCodec {
     func decode(_ bytes: RawSpan, into vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
         if count == 0 { return }
-        var call = HostCall(.decode)
-        call.values = unsafe vector.withUnsafeMutableBufferPointer { UInt(bitPattern: $0.baseAddress) }
-        call.bytes = unsafe bytes.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
-        (call.count, call.length) = (count, bytes.byteCount)
+        let call = HostCall.decode(
+            message: unsafe bytes.withUnsafeBytes { unsafe .init(bytes: $0) },
+            vector: unsafe vector.withUnsafeMutableBufferPointer { unsafe .init($0) })
         if ask(call) == nil { throw Self.cancelled }
     }
 

@@ -30,11 +30,16 @@ final class HostedOptimizer: Optimizer {
 
     func descend(_ x: Vector, along gradient: Vector, _ stepSize: Float, share: Float, in range: Range<Int>) {
         if range.isEmpty { return }
-        var call = HostCall(.step)
-        call.values = unsafe UInt(bitPattern: x.floats.baseAddress! + range.lowerBound)
-        call.gradient = unsafe UInt(bitPattern: gradient.floats.baseAddress! + range.lowerBound)
-        (call.first, call.count, call.number) = (first + range.lowerBound, range.count, resets)
-        (call.stepSize, call.factor) = (Double(stepSize), Double(share))
-        _ = host.ask(call)
+        _ = host.ask(
+            .step(
+                x: x.memory(range), gradient: gradient.memory(range), first: first + range.lowerBound, resets: resets,
+                stepSize: stepSize, share: share))
+    }
+}
+
+extension Vector {
+    /// These floats for a host. Default: all.
+    func memory(_ range: Range<Int>? = nil) -> HostCall.Memory {
+        unsafe HostCall.Memory(UnsafeMutableBufferPointer(rebasing: floats[range ?? 0..<count]))
     }
 }

@@ -19,6 +19,12 @@ package struct HostedPart: Sendable {
     package let kind: Kind
     /// Whether a codec is told the shapes of the tensors in its vectors.
     package var takesShapes = false
+    /// What changes whenever the part's results would.
+    package var fingerprint: String?
+    /// An algorithm's name in tables and records, if that is not `name`.
+    package var shownName: String?
+    /// The settings of an algorithm as values; nil if the host has only lines of text.
+    package var settings: [(entry: SettingTree.Entry, isGiven: Bool)]?
 
     package init(_ name: String, _ kind: Kind) { (self.name, self.kind) = (name, kind) }
 }
@@ -26,16 +32,19 @@ package struct HostedPart: Sendable {
 /// A host's parts, each as one more entry of the list of its kind.
 package struct HostedParts: Sendable {
     package private(set) var optimizers: [OptimizerKind] = []
-    package private(set) var algorithms: [Algorithm] = []
     /// By name.
+    package private(set) var algorithms: [String: Algorithm] = [:]
     package private(set) var codecs: [String: CodecConfiguration] = [:]
     package private(set) var stepSizes: [String: StepSize] = [:]
+
+    private var fingerprints: [String: String] = [:]
 
     package init() {}
 
     package init(_ parts: [HostedPart], queue: RequestQueue, problem: HostedProblem?) {
         for (index, part) in parts.enumerated() {
             let (name, link) = (part.name, HostLink(part: index, queue: queue, problem: problem))
+            fingerprints[name] = part.fingerprint
             switch part.kind {
             case .optimizer(let stepSize, let isAdaptive, let stateBytes):
                 let bytes = Double(stateBytes) / Double(problem?.parameterCount ?? .max)
@@ -50,9 +59,25 @@ package struct HostedParts: Sendable {
             case .schedule:
                 stepSizes[name] = StepSize(1, annealing: StepSize.Annealing(HostedSchedule(name: name, link: link)))
             case .algorithm(let home, let settings):
-                algorithms.append(Algorithm(HostedAlgorithm.Program(name, link, home: home, settings: settings)))
+                let declared = settings.map { SettingTree.Entry($0.key, $0.standard.map { SettingValue(parsing: $0) }) }
+                let program = HostedAlgorithm.Program(
+                    part, link, home: home, defaults: part.settings?.map(\.entry) ?? declared)
+                algorithms[name] = Algorithm(program, given: part.settings?.filter(\.isGiven).map(\.entry) ?? [])
             }
         }
+    }
+
+    /// The fingerprints of the parts that a run uses, for its identity; nil if it uses none.
+    package func fingerprint(of options: TrainingOptions) -> String? {
+        let names =
+            [
+                options.stepRule.optimizer.facts.name, options.exchange.codec?.description,
+                options.stepSize.annealing?.hosted?.name,
+            ]
+            + OuterStep.optimizerKeys.map { options.algorithm.tree[$0]?.text }
+        let all = ([options.algorithm.hosted?.fingerprint] + names.map { $0.flatMap { fingerprints[$0] } }).compactMap(
+            \.self)
+        return all.isEmpty ? nil : all.joined(separator: "+")
     }
 
     package var isEmpty: Bool { optimizers.isEmpty && algorithms.isEmpty && codecs.isEmpty && stepSizes.isEmpty }

@@ -1,7 +1,5 @@
-// Does what a host's algorithm asks of one rank. The thread of all ranks uses it.
+// Does what the program of a host's algorithm asks of one rank. The thread of all ranks uses it.
 
-internal import Collectives
-internal import Graphs
 internal import Messaging
 internal import Platform
 
@@ -9,95 +7,107 @@ internal import Platform
 final class HostedRank {
     private let algorithm: HostedAlgorithm
     private let worker: RankWorker
-    private let communicator: Communicator
-    private lazy var neighbourhood = algorithm.graph.map { Neighbourhood($0.mixing, rank: worker.rank) }
-    /// The host's latest floats, and room for as many.
-    private var buffers: [Vector] = []
-    /// The latest step, the round of the graph, and the version of the window at the latest pull.
-    private var (step, round, read) = (UInt64(0), UInt64(0), UInt64(0))
+    private let link: VirtualRank
+    private let exchange: HostedExchange
+    /// The steps that it has begun, the host's number of the latest, and the version of the window at the latest pull.
+    private var (begun, step, read) = (UInt64(0), UInt64(0), UInt64(0))
+    private var gradients = 0
 
-    init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ communicator: Communicator) {
-        (self.algorithm, self.worker, self.communicator) = (algorithm, worker, communicator)
+    private var communicator: Communicator { link.communicator }
+    private var team: HostedTeam { algorithm.team }
+    /// Whether it only answers a server, and has no steps of its own.
+    private var isClient: Bool { algorithm.home.hasLeader && !worker.isServer }
+
+    init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ link: VirtualRank) {
+        (self.algorithm, self.worker, self.link) = (algorithm, worker, link)
+        exchange = HostedExchange(algorithm, link, HostedExchange.Rank(algorithm, rank: worker.rank))
     }
 
     func run() throws {
-        var answer = start()
-        while let next = answer, next.operation != .none { answer = ask(try perform(next)) }
-        if answer == nil || communicator.endsBefore != .max { worker.mayStrandPeers = true }
+        team.members[worker.rank] = worker
+        defer { team.end(on: link) }
+        let start = HostCall.start(
+            rank: worker.rank, workers: worker.workers, x: worker.x.memory(), gradient: worker.gradient.memory(),
+            rows: worker.isServer ? 0 : worker.rowCount, weight: worker.isServer ? 0 : worker.sampler.weight,
+            seed: algorithm.plan.options.seed, settings: algorithm.settings)
+        let isAnswered = try exchange.serve(from: algorithm.host.ask(start), perform)
+        if !isAnswered || communicator.endsBefore != .max { worker.mayStrandPeers = true }
+        try link.finish()
     }
 
-    private func ask(_ call: HostCall) -> HostAnswer? {
-        var call = call
-        (call.rank, call.seconds) = (worker.rank, communicator.now)
-        return algorithm.host.ask(call)
-    }
-
-    private func start() -> HostAnswer? {
-        var call = HostCall(.start)
-        call.values = unsafe UInt(bitPattern: worker.x.floats.baseAddress)
-        call.gradient = unsafe UInt(bitPattern: worker.gradient.floats.baseAddress)
-        (call.count, call.number, call.seed) = (worker.x.count, worker.workers, algorithm.plan.options.seed)
-        if !worker.isServer { (call.first, call.factor) = (worker.rowCount, worker.sampler.weight) }
-        return unsafe Array(algorithm.settings.utf8).withUnsafeBytes {
-            (call.bytes, call.length) = (UInt(bitPattern: $0.baseAddress), $0.count)
-            return ask(call)
-        }
-    }
-
-    /// Returns the call that resumes the host with the result.
-    private func perform(_ asked: HostAnswer) throws -> HostCall {
-        var result = HostCall(.resume)
-        switch asked.operation {
-        case .none: break
+    /// Returns nil at the end of the program.
+    private func perform(_ operation: HostOperation) throws -> HostResult? {
+        if isClient { exchange.step = team.newestStep }
+        switch operation {
         case .nextStep:
-            try require(!algorithm.home.hasLeader || worker.isServer, asked, "the server")
-            let next = try worker.nextStep()
-            step = next?.t ?? step
-            (result.number, result.stepSize) = (next == nil ? -1 : Int(step), Double(next?.size ?? 0))
+            try require(!isClient, "nextStep", "the server")
+            return try nextStep()
         case .gradient:
-            try require(!worker.isServer, asked, "a worker")
+            try require(!worker.isServer, "gradient", "a worker")
             try computeGradient()
-        case .descend: worker.descend(Float(asked.real))
-        case .compute: try communicator.compute(seconds: asked.real, isStep: false) {}
-        case .sum:
-            let (collective, vector) = try (required(algorithm.collective, asked, "no server"), load(asked.values))
-            try collective.sum(vector, in: 0..<vector.count, over: communicator)
-            show(vector, in: &result)
-        case .barrier:
-            try require(algorithm.collective != nil, asked, "no server")
-            try communicator.barrier()
-        case .mix:
-            let (neighbours, vector) = try (required(neighbourhood, asked, "a topology"), load(asked.values))
-            try require(!worker.isServer, asked, "a worker")
-            if buffers.count == 1 { buffers.append(try Vector(count: vector.count)) }
-            try neighbours.mix(vector, into: buffers[1], round: round, step: step, over: communicator)
-            // All vectors of a mix belong to the same round.
-            if algorithm.home.hasOwnModels { worker.recordStaleness(0) }
-            round += 1
-            show(buffers[1], in: &result)
-        case .neighbours:
-            let mixing = try required(algorithm.graph, asked, "a topology").mixing
-            try require(!worker.isServer, asked, "a worker")
-            let (graph, rank, place) = (mixing.graph, worker.rank, Int(round % UInt64(mixing.graph.period)))
-            let targets = graph.targets(of: rank, round: place)
-            let ranks = (targets + graph.sources(of: rank, round: place)).map { Float($0) }
-            show(try load(ranks + mixing.incoming(of: rank, round: place).map { Float($0) }), in: &result)
-            result.number = targets.count
-            round += 1
-        case .send: try unsafe communicator.send(byteCount: asked.length, to: asked.number) { _ in }
-        case .receive: result.number = try receive(from: asked.number)
-        case .tryReceive:
-            result.number = try unsafe communicator.tryReceive(from: asked.number) { _ in asked.number } ?? -1
+        case .descend(let stepSize): worker.descend(stepSize)
+        case .compute(let seconds): try communicator.compute(seconds: seconds, isStep: false) {}
         case .pull:
-            read = try window(asked).pull(into: worker.x)
-            result.number = Int(read)
-        case .push, .pushOwn: result.number = try push(asked)
-        case .drawClients: show(try load(algorithm.draw.clients(inRound: step).map { Float($0) }), in: &result)
-        case .recordStaleness:
-            try require(algorithm.home.hasOwnModels && asked.number >= 0, asked, "workers with models of their own")
-            worker.recordStaleness(UInt64(asked.number))
+            read = try window("pull").pull(into: worker.x)
+            return .version(read)
+        case .push(let gradient):
+            try require(gradient.count == window("push").count, "push", "\(worker.x.count) floats")
+            return try push(bytes: 4 * gradient.count, gradient: exchange.load(gradient))
+        case .pushOwn(let bytes): return try push(bytes: bytes, gradient: nil)
+        case .drawClients: return .clients(algorithm.draw.clients(inRound: step))
+        case .recordStaleness(let tau):
+            try require(!algorithm.home.hasWindow && tau >= 0, "recordStaleness", "a tau from 0, and no window")
+            let author = worker.isServer ? exchange.latestSender.flatMap { team.members[$0] } : worker
+            try exchange.required(author, "recordStaleness", "a message of a worker before it").recordStaleness(
+                UInt64(tau))
+        case .startTask: return try startTask()
+        case .awaitTask(let number): try link.awaitTask(number)
+        case .leave:
+            try leave()
+            return nil
+        default: return try exchange.perform(operation)
         }
-        return result
+        return .done
+    }
+
+    /// Skips the steps in which this worker is absent.
+    private func nextStep() throws -> HostResult {
+        let progress = algorithm.progress
+        while true {
+            let next = try worker.nextStep(at: progress.begin(begun, of: worker.rank, gradients: gradients))
+            guard let next, gradients < progress.quota ?? .max else { break }
+            (exchange.step, step) = (begun, algorithm.home.hasWindow ? communicator.newestVersion : begun)
+            begun += 1
+            guard worker.isStopped || team.leavers[worker.rank] != nil else {
+                team.begin(exchange.step, on: link)
+                return .step(number: step, size: next.size)
+            }
+            try require(
+                worker.rank > 0 || algorithm.home != .rankZero, "nextStep",
+                "a model other than that of an absent worker")
+            if !worker.isStopped { worker.noteAbsence(at: exchange.step) }
+            try team.skip(exchange.step, on: link)
+        }
+        return .absent
+    }
+
+    private func leave() throws {
+        try require(!worker.isServer, "leave", "a worker")
+        team.leavers[worker.rank] = exchange.step
+        // The end of a client would end the run.
+        while isClient { try link.suspend() }
+        if algorithm.home.hasWindow { return }
+        try require(team.leavers.count < worker.workers, "leave", "another worker that stays")
+        worker.pauses.absence.add(step: exchange.step)
+        _ = try nextStep()
+    }
+
+    private func startTask() throws -> HostResult {
+        let number = link.start { [algorithm, worker, shared = exchange.shared, step = exchange.step] number, lane in
+            let own = HostedExchange(algorithm, lane, shared, task: number, step: step)
+            if try !own.serve(from: own.resume(with: .done), own.perform) { worker.mayStrandPeers = true }
+        }
+        return .task(try exchange.required(number, "startTask", "at most 12,000 workers"))
     }
 
     /// Unlike `RankWorker.computeGradient`, this leaves the weight of the worker's rows to the host.
@@ -108,56 +118,37 @@ final class HostedRank {
         } body: {
             minibatches.nextGradient(rows: rows, by: minibatches.source!, at: worker.x, into: worker.gradient)
         }
+        gradients += 1
+        algorithm.count.computed += 1
     }
 
-    /// Waits for a message of `peer`, or of any rank if that is negative. Returns the sender.
-    private func receive(from peer: Int) throws -> Int {
-        if peer >= 0 { return try unsafe communicator.receive(from: peer) { _ in peer } }
-        let others = (0..<(algorithm.home.hasLeader ? communicator.count : worker.workers)).filter {
-            $0 != worker.rank
+    /// Updates the window along `gradient`, or else as the host does.
+    private func push(bytes: Int, gradient: Vector?) throws -> HostResult {
+        let window = try window("push")
+        guard team.passage(from: worker.rank, to: worker.server, at: exchange.step) == .arrives else {
+            try link.losePush(byteCount: bytes, to: worker.server)
+            _ = algorithm.progress.push(of: worker.rank, gradients: gradients)
+            return .absent
         }
-        if others.isEmpty { throw FabricError.deadlock(waiting: [], for: [], inBarrier: [], forAnybody: [worker.rank]) }
-        return try unsafe communicator.receiveAny(from: others) { sender, _ in sender }
-    }
-
-    /// Updates the window, and returns the staleness of the update.
-    private func push(_ asked: HostAnswer) throws -> Int {
-        let (window, isOwn) = (try window(asked), asked.operation == .pushOwn)
-        try require(isOwn || asked.values.count == window.count, asked, "\(window.count) floats")
-        let gradient = isOwn ? nil : try load(asked.values)
-        let t = try window.push(byteCount: isOwn ? asked.length : 4 * window.count) { (x: Vector, t: UInt64) in
-            let size = worker.stepSize(ofUpdate: t)
+        var steps: Range<UInt64> = 0..<0
+        let t = try window.push(byteCount: bytes) { (x: Vector, t: UInt64) in
+            steps = algorithm.progress.push(of: worker.rank, gradients: gradients)
+            let size = worker.stepSize(ofUpdate: steps.lowerBound)
+            worker.countedStepSize = size
             if let gradient { return algorithm.serverOptimizer!.descend(x, along: gradient, size) }
-            var call = HostCall(.resume)
-            show(x, in: &call)
-            (call.number, call.stepSize) = (Int(t - read), Double(size))
-            _ = ask(call)
+            _ = exchange.resume(with: .arrival(window: x.memory(), tau: t - read, stepSize: size))
         }
         worker.recordUpdate(read: read, t: t)
-        return Int(t - read)
+        if steps.upperBound >= worker.schedule.stepCount { link.closeWindows() }
+        return .pushed(tau: t - read)
     }
 
-    private func window(_ asked: HostAnswer) throws(InputError) -> Window {
-        try require(algorithm.home.hasWindow, asked, "a model in a window")
+    private func window(_ operation: String) throws(InputError) -> Window {
+        try require(algorithm.home.hasWindow, operation, "a model in a window")
         return communicator.window(.parameters, on: worker.server)
     }
 
-    private func load(_ values: [Float]) throws(InputError) -> Vector {
-        if buffers.first?.count != values.count { buffers = [try Vector(count: values.count)] }
-        _ = unsafe buffers[0].floats.update(fromContentsOf: values)
-        return buffers[0]
-    }
-
-    private func show(_ vector: Vector, in call: inout HostCall) {
-        (call.values, call.count) = (unsafe UInt(bitPattern: vector.floats.baseAddress), vector.count)
-    }
-
-    private func require(_ holds: Bool, _ asked: HostAnswer, _ what: String) throws(InputError) {
-        _ = try required(holds ? true : nil, asked, what)
-    }
-
-    private func required<Part>(_ part: Part?, _ asked: HostAnswer, _ what: String) throws(InputError) -> Part {
-        if let part { return part }
-        throw InputError(at: "the operation \(asked.operation) of rank \(worker.rank)", "needs \(what)")
+    private func require(_ holds: Bool, _ operation: String, _ what: String) throws(InputError) {
+        _ = try exchange.required(holds ? true : nil, operation, what)
     }
 }

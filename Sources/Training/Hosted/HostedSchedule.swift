@@ -19,13 +19,10 @@ struct HostedSchedule: Sendable, Equatable {
             let (block, place) = min(step, steps - 1).quotientAndRemainder(dividingBy: Self.blockLength)
             return blocks.withLock { blocks in
                 if let known = blocks[block] { return known[place] }
-                var call = HostCall(.stepSizes)
-                call.first = block * Self.blockLength
-                call.count = min(Self.blockLength, steps - call.first)
-                var sizes = [Float](repeating: 0, count: call.count)
+                let first = block * Self.blockLength
+                var sizes = [Float](repeating: 0, count: min(Self.blockLength, steps - first))
                 unsafe sizes.withUnsafeMutableBufferPointer {
-                    call.values = UInt(bitPattern: $0.baseAddress)
-                    _ = host.ask(call)
+                    _ = unsafe host.ask(.stepSizes(first: first, sizes: .init($0)))
                 }
                 blocks[block] = sizes
                 return sizes[place]

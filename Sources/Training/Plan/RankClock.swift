@@ -32,10 +32,12 @@ struct RankClock: Sendable {
     }
 
     /// The fabric that connects `count` ranks, of which the last `passive` run no program.
-    func fabric(count: Int, passive: Int, placement: Placement?, keptEvents: Int) throws(InputError) -> Fabric {
+    func fabric(count: Int, passive: Int, placement: Placement?, keptEvents: Int, lanes: Int) throws(InputError)
+        -> Fabric
+    {
         try Fabric(
             count: count, clock: options.kind, straggler: options.straggler, placement: placement,
-            keptEvents: keptEvents, processes: options.processes, passiveRanks: passive)
+            keptEvents: keptEvents, processes: options.processes, passiveRanks: passive, lanes: lanes)
     }
 }
 

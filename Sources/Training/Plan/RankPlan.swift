@@ -11,6 +11,8 @@ final class RankPlan: Sendable {
     let algorithm: any MessageAlgorithm
     /// The same algorithm, if its workers push gradients to a server.
     let gradientServer: (any GradientServerAlgorithm)?
+    /// The same algorithm, if its work has to be counted.
+    let counting: (any CountingAlgorithm)?
     /// The clients and the server of the algorithm, if its steps are their rounds.
     let federation: Federation?
     /// Whether a step is a round of a server and its clients.
@@ -43,6 +45,7 @@ final class RankPlan: Sendable {
         let evaluates = options.algorithm.facts.evaluates
         (self.run, self.algorithm, self.stepSize) = (run, algorithm, stepSize)
         gradientServer = algorithm as? any GradientServerAlgorithm
+        counting = algorithm as? any CountingAlgorithm
         federation = (algorithm as? any FederatedAlgorithm)?.federation
         hasRounds = federation != nil || (algorithm as? any RoundLeader)?.minibatchesPerRound != nil
         exchange = algorithm.exchange
@@ -77,7 +80,14 @@ final class RankPlan: Sendable {
 
     /// The rows that went into the model, which has made `count` steps.
     func visitedRows(after count: UInt64) -> Double {
-        federation.map { Double($0.visitedRows) } ?? Double(count) * steps.rows
+        if let counting { return Double(counting.count.evaluated) * Double(run.options.batchSize) }
+        return federation.map { Double($0.visitedRows) } ?? Double(count) * steps.rows
+    }
+
+    /// `bytes` as the clock has charged them with --as-parameters; nil without that.
+    func priced(_ bytes: Int) -> Double? {
+        let (clock, fixed) = (run.options.clock, counting?.count.fixedBytes ?? 0)
+        return clock.pricedParameters.map { _ in Double(bytes - fixed) * clock.messageScale + Double(fixed) }
     }
 
     /// The ranks of this process.

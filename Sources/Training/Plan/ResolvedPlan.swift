@@ -27,6 +27,15 @@ struct ResolvedPlan {
     /// Whether an update is a whole round of a server and its clients.
     var updatesAreRounds: Bool { if case .ranks(let plan) = workers { plan.hasRounds } else { false } }
 
+    /// What a host is told before the run.
+    var beginning: HostCall {
+        let (options, facts) = (run.options, run.options.algorithm.facts)
+        let hasClients = updatesAreRounds || options.algorithm.type is any FederatedAlgorithm.Type
+        return .begin(
+            seed: options.seed, hasClients: options.partition?.groupColumn != nil,
+            steps: hasClients ? .ofClients : facts.evaluates == .rank0 ? .same : .own)
+    }
+
     /// Checks the options, builds the algorithm and chooses the parts of the run. Throws if the run cannot work.
     ///
     /// With a `team`, the plan is for a real run: the team moves the rows, and processes agree with each other. Without

@@ -16,25 +16,7 @@ extension RunPlan {
         }
         var options = options
         options.epochs = try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
-        if options.steps != nil, options.replay == nil, let usual = options.epochsOfStepSize.take() {
-            options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs)
-        }
-        if options.limitsEvaluation {
-            let summary = problem.summary
-            // The number of multiplications for each value of a row: 1 in a linear model with one output, more in
-            // others.
-            let work = max(1, Double(problem.parameterCount) / Double(max(1, summary.train.features)))
-            let budget = EvaluationBudget(
-                epochs: options.epochs, rows: problem.rowCount, heldOutRows: summary.test?.rows,
-                rowWork: problem.capabilities.isHosted
-                    ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
-                startsAtZero: options.startParameters == nil && problem.startsAtZero)
-            options.epochsPerEvaluation = budget.epochsPerEvaluation
-            options.trainLoss = budget.trainLoss
-            options.samplesTrainingRows =
-                budget.samplesTrainingRows && !(options.probing == .forSpeedUp && options.clock.kind.isVirtual)
-            if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
-        }
+        RunDefaults.complete(&options, for: problem)
         return try RunPlan(
             problem: problem, workers: options.algorithm.facts.isSerial ? 1 : workers, options: options
         ).varyingOrder()

@@ -78,7 +78,10 @@ extension RunPlan {
             if let count = options.steps {
                 max(1, Int(min(0x1p60, (Double(count) * perMinibatch).rounded())))
             } else if let rounds = options.rounds, facts.takesRounds {
-                rounds * algorithm.exchange.period
+                min(
+                    1 << 60,
+                    rounds.multiplied(
+                        by: (algorithm as? any CountingAlgorithm)?.stepsPerRound ?? algorithm.exchange.period))
             } else if ofRound != nil {
                 // A round can be longer than an epoch.
                 steps(epochs: options.epochs)

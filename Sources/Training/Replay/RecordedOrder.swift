@@ -97,7 +97,7 @@ public struct RecordedOrder: Sendable, Equatable {
     public init(reading path: String, option: String = "\(Setting.replay)") throws(InputError) {
         let expected = "an unchanged file from \(Setting.recordOrder)"
         let place = "\(option) \(path)"
-        let all = try TextLines.contents(
+        let all = try InputFiles.contents(
             of: path, expected: expected, atMost: Self.mostBytes, beginning: Array(Self.magic.utf8)
         ).bytes[...]
         func refusal(_ found: String) -> InputError { InputError(at: place, found: found, expected: expected) }

@@ -120,6 +120,7 @@ public final class TrainingRun {
     /// Throws if a rank fails. Numbers that are not finite are no such failure: the run then ends with the status `diverged`.
     public func run(progress: (TrainingProgress) -> Void = { _ in }) throws -> TrainingResult {
         let options = plan.run.options
+        plan.run.capabilities.host?.announce(plan.beginning)
         runner.keep()
         var state = try TrainingState(
             options: options, hasHeldOutRows: plan.run.problem.summary.test != nil, evaluated)

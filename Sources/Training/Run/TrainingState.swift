@@ -15,6 +15,7 @@ struct ModelFigures {
     var consensusDistance: Double?
     /// Bytes sent by all ranks since the start, if they exchange messages.
     var bytesSent: Int?
+    var pricedBytesSent: Double?
 }
 
 /// The evaluations of a run so far, and the rules that stop it.
@@ -188,7 +189,9 @@ struct TrainingState {
             let (old, whole) = (points[keptPoint], try timed(missing.union(.training), ofKept: true, evaluate))
             var new = point(whole)
             (new.epoch, new.updates, new.seconds) = (old.epoch, old.updates, old.seconds)
-            (new.consensusDistance, new.bytesSent) = (old.consensusDistance, old.bytesSent)
+            (new.consensusDistance, new.bytesSent, new.pricedBytesSent) = (
+                old.consensusDistance, old.bytesSent, old.pricedBytesSent
+            )
             points[keptPoint] = new
             return
         }
@@ -224,7 +227,7 @@ struct TrainingState {
             objective: figures.train.map { $0.loss + figures.penalty },
             gradientNormSquared: figures.gradientNormSquared, consensusDistance: figures.consensusDistance)
         (point.bytesSent, point.sampledRows) = (figures.bytesSent, figures.train?.sampledRows)
-        (point.rmse, point.figures) = (shown.rmse, shown.figures)
+        (point.rmse, point.figures, point.pricedBytesSent) = (shown.rmse, shown.figures, figures.pricedBytesSent)
         return point
     }
 }

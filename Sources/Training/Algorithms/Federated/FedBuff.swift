@@ -89,6 +89,7 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
         let readsAhead = plan.hasLockedWindows
         while try worker.nextStep() != nil {
             let read = try downloaded.take() ?? server.pull(into: y)
+            worker.beginRound(read)
             try federation.local.train(y, of: worker, seat: seat, stepSize: worker.stepSize(ofUpdate: read))
             if worker.schedule.stop.isRequested { continue }
             let bytes = try federation.uplink.encode(

@@ -120,6 +120,7 @@ public final class Rounds: @unchecked Sendable {
     /// Makes the client's local steps from the first vector of its turn, and replaces that by the change of the model.
     /// `correct` may change each gradient.
     public func train(_ client: RankWorker, _ turn: Turn, correct: (_ gradient: Vector) -> Void = { _ in }) throws {
+        client.beginRound(turn.step.t)
         try federation.local.train(
             turn.vectors[0], of: client, seat: turn.seat, stepSize: turn.step.size, correct: correct)
     }

@@ -59,7 +59,7 @@ public struct GraphSettings: Sendable {
     static func graph(
         _ settings: inout NamedSettings, for run: RunPlan
     ) throws(InputError) -> (graph: any Graph, choice: GraphChoice) {
-        let choice = try GraphChoice(parsing: settings.take("topology") ?? "ring", at: settings.place)
+        let choice = try GraphChoice(settings.value("topology") ?? .text("ring"), at: settings.place)
         let graph = try choice.make(workers: run.workers, seed: run.options.seed, at: settings.place)
         for (a, b) in run.options.faults.cutLinks where !graph.links(a, b) && !graph.links(b, a) {
             throw InputError(

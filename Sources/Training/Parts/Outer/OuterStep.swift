@@ -29,6 +29,9 @@ public struct OuterStep: Sendable {
     /// The names that algorithms have for each of `settings`. Their defaults do not hold if that setting is given.
     static let otherNames = ["outer": ["server", "momentum", "beta", "step"], "outer-step": ["step", "alpha"]]
 
+    /// The settings that name the optimizer.
+    static let optimizerKeys = ["outer", "server"]
+
     /// eta.
     let size: Float
     private let optimizer: OptimizerConfiguration
@@ -58,11 +61,10 @@ public struct OuterStep: Sendable {
         throws(InputError) -> OptimizerConfiguration
     {
         let key = try settings.name(of: "outer", or: defaults.names.optimizer)
-        let text = settings.take(key) ?? defaults.optimizer
-        var optimizer = try OptimizerConfiguration(parsing: text, option: settings.place, of: kinds)
+        let tree = settings.value(key)?.tree ?? SettingTree(defaults.optimizer)
+        var optimizer = try OptimizerConfiguration(tree, option: settings.place, of: kinds)
         let facts = optimizer.facts
-        // The algorithm's settings are split at every comma, so only the first of the optimizer's is in `text`.
-        var names = text.contains(":") ? facts.settings.map { (given: $0.key, own: $0.key) } : []
+        var names: [(given: String, own: String)] = []
         if let name = defaults.names.momentum { names.append((name, facts.hasSetting("beta1") ? "beta1" : "momentum")) }
         names += defaults.forwarded.map { ($0, $0) }
         for (given, own) in names {
@@ -72,8 +74,8 @@ public struct OuterStep: Sendable {
                 _ = own == "momentum" ? try copy.momentum(given) : try copy.share(given)
             }
             guard let value = settings.take(given) else { continue }
-            // Without the colon, sgd means the plain step.
-            guard facts.hasSetting(own), text != "sgd" else {
+            // Without settings of its own, sgd means the plain step.
+            guard facts.hasSetting(own), tree != SettingTree("sgd") else {
                 let others = kinds.map(\.facts).filter {
                     $0.name != "sgd" && ($0.hasSetting(own) || own == "momentum" && $0.hasSetting("beta1"))
                 }

@@ -85,6 +85,7 @@ public struct PeriodicAverage: Sendable {
             try mean.average(worker, step, over: communicator)
             change(step.size)
             mean.beginRound(at: worker.x)
+            worker.beginRound(step.t + 1)
             alone = 0
         }
     }

@@ -13,33 +13,27 @@ internal import SwitchModel
 extension RunIdentity {
     /// Adds all of `options` that can change a result, apart from the seed.
     package mutating func add(_ options: TrainingOptions) {
-        var text = CanonicalText()
-        let (algorithm, facts) = (options.algorithm, options.algorithm.facts)
-        // Another outer optimizer has other defaults.
-        let values = algorithm.values
-        let hasOwnOuterStep = facts.settings.contains {
-            ["outer", "server", "outer-step"].contains($0.key) && values[$0.key] != $0.standard
+        let (tree, facts) = (options.algorithm.tree, options.algorithm.facts)
+        self[.algorithm] = options.algorithm.identity(among: options.optimizerKinds).description
+        for path in tree.entries.sorted(by: { $0.key < $1.key }).flatMap({ $0.value?.paths ?? [] }) {
+            addFile(checksum: tree.files.serve { Self.checksum(ofFile: path) })
         }
-        self[.algorithm] = text.part(
-            algorithm.name, settings: algorithm.settings, known: hasOwnOuterStep ? [] : facts.settings)
         self[.batchSize] = facts.canUse(.batchSize) ? "\(options.batchSize)" : nil
         let scalesStep = options.shareOfUsualBatch != 1 && options.stepSize.start == nil
         set(Self.shareOfUsualBatch, scalesStep ? options.shareOfUsualBatch : nil)
         self[.stepSize] = options.stepSize.description
         self[.order] = options.orderVariant?.rawValue ?? options.order.rawValue
         self[.partition] = options.partition?.description
-        self[.start] = options.startSpread.map { "spread:" + CanonicalText.number($0) }
-        self[.modelIn] = options.startParameters.map { CanonicalText.checksum(of: $0) }
-        self[.replay] = options.replay.map { CanonicalText.checksum(of: $0.bytes) }
+        self[.start] = options.startSpread.map { "spread:" + RunIdentity.number($0) }
+        self[.modelIn] = options.startParameters.map { RunIdentity.checksum(of: $0) }
+        self[.replay] = options.replay.map { RunIdentity.checksum(of: $0.bytes) }
         flag(.lineSearch, options.searchesLine)
-        let faults = options.faults.description.split(separator: "+").map { text.value(String($0)) }
-        self[.faults] = faults.isEmpty ? nil : faults.joined(separator: "+")
+        set(.faults, list: options.faults.isNone ? nil : options.faults.description, separator: "+")
         add(endOf: options)
         add(measurementsOf: options)
-        add(options.stepRule, &text)
-        add(options.exchange, &text)
-        add(options.clock, &text)
-        self[Self.files] = text.checksums.isEmpty ? nil : text.checksums.joined(separator: ",")
+        add(options.stepRule)
+        add(options.exchange)
+        add(options.clock)
     }
 
     private mutating func add(endOf options: TrainingOptions) {
@@ -76,50 +70,44 @@ extension RunIdentity {
         flag("needs-staleness", options.needsStaleness && options.stampsUpdates)
     }
 
-    private mutating func add(_ rule: StepRule, _ text: inout CanonicalText) {
+    private mutating func add(_ rule: StepRule) {
         let facts = rule.optimizer.facts
         // `momentum` replaces a default of the optimizer.
-        let optimizer = text.part(
-            facts.name, settings: rule.optimizer.settingsText, known: rule.momentum == 0 ? facts.settings : [])
+        let optimizer = rule.optimizer.tree.identity { _ in rule.momentum == 0 ? facts.settings : [] }.description
         self[.optimizer] = optimizer == OptimizerConfiguration.sgd.description ? nil : optimizer
-        self[.momentum] = CanonicalText.number(unlessZero: rule.momentum)
+        self[.momentum] = RunIdentity.number(unlessZero: rule.momentum)
         flag(.nesterov, rule.isNesterov)
-        self[.weightDecay] = CanonicalText.number(unlessZero: rule.weightDecay)
+        self[.weightDecay] = RunIdentity.number(unlessZero: rule.weightDecay)
         set(.clipGradient, rule.clipNorm)
-        self[.warmUp] = CanonicalText.number(unlessZero: rule.warmUpEpochs)
+        self[.warmUp] = RunIdentity.number(unlessZero: rule.warmUpEpochs)
         self[.warmUpSteps] = rule.warmUpSteps == 0 ? nil : "\(rule.warmUpSteps)"
     }
 
-    private mutating func add(_ exchange: ExchangeOptions, _ text: inout CanonicalText) {
+    private mutating func add(_ exchange: ExchangeOptions) {
         self[.collective] = exchange.collective
-        self[.codec] = exchange.codec.map { codec in
-            // The order of the settings matters if two codecs are joined.
-            if codec.description.contains("+") { return text.value(codec.description) }
-            let name = String(codec.description.prefix { $0 != ":" })
-            return text.part(
-                name, settings: String(codec.description.dropFirst(name.count + 1)),
-                known: CodecFacts.all.first { $0.name == name }?.settings ?? [])
+        self[.codec] = exchange.codec.map {
+            ($0.tree ?? SettingTree(parsing: $0.description, CodecConfiguration.syntax)).identityOfCodec.description
         }
         flag(.errorFeedback, exchange.hasErrorFeedback)
         flag(.denseMessages, exchange.sendsZeros)
-        self[.aggregate] = exchange.aggregate.map { text.value($0.description) }
-        self[.byzantine] = exchange.attack.map { text.value($0.description) }
+        set(.aggregate, list: exchange.aggregate?.description)
+        set(.byzantine, list: exchange.attack?.description)
         if let layerwise = exchange.layerwise { flag(layerwise.setting, true) }
     }
 
-    private mutating func add(_ clock: ClockOptions, _ text: inout CanonicalText) {
+    private mutating func add(_ clock: ClockOptions) {
         self[.clock] = clock.name
         self[.ranksPerProcess] = clock.processes.map { "\($0.ranksPerProcess)" }
         set(.compute, clock.computeSeconds)
-        self[.fetchTime] = CanonicalText.number(unlessZero: clock.fetchSeconds)
-        self[.updateTime] = CanonicalText.number(unlessZero: clock.updateSeconds)
+        self[.fetchTime] = RunIdentity.number(unlessZero: clock.fetchSeconds)
+        self[.updateTime] = RunIdentity.number(unlessZero: clock.updateSeconds)
         self[.asParameters] = clock.pricedParameters.map { "\($0)" }
-        self[.straggler] =
-            switch clock.straggler {
-            case .none: nil
-            case .trace(let trace): "trace:" + text.file(with: trace.seconds.flatMap { [Double($0.count)] + $0 })
-            default: text.value(clock.straggler.text)
-            }
+        if case .trace(let trace) = clock.straggler {
+            self[.straggler] = "trace:" + Self.file
+            addFile(checksum: Self.checksum(of: trace.seconds.flatMap { [Double($0.count)] + $0 }))
+        } else if clock.straggler != .none {
+            set(.straggler, list: clock.straggler.text)
+        }
         switch clock.codecTime {
         case .none: break
         case .measured: self[.codecTime] = "measured"
@@ -128,13 +116,20 @@ extension RunIdentity {
         guard let cost = clock.kind.cost else { return }
         self[.ports] = cost.ports.rawValue
         if let links = cost.links {
-            self[.network] = text.file(with: Array(links.lines.joined(separator: "\n").utf8))
+            self[.network] = Self.file
+            addFile(checksum: Self.checksum(of: Array(links.lines.joined(separator: "\n").utf8)))
         } else {
             set(.latency, cost.latencySeconds)
             set(.transferPerMb, cost.secondsPerMegabyte / clock.messageScale)
         }
     }
 
-    private mutating func set(_ setting: Setting, _ value: Double?) { self[setting] = value.map(CanonicalText.number) }
+    private mutating func set(_ setting: Setting, list: String?, separator: Unicode.Scalar = ",") {
+        guard let values = list.map({ SettingValue.list(parsing: $0, separator: separator) }) else { return }
+        self[setting] = values.map(\.identity.text).joined(separator: String(separator))
+        for path in values.flatMap(\.paths) { addFile(checksum: Self.checksum(ofFile: path)) }
+    }
+
+    private mutating func set(_ setting: Setting, _ value: Double?) { self[setting] = value.map(RunIdentity.number) }
     private mutating func flag(_ setting: Setting, _ isSet: Bool) { self[setting] = isSet ? "" : nil }
 }

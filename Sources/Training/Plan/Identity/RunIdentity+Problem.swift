@@ -13,7 +13,7 @@ extension RunIdentity {
         self.init()
         let summary = problem.summary
         self[.objective] = summary.objective
-        self[.l2] = CanonicalText.number(unlessZero: summary.l2)
+        self[.l2] = RunIdentity.number(unlessZero: summary.l2)
         self[.noIntercept] = summary.intercept ? nil : ""
         var testChecksum: () -> UInt64? = { nil }
         switch problem {
@@ -29,6 +29,7 @@ extension RunIdentity {
             testChecksum = { problem.test?.checksum }
             self[.factors] = "\(problem.shape.factors)"
         default:
+            self["problem"] = problem.capabilities.host?.facts.fingerprint
             // A problem of another program may have no checksum.
             self["size"] = "\(problem.rowCount) + \(summary.test?.rows ?? 0) rows, \(problem.parameterCount) parameters"
         }

@@ -1,5 +1,7 @@
 // Lists the built-in algorithms, and parses `--algorithm`. Any thread may use these plain values.
 
+internal import Compression
+internal import Graphs
 public import Platform
 
 /// An algorithm's facts, and its initialiser, which refuses unsupported runs. `SharedAlgorithm` and `MessageAlgorithm` add the training loop.
@@ -15,7 +17,10 @@ public protocol TrainingAlgorithm: Sendable {
 /// An algorithm with its settings, written as in `local-sgd:period=10`.
 public struct Algorithm: Sendable, CustomStringConvertible {
     let type: any TrainingAlgorithm.Type
-    private(set) var settings: String
+    /// The name and the settings.
+    package var tree: SettingTree { didSet { description = tree.description } }
+    /// The algorithm as written on the command line.
+    public private(set) var description: String
     /// The program and the facts, if the algorithm is a host's.
     private(set) var hosted: HostedAlgorithm.Program?
 
@@ -83,14 +88,29 @@ public struct Algorithm: Sendable, CustomStringConvertible {
 
     /// Creates a built-in or custom algorithm; `settings` are written as in `period=10`.
     public init(_ type: any TrainingAlgorithm.Type, settings: String = "") {
-        self.type = type
-        self.settings = settings
+        self.init(type, SettingTree(type.facts.name, settings: settings, Self.syntax))
     }
 
-    init(_ hosted: HostedAlgorithm.Program) {
-        self.init(HostedAlgorithm.self)
+    private init(_ type: any TrainingAlgorithm.Type, _ tree: SettingTree) {
+        (self.type, self.tree, description) = (type, tree, tree.description)
+    }
+
+    init(_ hosted: HostedAlgorithm.Program, given: [SettingTree.Entry]) {
+        self.init(HostedAlgorithm.self, SettingTree(hosted.facts.name, given, syntax: Self.syntax))
         self.hosted = hosted
     }
+
+    /// The parts within an algorithm. The command also takes a codec and an optimizer there, as its options.
+    package static let syntax: SettingSyntax = {
+        let optimizers = SettingSyntax(
+            keys: OptimizerKind.builtIn.reduce(into: [:]) { $0[$1.facts.name] = $1.facts.settings.map(\.key) })
+        var parts = ["topology": GraphChoice.syntax]
+        for key in [Setting.codec.name, "\(Setting.codec)"] { parts[key] = CodecConfiguration.syntax }
+        for key in [Setting.optimizer.name, "\(Setting.optimizer)"] + OuterStep.optimizerKeys {
+            parts[key] = optimizers
+        }
+        return SettingSyntax(parts: parts)
+    }()
 
     /// Reads `NAME` or `NAME:key=value,key=value`. `place` is the option or file that error messages name.
     ///
@@ -99,12 +119,15 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         parsing text: some StringProtocol, at place: String = "\(Setting.algorithm)",
         among known: [any TrainingAlgorithm.Type] = builtIn
     ) throws(InputError) {
-        let halves = String(text).split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-        guard let type = known.first(where: { $0.facts.name == halves[0] }) else {
+        try self.init(SettingTree(parsing: text, Self.syntax), at: place, among: known)
+    }
+
+    private init(_ tree: SettingTree, at place: String, among known: [any TrainingAlgorithm.Type]) throws(InputError) {
+        guard let type = known.first(where: { $0.facts.name == tree.name }) else {
             throw InputError(
-                at: place, unknown: halves[0], expected: known.map { $0.facts.name }, elsewhere: Self.namesElsewhere)
+                at: place, unknown: tree.name, expected: known.map { $0.facts.name }, elsewhere: Self.namesElsewhere)
         }
-        self.init(type, settings: halves.count > 1 ? halves[1] : "")
+        self.init(type, tree)
     }
 
     /// Names that papers and other programs use for algorithms and codecs, in lower case without hyphens, and what they are called here.
@@ -125,60 +148,59 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         parsing text: String, at place: String = "\(Setting.algorithm)",
         among known: [any TrainingAlgorithm.Type] = builtIn
     ) throws(InputError) -> [Algorithm] {
-        try names(in: text).map { name throws(InputError) in try Algorithm(parsing: name, at: place, among: known) }
+        try SettingTree.items(of: text).map { name throws(InputError) in
+            try Algorithm(parsing: name, at: place, among: known)
+        }
     }
 
-    /// Reads a list of built-in algorithms and of those in `own`.
-    package static func list(parsing text: String, adding own: [Algorithm]) throws(InputError) -> [Algorithm] {
-        try names(in: text).map { text throws(InputError) in
-            let name = text.prefix { $0 != ":" }
-            guard var found = own.first(where: { $0.name == name }) else { return try Algorithm(parsing: text) }
-            found.settings = String(text.dropFirst(name.count + 1))
+    /// Reads a list of built-in algorithms and of those in `own`, which has them by the names in the list.
+    package static func list(parsing text: String, adding own: [String: Algorithm]) throws(InputError) -> [Algorithm] {
+        try SettingTree.items(of: text).map { text throws(InputError) in
+            let tree = SettingTree(parsing: text, syntax)
+            guard var found = own[tree.name] else {
+                return try Algorithm(tree, at: "\(Setting.algorithm)", among: builtIn)
+            }
+            found.tree.entries = found.tree.entries.filter { tree[$0.key] == nil } + tree.entries
             return found
         }
     }
 
-    private static func names(in text: String) -> [String] {
-        var names: [String] = []
-        for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let isSetting = part.contains("=") && !part.prefix { $0 != "=" }.contains(":")
-            if isSetting, let last = names.indices.last, names[last].contains(":") {
-                names[last] += "," + part
-            } else {
-                names.append(String(part))
-            }
-        }
-        return names
-    }
-
     public var facts: AlgorithmFacts { hosted?.facts ?? type.facts }
     public var name: String { facts.name }
-    /// The algorithm as written on the command line.
-    public var description: String { settings.isEmpty ? name : "\(name):\(settings)" }
-
-    /// The value of a setting; nil if it was not given.
-    private func given(_ key: String) -> String? {
-        var given = try? NamedSettings(name: name, settings: settings, at: "\(Setting.algorithm)")
-        return given?.take(key)
-    }
 
     /// Whether the user has asked for the fastest layout, even if that has no tau.
-    package var asksForFastestLayout: Bool { given("layout") == HogwildLayout.auto.rawValue }
+    package var asksForFastestLayout: Bool { tree["layout"]?.text == HogwildLayout.auto.rawValue }
 
     /// The value of each setting: as given, otherwise its default. Settings without either are left out.
     var values: [String: String] {
-        let replaced = OuterStep.otherNames.filter { hosted == nil && given($0.key) != nil }.flatMap(\.value)
+        let replaced = OuterStep.otherNames.filter { hosted == nil && tree[$0.key] != nil }.flatMap(\.value)
         return facts.settings.reduce(into: [:]) { values, setting in
-            values[setting.key] = given(setting.key) ?? (replaced.contains(setting.key) ? nil : setting.standard)
+            values[setting.key] = tree[setting.key]?.text ?? (replaced.contains(setting.key) ? nil : setting.standard)
         }
+    }
+
+    /// The tree in which an outer optimizer with settings also has those that stand elsewhere and that only it knows, as
+    /// `beta1` in `diloco:outer=adam:beta2=0.9,period=4,beta1=0.8`.
+    func settled(among kinds: [OptimizerKind]) -> SettingTree {
+        var tree = tree
+        for key in OuterStep.optimizerKeys where hosted == nil {
+            guard case .part(var outer) = tree[key], let kind = kinds.first(where: { $0.facts.name == outer.name })
+            else { continue }
+            let own = facts.settings.map(\.key)
+            let stray = tree.entries.filter { kind.facts.hasSetting($0.key) && !own.contains($0.key) }
+            outer.entries += stray
+            tree = tree.filter { !stray.contains($0) }
+            tree[key] = .part(outer)
+        }
+        return tree
     }
 
     /// Creates the algorithm for one run; throws if it does not support the run. `other` is a type that takes its place.
     func make(as other: (any TrainingAlgorithm.Type)? = nil, for plan: RunPlan) throws(InputError)
         -> any TrainingAlgorithm
     {
-        var settings = try NamedSettings(name: name, settings: settings, at: "\(Setting.algorithm)")
-        let made = try (other ?? type).init(&settings, for: plan)
+        var settings = try NamedSettings(settled(among: plan.options.optimizerKinds), at: "\(Setting.algorithm)")
+        let made = try tree.files.serve { () throws(InputError) in try (other ?? type).init(&settings, for: plan) }
         try settings.finish()
         return made
     }

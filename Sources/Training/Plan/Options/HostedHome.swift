@@ -13,13 +13,8 @@ package enum HostedHome: Sendable, CaseIterable {
 
     /// The options that such an algorithm supports.
     var options: Set<AlgorithmOption> {
-        let own: Set<AlgorithmOption> =
-            switch self {
-            case .mean: [.collective, .stalenessOut]
-            case .rankZero: [.collective]
-            case .window: [.stalenessOut, .updateLog]
-            case .server: []
-            }
-        return own.union(Set<AlgorithmOption>.steps).union([.clock]).subtracting([.computeTrace])
+        let own: Set<AlgorithmOption> = hasWindow ? [.updateLog] : hasLeader ? [] : [.collective]
+        return own.union(Set<AlgorithmOption>.steps).union([.clock, .faults, .stalenessOut]).subtracting([.computeTrace]
+        )
     }
 }

@@ -13,7 +13,7 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
 
     private let kind: OptimizerKind
     private var place = "\(Setting.optimizer)"
-    private var values: [String: String] = [:]
+    private var values: [String: SettingValue] = [:]
 
     /// An optimizer with its default settings.
     public init(_ kind: OptimizerKind) { self.kind = kind }
@@ -24,12 +24,16 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     public init(
         parsing text: String, option: String = "\(Setting.optimizer)", of kinds: [OptimizerKind] = OptimizerKind.builtIn
     ) throws(InputError) {
-        var settings = try NamedSettings(parsing: text, at: option)
+        try self.init(SettingTree(parsing: text), option: option, of: kinds)
+    }
+
+    init(_ tree: SettingTree, option: String, of kinds: [OptimizerKind]) throws(InputError) {
+        var settings = try NamedSettings(tree, at: option)
         guard let kind = kinds.first(where: { $0.facts.name == settings.name }) else {
             throw InputError(at: option, unknown: settings.name, expected: kinds.map(\.facts.name))
         }
         (self.kind, place) = (kind, option)
-        for setting in kind.facts.settings { values[setting.key] = settings.take(setting.key) }
+        for setting in kind.facts.settings { values[setting.key] = settings.value(setting.key) }
         try settings.finish()
         try check()
     }
@@ -37,20 +41,20 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     public var facts: OptimizerFacts { kind.facts }
 
     /// The optimizer as on the command line, with the given settings in the order of its facts.
-    public var description: String { values.isEmpty ? facts.name : "\(facts.name):\(settingsText)" }
+    public var description: String { tree.description }
 
-    public static func == (a: Self, b: Self) -> Bool { a.description == b.description }
+    public static func == (a: Self, b: Self) -> Bool { a.facts.name == b.facts.name && a.values == b.values }
 
-    var settingsText: String {
-        facts.settings.compactMap { setting in values[setting.key].map { "\(setting.key)=\($0)" } }
-            .joined(separator: ",")
+    var tree: SettingTree {
+        SettingTree(
+            facts.name, facts.settings.compactMap { setting in values[setting.key].map { .init(setting.key, $0) } })
     }
 
     /// The value of a setting: as given, otherwise its default.
-    func value(of key: String) -> String? { values[key] ?? facts.settings.first { $0.key == key }?.standard }
+    func value(of key: String) -> String? { values[key]?.text ?? facts.settings.first { $0.key == key }?.standard }
 
     /// The weight decay of the settings; nil if they have none.
-    var weightDecay: Double? { values[Self.weightDecaySetting.key].flatMap { Double($0) } }
+    var weightDecay: Double? { values[Self.weightDecaySetting.key]?.number }
 
     /// The same with one more setting. Throws if it is given already, or if its value is invalid.
     func adding(_ key: String, _ value: String) throws(InputError) -> Self {
@@ -65,14 +69,14 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     /// The same with `value` for a setting, if the optimizer has this setting and it is not given.
     func withDefault(_ key: String, _ value: String) -> Self {
         var copy = self
-        if values[key] == nil && facts.hasSetting(key) { copy.values[key] = value }
+        if values[key] == nil && facts.hasSetting(key) { copy.values[key] = SettingValue(parsing: value) }
         return copy
     }
 
     private func check() throws(InputError) { _ = try makeOptimizer(OptimizerSetup(parameters: 0..<0)) }
 
     func makeOptimizer(_ setup: OptimizerSetup) throws(InputError) -> any Optimizer {
-        var (settings, setup) = (try NamedSettings(name: facts.name, settings: settingsText, at: place), setup)
+        var (settings, setup) = (try NamedSettings(tree, at: place), setup)
         let key = Self.weightDecaySetting.key
         if let text = settings.take(key) {
             guard let decay = weightDecay, decay >= 0, Float(decay).isFinite else {

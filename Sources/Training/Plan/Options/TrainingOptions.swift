@@ -71,6 +71,8 @@ public struct TrainingOptions: Sendable {
     public var stepSize = StepSize(nil)
     /// The epochs that `stepSize` suits, if it is a default. It decays more slowly if `steps` take more epochs.
     package var epochsOfStepSize: Int?
+    /// The step size that `RunDefaults` has chosen, if it has.
+    package var usualStepSize: StepSize?
     /// The initial parameters, with the intercept of a linear model last; nil for the problem's own.
     public var startParameters: [Float]?
     /// dsgd: gives each worker a random first model, at this distance from their mean; nil for equal models. Above 0.
@@ -161,6 +163,9 @@ public struct TrainingOptions: Sendable {
         order = algorithm.facts.order
         stepSize = algorithm.facts.stepSize
     }
+
+    /// Whether a host's code decides what the step size does.
+    package var hasHostedSteps: Bool { algorithm.hosted != nil || stepRule.optimizer.facts.ownStepSize != nil }
 
     package var hasTarget: Bool { targetLoss != nil || targetAccuracy != nil }
 

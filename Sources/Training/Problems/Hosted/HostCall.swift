@@ -1,47 +1,83 @@
-// Defines what a run asks of the parts that a host program has added, and the answers. These are plain values, which
-// any thread may use.
+// Defines what a run asks of a host program, and the answers. `CallFields.swift` translates both for relaxed.h, which
+// documents them. Any thread may use these plain values.
 
-/// The arguments of a request to a part. `relaxed_call` in relaxed.h says what they mean for each kind.
-package struct HostCall: Sendable {
-    package enum Kind: Sendable { case step, encode, decode, stepSizes, start, resume, point, shapes }
+package enum HostCall {
+    /// The run's own floats or bytes, which the host may change until it answers.
+    package struct Memory {
+        let address: UInt
+        let count: Int
 
-    package let kind: Kind
-    /// The index of the part in the host's list.
-    package var part = 0
-    package var instance: UInt64 = 0
-    /// No instance below this one will be called again.
-    package var oldestInstance: UInt64 = 0
-    package var rank = 0
-    /// The addresses of `count` floats each, or 0.
-    package var values: UInt = 0
-    package var gradient: UInt = 0
-    package var count = 0
-    /// The address of `length` bytes, or 0.
-    package var bytes: UInt = 0
-    package var length = 0
-    package var first = 0
-    package var number = 0
-    package var seed: UInt64 = 0
-    package var stepSize = 0.0
-    package var factor = 0.0
-    package var seconds = 0.0
-
-    package init(_ kind: Kind) { self.kind = kind }
-}
-
-/// The reply to a `HostCall`: see `relaxed_answer`.
-package struct HostAnswer: Sendable {
-    /// What a rank of a host's algorithm does next. The order is that of `relaxed_operation`.
-    package enum Operation: Int, Sendable, CaseIterable {
-        case none, nextStep, gradient, descend, compute, sum, mix, neighbours, barrier
-        case send, receive, tryReceive, pull, push, pushOwn, drawClients, recordStaleness
+        init<Element>(_ buffer: UnsafeMutableBufferPointer<Element>) { unsafe self.init(UnsafeBufferPointer(buffer)) }
+        init<Element>(_ buffer: UnsafeBufferPointer<Element>) {
+            (address, count) = (UInt(bitPattern: buffer.baseAddress), buffer.count)
+        }
+        init(bytes: UnsafeRawBufferPointer) { (address, count) = (UInt(bitPattern: bytes.baseAddress), bytes.count) }
     }
 
-    package var operation = Operation.none
-    package var number = 0
-    package var length = 0
-    package var real = 0.0
-    package var values: [Float] = []
+    /// How the steps of the workers' optimizers are related.
+    package enum Steps: Int { case own, same, ofClients }
 
-    package init() {}
+    case step(x: Memory, gradient: Memory, first: Int, resets: Int, stepSize: Float, share: Float)
+    case encode(vector: Memory, room: Memory, seed: UInt64, rank: Int, step: UInt64)
+    case decode(message: Memory, vector: Memory)
+    case stepSizes(first: Int, sizes: Memory)
+    case start(
+        rank: Int, workers: Int, x: Memory, gradient: Memory, rows: Int, weight: Double, seed: UInt64, settings: String)
+    case resume(rank: Int, task: Int, seconds: Double, result: HostResult)
+    case point(json: String)
+    case shapes([[Int]])
+    case plan(json: String)
+    case finished(run: Int, json: String, parameters: [Float])
+    case begin(seed: UInt64, hasClients: Bool, steps: Steps)
+    case round(rank: Int, number: UInt64)
+    case labels(Memory)
+}
+
+/// What a rank of a host's algorithm does next.
+package enum HostOperation: Sendable {
+    case end, nextStep, gradient, neighbours, barrier, pull, drawClients, startTask, leave
+    case descend(stepSize: Float)
+    case compute(seconds: Double)
+    case sum(values: [Float])
+    case mix(values: [Float])
+    case send(bytes: Int, to: Int)
+    /// Nil stands for any rank, and for no deadline.
+    case receive(from: Int?, until: Double?)
+    case tryReceive(from: Int)
+    case push(gradient: [Float])
+    case pushOwn(bytes: Int)
+    case recordStaleness(tau: Int)
+    case awaitTask(number: Int)
+}
+
+/// The result of a `HostOperation`.
+package enum HostResult {
+    case done
+    /// There is no further step, or a message does not arrive.
+    case absent
+    case step(number: UInt64, size: Float)
+    case vector(HostCall.Memory)
+    case neighbours(targets: [Int], sources: [Int], weights: [Double])
+    case clients([Int])
+    case sender(Int)
+    case version(UInt64)
+    /// A push has reached the window, which the host now changes.
+    case arrival(window: HostCall.Memory, tau: UInt64, stepSize: Float)
+    case pushed(tau: UInt64)
+    case task(Int)
+}
+
+/// The reply to a `HostCall`.
+package struct HostAnswer: Sendable {
+    /// For `start` and `resume`: the next operation, and whether its messages keep their size with --as-parameters.
+    var operation = HostOperation.end
+    var hasFixedSize = false
+    /// For `encode`.
+    var messageBytes = 0
+    /// For the calls that ask a question.
+    var isYes = false
+    /// For `plan`.
+    package var text: String?
+
+    package init(text: String?) { self.text = text }
 }

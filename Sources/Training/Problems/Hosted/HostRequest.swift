@@ -26,5 +26,5 @@ package struct HostRequest: Sendable {
     package var rowCount = 0
     package var gradient: UInt = 0
     /// The arguments of a request to one of the host's parts.
-    package var call: HostCall?
+    package var call: CallFields?
 }

@@ -31,6 +31,10 @@ package final class HostedProblem: MinibatchProblem {
         package var dropsLast = false
         /// Whether the host is told of each evaluation, and can end the run there.
         package var reportsPoints = false
+        /// Whether the host is told when runs begin, and is asked for labels when they are needed.
+        package var followsRuns = false
+        /// What changes whenever the problem's results would.
+        package var fingerprint: String?
 
         package init(name: String, start: [Float], rowCount: Int) {
             (self.name, self.start, self.rowCount) = (name, start, rowCount)
@@ -42,6 +46,9 @@ package final class HostedProblem: MinibatchProblem {
     private let runs = Atomic<UInt64>(0)
     /// The serial of the latest run that the host has asked to end. Relaxed: only the coordinator uses it.
     private let stopped = Atomic<UInt64>(0)
+
+    /// Whether the host wants to know of the current run's rounds. Relaxed: see `serial`.
+    private let followsRounds = Atomic(false)
 
     package init(_ facts: Facts, queue: RequestQueue) { (self.facts, self.queue) = (facts, queue) }
 
@@ -68,12 +75,29 @@ package final class HostedProblem: MinibatchProblem {
 
     /// Tells the host of an evaluation, which `json` describes.
     package func report(point json: String) {
-        var call = HostCall(.point)
-        let answer = unsafe Array(json.utf8).withUnsafeBytes {
-            (call.bytes, call.length) = (UInt(bitPattern: $0.baseAddress), $0.count)
-            return queue.ask(call, serial: serial, as: RequestQueue.Asker())
+        if queue.ask(.point(json: json), serial: serial)?.isYes == true { stopped.store(serial, ordering: .relaxed) }
+    }
+
+    /// Tells the host of the run whose first evaluation follows.
+    func announce(_ begin: HostCall) {
+        if facts.followsRuns {
+            followsRounds.store(queue.ask(begin, serial: serial + 1)?.isYes == true, ordering: .relaxed)
         }
-        if answer?.number ?? 0 != 0 { stopped.store(serial, ordering: .relaxed) }
+    }
+
+    /// Tells the host that a worker begins local steps from the common model.
+    func beginRound(_ number: UInt64, of rank: Int) {
+        if followsRounds.load(ordering: .relaxed) { _ = queue.ask(.round(rank: rank, number: number), serial: serial) }
+    }
+
+    /// To find the labels, a host may have to read every row, so it is asked only when they are needed.
+    private var labels: [Float]? {
+        guard facts.labels == nil, facts.followsRuns else { return facts.labels }
+        var labels = [Float](repeating: 0, count: rowCount)
+        let answer = unsafe labels.withUnsafeMutableBufferPointer {
+            unsafe queue.ask(.labels(.init($0)), serial: serial)
+        }
+        return answer?.isYes == true ? labels : nil
     }
 
     /// Whether the host has answered a point of the current run by asking it to end.
@@ -82,7 +106,10 @@ package final class HostedProblem: MinibatchProblem {
     package func initialParameters(seed: UInt64) -> [Float] { facts.start }
 
     package func values(ofColumn column: String?) throws(InputError) -> [Float] {
-        if column == nil, let labels = facts.labels { return labels }
+        if column == nil, let labels {
+            guard let index = labels.firstIndex(where: { !$0.isFinite }) else { return labels }
+            throw InputError(at: "labels[\(index)]", found: "\(labels[index])", expected: "a finite number")
+        }
         if column == "client", let owners = facts.owners { return owners }
         throw InputError(
             at: .partition,

@@ -102,17 +102,24 @@ package final class RequestQueue: Sendable {
     }
 
     /// The same for a call of one of the host's parts.
-    func ask(_ call: HostCall, serial: UInt64, as asker: Asker) -> HostAnswer? {
-        var request = HostRequest(kind: .call, serial: serial, x: call.values, gradient: call.gradient)
-        request.call = call
-        guard case .answer(let answer)? = ask(request, as: asker) else { return nil }
-        return answer
+    func ask(_ fields: CallFields, serial: UInt64, as asker: Asker) -> HostAnswer? {
+        fields.pinned { call in
+            var request = HostRequest(kind: .call, serial: serial, x: call.values, gradient: call.gradient)
+            request.call = call
+            guard case .answer(let answer)? = ask(request, as: asker) else { return nil }
+            return answer
+        }
+    }
+
+    /// The same for a call that belongs to no part.
+    package func ask(_ call: HostCall, serial: UInt64) -> HostAnswer? {
+        ask(CallFields(call), serial: serial, as: Asker())
     }
 
     // MARK: The host's side
 
     /// The arguments of a taken request. Throws unless it is for a part.
-    package func call(of id: UInt64) throws(InputError) -> HostCall {
+    package func call(of id: UInt64) throws(InputError) -> CallFields {
         let call = try state.withLock { state throws(InputError) in
             state.taken[try Self.index(of: id, in: state)].request.call
         }

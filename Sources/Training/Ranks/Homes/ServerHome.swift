@@ -18,7 +18,7 @@ final class ServerHome: ModelHome {
                 .parameters(chunk: index), on: ranks.owner(ofChunk: index), count: chunk.range.count,
                 serverState: index == 0 ? plan.algorithm.serverStateCount : 0,
                 isCounted: index == plan.chunks.count - 1,
-                lastVersion: UInt64(plan.steps.total),
+                lastVersion: plan.counting == nil ? UInt64(plan.steps.total) : .max,
                 isFair: plan.gradientServer?.layout.hasFairLock ?? true)
             // All workers read and write this window equally often.
             vector.place(onNodes: ranks.placement?.replicaNodes ?? [])

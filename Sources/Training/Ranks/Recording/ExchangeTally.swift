@@ -47,7 +47,8 @@ struct ExchangeTally {
         if options.faults.isNone { return nil }
         let all = workers.compactMap { group.traffic(of: $0.rank) }
         return RunRecord.Faults(
-            name: options.faults.description, messages: all.reduce(0) { $0 + $1.received.messages },
+            name: options.faults.description,
+            messages: all.reduce(0) { $0 + $1.received.messages + $1.pushed.messages },
             lost: all.reduce(0) { $0 + $1.lost }, missing: all.reduce(0) { $0 + $1.missing },
             stoppedSteps: workers.reduce(0) { $0 + $1.stoppedSteps }, effect: options.algorithm.facts.underFaults)
     }

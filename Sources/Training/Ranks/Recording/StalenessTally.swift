@@ -36,8 +36,12 @@ final class StalenessTally {
         let (exchange, steps) = (ranks.plan.exchange, ranks.plan.steps)
         let recorders = computing.map { worker in StalenessRecorder(all: worker.observers.map(\.staleness)) }
         let sawNone = recorders.allSatisfy { $0.count == 0 }
+        let isKnown = ranks.plan.counting == nil
+        if !isKnown && sawNone { return StalenessSummary(method: .off, every: 0, recorders: recorders) }
         // Workers with models of their own can miss updates of others, whether or not that was recorded.
-        if recording.isAlone || sawNone && !isMean && !exchange.isAsynchronous { return .serial(updates: updates) }
+        if isKnown && recording.isAlone || sawNone && !isMean && !exchange.isAsynchronous {
+            return .serial(updates: updates)
+        }
         if recording.isOn && sawNone && exchange.isInStep {
             return StalenessSummary(method: .inStep, every: 1, recorders: recorders)
         }

@@ -36,7 +36,7 @@ final class LocalRanks: RankGroup {
         // Create the fabric before allocating the workers: with very many ranks, the kernel refuses the stacks.
         fabric = try plan.clock.fabric(
             count: plan.rankCount, passive: plan.chunks.isEmpty ? 0 : max(0, plan.rankCount - plan.run.workers),
-            placement: placement, keptEvents: plan.recording.keptEvents)
+            placement: placement, keptEvents: plan.recording.keptEvents, lanes: plan.counting?.lanes ?? 0)
         partitions = try plan.run.partitions()
         evaluator = try plan.run.makeEvaluator(team: evaluators, hasPartitions: partitions != nil)
         workers = try RankWorker.all(of: plan, partitions, placement: placement)

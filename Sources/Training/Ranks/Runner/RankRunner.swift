@@ -59,7 +59,9 @@ final class RankRunner: Runner {
         let schedule = try group.begin(segments: count)
         // Threads make updates until all ranks have paused. The end of this segment may have been passed in an earlier one.
         let last = schedule.segmentCount - 1
-        if segment < last && schedule.end(ofSegment: segment) <= state.updates {
+        // Counted work is in other units than updates, and its ranks pass no pause.
+        let mayBePassed = segment < last && plan.counting == nil
+        if mayBePassed && schedule.end(ofSegment: segment) <= state.updates {
             recorder.endSegment(updates: state.updates, hasSteps: isAtProbe)
             isAtProbe = false
             return .goesOn
@@ -68,7 +70,13 @@ final class RankRunner: Runner {
         let (begin, start) = (state.seconds, monotonicNanoseconds())
         func proceed(_ order: Advance) throws -> Standstill {
             let standstill = try group.advance(order) {
-                note(schedule.done.value.load(ordering: .relaxed), in: &state)
+                let done = schedule.done.value.load(ordering: .relaxed)
+                // Only pauses may read the counted work.
+                if plan.counting == nil {
+                    note(done, in: &state)
+                } else {
+                    state.epochs = Double(done) / Double(plan.steps.perEpoch)
+                }
                 if plan.clock.hasThreads { state.seconds = begin + Double(monotonicNanoseconds() - start) / 1e9 }
                 if schedule.stop.isRequested { cutWaitsShort() }
                 progress(state.progress)
@@ -79,7 +87,7 @@ final class RankRunner: Runner {
         var standstill = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
         var seconds: Double?
         // If all updates have been made, or those in flight will be discarded, the run only has to end.
-        while standstill == .paused, hasCutWaitsShort || segment < last && home.steps >= schedule.end(ofSegment: last) {
+        while standstill == .paused, hasCutWaitsShort || mayBePassed && home.steps >= schedule.end(ofSegment: last) {
             seconds = seconds ?? schedule.reachedSeconds
             // Workers with models of their own would otherwise make more updates.
             standstill = try proceed(
@@ -122,6 +130,7 @@ final class RankRunner: Runner {
         if ofKept { return figures }
         figures.consensusDistance = own.map { $0.mean.consensusDistance(of: $0.present, team: group.local.evaluators) }
         figures.bytesSent = recorder.exchange.traffic.bytes
+        figures.pricedBytesSent = figures.bytesSent.flatMap(plan.priced)
         return figures
     }
 

@@ -18,6 +18,9 @@ extension RankWorker {
         try run.communicator.compute(seconds: schedule.computeSeconds, lead: &lead, computeGradientUnpriced)
     }
 
+    /// Says that this worker begins local steps from the common model. `number` grows with that model.
+    func beginRound(_ number: UInt64) { host?.beginRound(number, of: rank) }
+
     /// Does the work of `computeGradient`, for a caller that charges the time itself.
     func computeGradientUnpriced() {
         recorder.beginGradient()

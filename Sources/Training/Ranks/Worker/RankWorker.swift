@@ -25,6 +25,8 @@ public final class RankWorker: @unchecked Sendable {
     /// The chunks of the model, one for each window; empty without windows.
     let chunks: [ModelChunk]
     let minibatches: Minibatches
+    /// The problem, if a host computes its gradients.
+    let host: HostedProblem?
     /// Nil if this rank makes no steps of its own.
     private let optimizer: (any Optimizer)?
     let recorder: UpdateRecorder
@@ -60,6 +62,8 @@ public final class RankWorker: @unchecked Sendable {
     private var horizon: UInt64 = 0
     /// The size of the latest step.
     private var stepSize: Float = 0
+    /// The size of the update that is recorded next, if it does not follow from t.
+    var countedStepSize: Float?
     private var completed: CompletedSteps?
     /// Nil if no faults are injected.
     private let faults: Faults?
@@ -97,6 +101,7 @@ public final class RankWorker: @unchecked Sendable {
         x = try Vector(count: d)
         gradient = try Vector(count: d)
         minibatches = try Minibatches(samplers, plan)
+        host = plan.run.capabilities.host
         optimizer =
             d == 0 || plan.gradientServer != nil || plan.federation != nil
             ? nil : try options.stepRule.makeOptimizer(for: 0..<d, keepsRoundingErrors: plan.run.keepsRoundingErrors)
@@ -137,12 +142,15 @@ public final class RankWorker: @unchecked Sendable {
     ///
     /// Call it at the top of the loop. Here the run pauses for evaluations. It also ends here, for all ranks at the
     /// same step, whatever the reason: the last epoch, a time limit, a signal, or a gradient that is not finite.
-    public func nextStep() throws -> Step? {
+    public func nextStep() throws -> Step? { try nextStep(at: nil) }
+
+    /// `progress`, if given, replaces t: it is the counted work, in steps of the schedule.
+    @inline(__always) func nextStep(at progress: UInt64?) throws -> Step? {
         if let failure { throw failure }
         let run = run!
         ended = begun
         completed?.save(x, ended: begun, stopped: stoppedSteps, run.communicator)
-        let t = run.countsUpdates ? run.newestVersion : begun
+        let t = progress ?? (run.countsUpdates ? run.newestVersion : begun)
         if rank == 0 { run.show(done: t) }
         let end = run.endsBefore
         if begun >= end { return nil }
@@ -251,7 +259,7 @@ public final class RankWorker: @unchecked Sendable {
     @inline(never) private func recordTimes(read: UInt64, t: UInt64, part: Int, readSeconds: Double?) {
         recorder.recordTimes(
             minibatch: begun - 1, read: read, t: t, part: part,
-            stepSize: run.countsOwnSteps ? stepSize : stepSize(ofUpdate: t),
+            stepSize: countedStepSize ?? (run.countsOwnSteps ? stepSize : stepSize(ofUpdate: t)),
             readSeconds: readSeconds ?? run.communicator.lastReadSeconds, seconds: run.communicator.now)
     }
 

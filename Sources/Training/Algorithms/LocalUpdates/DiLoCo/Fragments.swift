@@ -12,7 +12,7 @@ internal import Platform
 struct Fragments: Sendable {
     static let settings = [
         SettingFacts("fragments", default: nil, "F, parts of the model that are averaged in turn. Default: 1"),
-        SettingFacts("delay", default: nil, "steps that continue while a part travels, below H. Default: 0"),
+        SettingFacts("delay", default: nil, "steps that continue while a part travels, at most H. Default: 0"),
         SettingFacts(
             "mix", default: nil,
             "alpha, the share of its own part that a worker keeps. Default: 0.5 with a delay, otherwise 0"),
@@ -29,14 +29,19 @@ struct Fragments: Sendable {
     init?(_ settings: inout NamedSettings, _ average: PeriodicAverage, parameters d: Int) throws(InputError) {
         let count = try settings.integer("fragments", default: 0, in: 1...d)
         let delay = try settings.integer("delay", default: -1, in: 0...1_000_000)
-        guard count <= average.period && delay < average.period else {
+        guard count <= average.period && delay <= average.period else {
             throw InputError(
                 at: settings.place, found: count > average.period ? "fragments=\(count)" : "delay=\(delay)",
-                expected: "\(count > average.period ? "at most" : "less than") the period, \(average.period)")
+                expected: "at most the period, \(average.period)")
         }
         let mix = try settings.take("mix").map { text throws(InputError) in
             if let share = Float(text), (0...1).contains(share) { return share }
             throw InputError(at: settings.place, found: "mix=\(text)", expected: "mix to be a number from 0 to 1")
+        }
+        if mix == 0 && delay == average.period {
+            throw InputError(
+                at: settings.place, found: "mix=0 with a delay of a whole period",
+                expected: "more, or no step would count")
         }
         if count == 0 && delay < 0 && mix == nil { return nil }
         let parts = max(1, count)
@@ -106,8 +111,9 @@ struct Fragments: Sendable {
             }
             let isLast = step.t == last
             for (index, part) in parts.enumerated() {
-                if isLast { merge(part) }
                 if isLast || step.t % period + 1 == period * UInt64(index + 1) / UInt64(parts.count) {
+                    // At the end, and with a delay of a whole period, the previous mean is still due.
+                    merge(part)
                     try send(part, step)
                 }
                 if let steps = part.travelling?.steps, isLast || steps + delay == step.t + 1 { merge(part) }

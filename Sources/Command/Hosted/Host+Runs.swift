@@ -1,0 +1,45 @@
+// Lets a host program supply finished runs, and tells it of each new one. The thread of the command uses it.
+
+import Experiments
+import Measurement
+import Messaging
+import Platform
+import Reporting
+import Training
+
+extension Host {
+    /// See RELAXED_PLAN. Returns the number of runs that the experiment need not make.
+    func plan(_ experiment: Experiment, seeds: Int) throws -> Int {
+        struct Answer: Decodable {
+            let records: [RunRecord?]
+            let skipped: Set<Int>
+        }
+        guard let follower else { return 0 }
+        let planned = experiment.runs.enumerated().map { index, run -> JSONObject in
+            let clock = run.options.clock
+            return [
+                "identity": run.identity, "series": index / seeds, "isTuned": run.isTuned,
+                "measuresCompute": clock.kind.isModel && clock.computeSeconds == nil,
+            ]
+        }
+        guard let text = follower.ask(.plan(json: try JSONOutput.text(of: planned)), serial: 0)?.text else { return 0 }
+        let answer: Answer = try RunRecords.decode(text) { $0.records.compactMap(\.self) }
+        guard answer.records.count == planned.count else {
+            throw InputError(
+                at: "records", found: "\(answer.records.count)", expected: "\(planned.count), one for each run")
+        }
+        try experiment.take(answer.records, skipping: answer.skipped)
+        return planned.indices.count { answer.records[$0] != nil || answer.skipped.contains($0) }
+    }
+
+    /// See RELAXED_FINISHED.
+    func show(finished result: TrainingResult, _ index: Int) {
+        guard let follower, let json = try? JSONOutput.text(of: result.record) else { return }
+        _ = follower.ask(.finished(run: index, json: json, parameters: result.parameters), serial: problem?.serial ?? 0)
+    }
+
+    /// The summary of a list of records, both as JSON.
+    package static func summary(of records: String) throws -> String {
+        try JSONOutput.text(of: RunSummary(of: RunRecords.decode(records) { (runs: [RunRecord]) in runs }))
+    }
+}

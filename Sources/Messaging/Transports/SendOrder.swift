@@ -1,0 +1,54 @@
+// Orders the messages of one instant so that few wait for a port. Any thread may use it.
+
+/// Sorts messages into rounds in which no rank sends twice or receives twice.
+///
+/// This is the edge colouring of a bipartite graph. Swapping two rounds along a path makes room for each new message, so
+/// there are only as many rounds as the busiest port has messages (König 1916).
+struct SendOrder {
+    /// A rank's send port is 2 rank, and its receive port 2 rank + 1.
+    private let ports: [(send: Int, receive: Int)]
+    private var rounds: [Int]
+    /// The message that uses a port in a round.
+    private var users: [SIMD2<Int>: Int] = [:]
+    /// A port is in use in all rounds below this one.
+    private var filled: [Int: Int] = [:]
+
+    /// The indices of `messages` in the order in which to reserve their ports. Those of one pair keep their order.
+    static func of(_ messages: [(from: Int, to: Int)]) -> [Int] {
+        var order = SendOrder(ports: messages.map { (2 * $0.from, 2 * $0.to + 1) }, rounds: messages.map { _ in 0 })
+        for index in messages.indices { order.add(index) }
+        func pair(_ index: Int) -> SIMD2<Int> { SIMD2(messages[index].from, messages[index].to) }
+        var waiting = Dictionary(grouping: messages.indices.reversed(), by: pair)
+        return messages.indices.sorted { (order.rounds[$0], $0) < (order.rounds[$1], $1) }
+            .compactMap { waiting[pair($0)]?.popLast() }
+    }
+
+    private mutating func add(_ message: Int) {
+        let (send, receive) = ports[message]
+        let (a, b) = (firstFree(send), firstFree(receive))
+        if users[SIMD2(send, b)] == nil { return place(message, in: b) }
+        var (path, port, round) = ([Int](), receive, a)
+        while let next = users[SIMD2(port, round)] {
+            path.append(next)
+            (port, round) = (ports[next].send + ports[next].receive - port, a + b - round)
+        }
+        for other in path {
+            users[SIMD2(ports[other].send, rounds[other])] = nil
+            users[SIMD2(ports[other].receive, rounds[other])] = nil
+        }
+        for other in path { place(other, in: a + b - rounds[other]) }
+        filled[port] = min(filled[port] ?? 0, a, b)
+        place(message, in: a)
+    }
+
+    private mutating func firstFree(_ port: Int) -> Int {
+        while users[SIMD2(port, filled[port] ?? 0)] != nil { filled[port, default: 0] += 1 }
+        return filled[port] ?? 0
+    }
+
+    private mutating func place(_ message: Int, in round: Int) {
+        rounds[message] = round
+        users[SIMD2(ports[message].send, round)] = message
+        users[SIMD2(ports[message].receive, round)] = message
+    }
+}

@@ -1,0 +1,135 @@
+// Offers what only the virtual clock can do: tasks beside a program, deadlines, and messages that are scheduled together.
+// Only the running rank uses it.
+
+internal import DequeModule
+internal import SwitchModel
+
+/// A rank's program, or one of its lanes.
+package final class VirtualRank {
+    package let communicator: Communicator
+    private let transport: VirtualTransport
+    private var scheduler: VirtualScheduler { transport.scheduler }
+    /// The tasks of each lane that have not ended, in order.
+    private var queues: [Int: Deque<(number: Int, body: (VirtualRank) throws -> Void)>] = [:]
+    private var started = 0
+    /// The program of a lane, which counts its traffic.
+    private var owner: VirtualRank?
+    private var bytesOfLanes = 0
+
+    /// Nil on other clocks.
+    package init?(_ communicator: Communicator) {
+        guard let transport = communicator.transport as? VirtualTransport else { return nil }
+        (self.communicator, self.transport) = (communicator, transport)
+    }
+
+    private func waiting<Value>(_ body: () -> Value) throws(FabricError) -> Value {
+        let value = body()
+        return try communicator.call { value }
+    }
+
+    // MARK: Messages
+
+    /// Sends a message without content: see `VirtualScheduler.sendTogether`.
+    package func send(byteCount: Int, to peer: Int, _ passage: Faults.Passage) throws(FabricError) {
+        try communicator.check(peer)
+        if passage == .arrives {
+            communicator.count(&communicator.traffic.sent, byteCount)
+        } else {
+            communicator.countAsMessages(1, byteCount: byteCount)
+            communicator.count(passage)
+        }
+        scheduler.sendTogether(
+            byteCount: byteCount, from: transport.rank, to: transport.first + peer, arrives: passage == .arrives)
+    }
+
+    /// Takes the time of a push to `owner` that a fault makes useless.
+    package func losePush(byteCount: Int, to owner: Int) throws(FabricError) {
+        communicator.countPushed(byteCount)
+        communicator.count(.lost)
+        let end = scheduler.reserve(byteCount: byteCount, from: transport.rank, to: owner, at: transport.now).end
+        try waiting { scheduler.advance(transport.rank, to: end) }
+    }
+
+    /// Waits for the first message of `peers`, and returns its sender; nil if none arrives until `deadline`.
+    package func firstToArrive(of peers: [Int], until deadline: Double) throws(FabricError) -> Int? {
+        for peer in peers { try communicator.check(peer) }
+        let first = transport.first
+        return try waiting { scheduler.firstToArrive(transport.rank, of: peers.map { first + $0 }, until: deadline) }
+            .map { $0 - first }
+    }
+
+    /// Runs `body`, whose messages are priced as if they were `factor` times as long. Returns the bytes that it has sent.
+    package func exchange(sizeFactor factor: Double, _ body: () throws -> Void) rethrows -> Int {
+        func bytes() -> Int { communicator.traffic.sent.bytes + communicator.traffic.pushed.bytes - bytesOfLanes }
+        let before = bytes()
+        scheduler.setSizeFactor(of: transport.rank, to: factor)
+        try body()
+        defer { owner?.absorb(from: communicator) }
+        return bytes() - before
+    }
+
+    /// The sender of each message that `body` receives.
+    package func senders(during body: () throws -> Void) rethrows -> [Int] {
+        transport.senders = []
+        try body()
+        return transport.senders.take() ?? []
+    }
+
+    package func closeWindows() { communicator.fabric.closeWindows() }
+
+    // MARK: Waiting for other ranks
+
+    /// Waits until another rank resumes this one, or one of its tasks ends.
+    package func suspend() throws(FabricError) { try waiting { scheduler.suspend(transport.rank) } }
+    package func resume(_ rank: Int) { scheduler.resume(rank, by: transport.rank) }
+
+    // MARK: Tasks
+
+    private var laneCount: Int { scheduler.count / scheduler.owners - 1 }
+
+    /// Lets `body` communicate beside the program, with the tasks that have the same number on other ranks. Returns that
+    /// number, from 1; nil without lanes. Tasks take the lanes in turn, and wait while theirs is busy.
+    package func start(_ body: @escaping (_ number: Int, VirtualRank) throws -> Void) -> Int? {
+        guard laneCount > 0 else { return nil }
+        started += 1
+        let (number, lane) = (started, 1 + started % laneCount)
+        queues[lane, default: []].append((number, { try body(number, $0) }))
+        if queues[lane]?.count == 1 {
+            scheduler.start(lane: lane * scheduler.owners + transport.rank) { self.serve(lane) }
+        }
+        return number
+    }
+
+    private func serve(_ lane: Int) {
+        guard let own = VirtualRank(Communicator(fabric: communicator.fabric, rank: communicator.rank, lane: lane))
+        else { return }
+        own.owner = self
+        while let task = queues[lane]?.first {
+            own.communicator.end(before: communicator.endsBefore)
+            do { try task.body(own) } catch { own.communicator.withdraw(because: error) }
+            communicator.end(before: own.communicator.endsBefore)
+            _ = queues[lane]?.popFirst()
+            own.resume(transport.rank)
+        }
+    }
+
+    private func absorb(from lane: Communicator) {
+        let traffic = lane.traffic
+        lane.traffic = Communicator.AllTraffic()
+        bytesOfLanes += traffic.sent.bytes
+        for path: WritableKeyPath<Communicator.AllTraffic, Int> in [
+            \.sent.bytes, \.sent.messages, \.received.bytes, \.received.messages, \.lost, \.missing,
+        ] { communicator.traffic[keyPath: path] += traffic[keyPath: path] }
+    }
+
+    package func awaitTask(_ number: Int) throws(FabricError) {
+        while queues.values.contains(where: { $0.contains { $0.number == number } }) { try suspend() }
+    }
+
+    /// Ends the program. Peers may need its remaining tasks, so these run to their end, but its clock does not wait for them.
+    package func finish() throws(FabricError) {
+        let end = transport.now
+        defer { scheduler.rewind(transport.rank, to: end) }
+        while queues.values.contains(where: { !$0.isEmpty }) { try suspend() }
+    }
+}

@@ -1,0 +1,27 @@
+// Keeps the small files that options and settings name, so that each is read once. Any thread may use it.
+
+/// The contents of files, by path. A pipe can be read only once, and all runs must see the same graph or trace.
+package final class InputFiles: Sendable {
+    private static let bound = TaskLocal<InputFiles?>(wrappedValue: nil)
+    private let known = Locked<[String: (name: String, bytes: [UInt8])]>([:])
+
+    package init() {}
+
+    /// The files of the running command, or of the part that is being built.
+    static var current: InputFiles? { bound.get() }
+
+    /// Runs `body`, whose calls of `contents` on this thread use these files.
+    package func serve<Value, Failure>(_ body: () throws(Failure) -> Value) throws(Failure) -> Value {
+        try Self.bound.withValue(self) { Result(catching: body) }.get()
+    }
+
+    /// `TextLines.contents`, which reads the file only if the current files do not have it.
+    package static func contents(
+        of path: String, expected: String, atMost limit: Int = TextLines.maximumBytes, beginning magic: [UInt8] = []
+    ) throws(InputError) -> (name: String, bytes: [UInt8]) {
+        if let found = current?.known.withLock({ $0[path] }), found.bytes.starts(with: magic) { return found }
+        let found = try TextLines.contents(of: path, expected: expected, atMost: limit, beginning: magic)
+        current?.known.withLock { $0[path] = found }
+        return found
+    }
+}

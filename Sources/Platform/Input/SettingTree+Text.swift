@@ -1,0 +1,213 @@
+// Reads and writes parts with their settings. Any thread may use it.
+//
+//     part  = NAME [":" KEY "=" value {"," KEY "=" value}]
+//     value = "[" part "]" | quoted text | marker path | anything up to the next comma
+//
+// Quoted text is in double quotes, with the escapes \", \\ and \n. The parser refuses nothing: a bracket or quote that
+// does not enclose a whole value is an ordinary character.
+
+private typealias Letters = ArraySlice<Unicode.Scalar>
+
+extension SettingTree: CustomStringConvertible {
+    package init(parsing text: some StringProtocol, _ syntax: SettingSyntax = .plain) {
+        self.init(Letters(text.unicodeScalars), syntax, depth: 0)
+    }
+
+    /// Reads `key=value,key=value`.
+    package init(_ name: String, settings: String, _ syntax: SettingSyntax = .plain) {
+        self.init(parsing: ":" + settings, syntax)
+        self.name = name
+    }
+
+    fileprivate init(_ letters: Letters, _ syntax: SettingSyntax, depth: Int) {
+        let parts = letters.fields(at: syntax.plus == .joinsParts ? ["+"] : [])
+        let (name, rest) = parts[0].halves(at: ":")
+        self.init(name.string, syntax: syntax)
+        joined = parts.dropFirst().map { SettingTree($0, syntax, depth: depth) }
+        guard let rest, !rest.isEmpty else { return }
+        var fields = rest.fields(at: syntax.plus == .separatesSettings ? [",", "+"] : [","])[...]
+        while let field = fields.popFirst() {
+            guard case (let key, var value?) = field.halves(at: "="), !key.isEmpty, !value.isEmpty else {
+                entries.append(Entry(field.string, nil))
+                continue
+            }
+            let inner = syntax.parts[key.string]
+            var keys = inner.flatMap(value.openKeys) ?? []
+            while let next = fields.first, !value.isGroup, keys.contains(next.halves(at: "=").0.string) {
+                value = rest[value.startIndex..<fields.removeFirst().endIndex]
+                keys = inner.flatMap(next.openKeys) ?? keys
+            }
+            entries.append(Entry(key.string, SettingValue(value, inner, depth: depth + 1)))
+        }
+    }
+
+    /// The items of a list. In `a:k=1,j=2,b`, the setting `j=2` belongs to `a`. With `semicolons`, these separate the
+    /// items instead, if there is one.
+    package static func items(of list: String, semicolons: Bool = false) -> [String] {
+        let letters = Letters(list.unicodeScalars)
+        if semicolons, case let items = letters.fields(at: [";"]), items.count > 1 { return items.map(\.string) }
+        var items: [Letters] = []
+        for field in letters.fields(at: [","]) {
+            let (key, value) = field.halves(at: "=")
+            if value != nil, !key.contains(":"), !field.isGroup, let last = items.last, last.contains(":") {
+                items[items.count - 1] = letters[last.startIndex..<field.endIndex]
+            } else {
+                items.append(field)
+            }
+        }
+        return items.map(\.string)
+    }
+
+    /// The text that the parser reads as this tree. It has brackets only if it needs them.
+    package var description: String {
+        let short = written(isExplicit: false)
+        return entries.isEmpty && joined.isEmpty || SettingTree(parsing: short, syntax) == self
+            ? short : written(isExplicit: true)
+    }
+
+    fileprivate func written(isExplicit: Bool) -> String {
+        let settings = entries.map { $0.key + ($0.value.map { "=" + $0.written(isExplicit: isExplicit) } ?? "") }
+        let separator = syntax.plus == .separatesSettings && !isExplicit ? "+" : ","
+        let own = name + (settings.isEmpty ? "" : ":") + settings.joined(separator: separator)
+        return ([own] + joined.map { $0.written(isExplicit: isExplicit) }).joined(separator: "+")
+    }
+}
+
+extension SettingTree.Entry: CustomStringConvertible {
+    package var description: String { key + (value.map { "=\($0)" } ?? "") }
+}
+
+extension SettingValue: CustomStringConvertible {
+    private static let markers = ["file:path=", "file:", "trace:", "table:"]
+    /// Deeper brackets are text, so that no input can exhaust the stack.
+    private static let deepest = 8
+
+    /// Reads one whole value. `syntax` says that it may be a part without brackets.
+    package init(parsing text: some StringProtocol, _ syntax: SettingSyntax? = nil) {
+        self.init(Letters(text.unicodeScalars), syntax, depth: 0)
+    }
+
+    /// Reads the values between `separator`.
+    package static func list(parsing text: String, separator: Unicode.Scalar) -> [SettingValue] {
+        Letters(text.unicodeScalars).fields(at: [separator]).map { SettingValue($0, nil, depth: 0) }
+    }
+
+    fileprivate init(_ letters: Letters, _ syntax: SettingSyntax?, depth: Int) {
+        func word(_ letters: Letters) -> SettingValue {
+            let text = letters.string
+            return letters.unquoted.map { .text($0) } ?? Double(text).flatMap {
+                $0.isFinite ? .number($0, spelled: text) : nil
+            } ?? .text(text)
+        }
+        if letters.first == "[", letters.isGroup, depth < Self.deepest {
+            self.init(SettingTree(letters.dropFirst().dropLast(), syntax ?? .plain, depth: depth))
+        } else if let marker = Self.markers.first(where: { letters.starts(with: $0.unicodeScalars) }) {
+            let path = letters.dropFirst(marker.count)
+            self = .file(marker: marker, path: path.unquoted ?? path.string)
+        } else if let syntax, !letters.isGroup, letters.contains(":") || letters.fields(at: ["+"]).count > 1 {
+            self.init(SettingTree(letters, syntax, depth: depth))
+        } else {
+            let words = letters.fields(at: [":"]).map(word)
+            self = words.count > 1 ? .words(words) : words[0]
+        }
+    }
+
+    /// What the value says, without quotes around it.
+    package var text: String {
+        switch self {
+        case .number(_, let text), .text(let text): text
+        case .words(let words): words.map(\.text).joined(separator: ":")
+        case .file(let marker, let path): marker + path
+        case .part(let tree): tree.description
+        }
+    }
+
+    package var description: String { written(isExplicit: false) }
+
+    fileprivate func written(isExplicit: Bool) -> String {
+        func safe(_ text: String, isClear: Bool = true) -> String {
+            let special = (isExplicit ? ",+;:=[]\"\n" : ",\"\n").unicodeScalars
+            if isClear && !text.unicodeScalars.contains(where: special.contains) { return text }
+            let escaped = text.unicodeScalars.map {
+                $0 == "\n" ? "\\n" : $0 == "\"" || $0 == "\\" ? "\\\($0)" : "\($0)"
+            }
+            return "\"" + escaped.joined() + "\""
+        }
+        switch self {
+        case .number(_, let spelled): return spelled
+        case .text(let text): return safe(text, isClear: !text.isEmpty && SettingValue(parsing: text) == self)
+        case .words(let words): return words.map { $0.written(isExplicit: isExplicit) }.joined(separator: ":")
+        case .file(let marker, let path): return marker + safe(path)
+        case .part(let tree):
+            return isExplicit ? "[\(tree.written(isExplicit: true))]" : tree.written(isExplicit: false)
+        }
+    }
+}
+
+extension ArraySlice<Unicode.Scalar> {
+    fileprivate var string: String { String(String.UnicodeScalarView(self)) }
+
+    fileprivate func halves(at mark: Unicode.Scalar) -> (Letters, Letters?) {
+        firstIndex(of: mark).map { (self[..<$0], self[($0 + 1)...]) } ?? (self, nil)
+    }
+
+    /// Whether all of it is in one pair of brackets or quotes.
+    fileprivate var isGroup: Bool { (first == "[" || first == "\"") && end(ofGroupAt: startIndex) == endIndex }
+
+    /// The keys that may follow, if this ends with the settings of a part of `syntax`.
+    fileprivate func openKeys(_ syntax: SettingSyntax) -> [String]? {
+        guard let (name, rest) = fields(at: syntax.plus == .joinsParts ? ["+"] : []).last?.halves(at: ":"), rest != nil
+        else { return nil }
+        return syntax.keys[name.string]
+    }
+
+    /// The place after the bracket or quote that closes the one at `start`.
+    private func end(ofGroupAt start: Int) -> Int? {
+        var (index, depth, isQuoted) = (start, 0, false)
+        while index < endIndex {
+            switch self[index] {
+            case "\\" where isQuoted: index += 1
+            case "\"": isQuoted.toggle()
+            case "[" where !isQuoted: depth += 1
+            case "]" where !isQuoted: depth -= 1
+            default: break
+            }
+            index += 1
+            if depth == 0 && !isQuoted { return index }
+        }
+        return nil
+    }
+
+    /// The pieces between separators outside of groups; at least one. A plus sign before a digit belongs to a number.
+    fileprivate func fields(at separators: [Unicode.Scalar]) -> [Letters] {
+        var (fields, start, index, hasGroups) = ([Letters](), startIndex, startIndex, true)
+        while index < endIndex {
+            let letter = self[index]
+            if hasGroups, letter == "[" || letter == "\"",
+                index == start || "=:,".unicodeScalars.contains(self[index - 1])
+            {
+                // After a group that never closes, no other is looked for, so that the time stays linear.
+                let end = end(ofGroupAt: index)
+                (index, hasGroups) = (end ?? index + 1, end != nil)
+                continue
+            }
+            index += 1
+            if separators.contains(letter), letter != "+" || index == endIndex || !("0"..."9").contains(self[index]) {
+                fields.append(self[start..<index - 1])
+                start = index
+            }
+        }
+        return fields + [self[start...]]
+    }
+
+    /// Nil unless all of it is quoted text.
+    fileprivate var unquoted: String? {
+        guard first == "\"", isGroup else { return nil }
+        var (rest, text) = (dropFirst().dropLast(), Letters())
+        while let letter = rest.popFirst() {
+            let escaped = letter == "\\" ? rest.popFirst() : nil
+            text.append(escaped == "n" ? "\n" : escaped ?? letter)
+        }
+        return text.string
+    }
+}

@@ -1,0 +1,139 @@
+// Sends and receives for a host's algorithm. The thread of all ranks uses it.
+
+internal import Collectives
+internal import Graphs
+internal import Messaging
+internal import Platform
+
+/// The operations that a rank's program and its tasks have in common.
+final class HostedExchange {
+    /// What they share.
+    final class Rank {
+        let neighbourhood: Neighbourhood?
+        /// The next round of the graph.
+        var round: UInt64 = 0
+
+        init(_ algorithm: HostedAlgorithm, rank: Int) {
+            neighbourhood =
+                rank < algorithm.plan.workers
+                ? algorithm.graph.map { Neighbourhood($0.mixing, rank: rank, under: algorithm.team.faults) } : nil
+        }
+    }
+
+    private let algorithm: HostedAlgorithm
+    private let link: VirtualRank
+    private let task: Int
+    let shared: Rank
+    /// The step whose faults apply.
+    var step: UInt64
+    private(set) var latestSender: Int?
+    /// The host's latest floats, and room for as many.
+    private var buffers: [Vector] = []
+
+    private var communicator: Communicator { link.communicator }
+    private var rank: Int { communicator.rank }
+
+    init(_ algorithm: HostedAlgorithm, _ link: VirtualRank, _ shared: Rank, task: Int = 0, step: UInt64 = 0) {
+        (self.algorithm, self.link, self.shared, self.task, self.step) = (algorithm, link, shared, task, step)
+    }
+
+    /// Gives the host a result, and returns its next operation; nil if the job is cancelled.
+    func resume(with result: HostResult) -> HostAnswer? {
+        algorithm.host.ask(.resume(rank: rank, task: task, seconds: communicator.now, result: result))
+    }
+
+    /// Lets `perform` do the host's operations from `first` on, until it returns nil. Returns false if the job is cancelled.
+    func serve(from first: HostAnswer?, _ perform: (HostOperation) throws -> HostResult?) throws -> Bool {
+        var next = first
+        while let asked = next {
+            var result: HostResult?
+            let factor = asked.hasFixedSize ? 1 / algorithm.plan.options.clock.messageScale : 1
+            let bytes = try link.exchange(sizeFactor: factor) { result = try perform(asked.operation) }
+            if asked.hasFixedSize { algorithm.count.fixedBytes += bytes }
+            guard let result else { return true }
+            next = resume(with: result)
+        }
+        return false
+    }
+
+    func perform(_ operation: HostOperation) throws -> HostResult? {
+        switch operation {
+        case .end: return nil
+        case .sum(let values): return try sum(load(values))
+        case .mix(let values): return try mix(load(values))
+        case .barrier:
+            _ = try required(algorithm.collective, "barrier", "no server")
+            try algorithm.team.require(0..<communicator.count, at: step, for: rank)
+            try communicator.barrier()
+            return .done
+        case .neighbours:
+            let (mixing, place) = try nextRound("neighbours")
+            return .neighbours(
+                targets: mixing.graph.targets(of: rank, round: place),
+                sources: mixing.graph.sources(of: rank, round: place),
+                weights: mixing.incoming(of: rank, round: place))
+        case .send(let bytes, let peer):
+            let passage = algorithm.team.passage(from: rank, to: peer, at: step)
+            try link.send(byteCount: bytes, to: peer, passage)
+            return passage == .arrives ? .done : .absent
+        case .receive(let peer, let deadline): return try receive(from: peer, until: deadline)
+        case .tryReceive(let peer): return try receive(from: peer, until: communicator.now)
+        default: throw InputError(at: "task \(task) of rank \(rank)", "can only exchange messages")
+        }
+    }
+
+    private func sum(_ vector: Vector) throws -> HostResult {
+        let (collective, team) = (try required(algorithm.collective, "sum", "no server"), algorithm.team)
+        try team.require(0..<communicator.count, at: step, for: rank)
+        let senders = try link.senders { try collective.sum(vector, in: 0..<vector.count, over: communicator) }
+        if !team.faults.isNone,
+            let peer = senders.first(where: { team.passage(from: $0, to: rank, at: step) != .arrives })
+        {
+            throw MissedMessage(rank: rank, peer: peer, step: step)
+        }
+        return .vector(vector.memory())
+    }
+
+    private func mix(_ vector: Vector) throws -> HostResult {
+        let round = shared.round
+        let (mixing, place) = try nextRound("mix")
+        try algorithm.team.require(mixing.graph.sources(of: rank, round: place), at: step, for: rank)
+        if buffers.count == 1 { buffers.append(try Vector(count: vector.count)) }
+        try shared.neighbourhood?.mix(vector, into: buffers[1], round: round, step: step, over: communicator)
+        return .vector(buffers[1].memory())
+    }
+
+    private func nextRound(_ operation: String) throws(InputError) -> (Mixing, place: Int) {
+        let mixing = try required(algorithm.graph, operation, "a topology").mixing
+        _ = try required(shared.neighbourhood, operation, "a worker")
+        defer { shared.round += 1 }
+        return (mixing, Int(shared.round % UInt64(mixing.graph.period)))
+    }
+
+    private func receive(from peer: Int?, until deadline: Double?) throws -> HostResult {
+        let count = algorithm.home.hasLeader ? communicator.count : algorithm.plan.workers
+        var peers = peer.map { [$0] } ?? (0..<count).filter { $0 != rank }
+        if let deadline {
+            guard let first = try link.firstToArrive(of: peers, until: deadline) else { return .absent }
+            peers = [first]
+        }
+        if peers.isEmpty { throw FabricError.deadlock(waiting: [], for: [], inBarrier: [], forAnybody: [rank]) }
+        let sender =
+            if let peer { try unsafe communicator.receive(from: peer) { _ in peer } } else {
+                try unsafe communicator.receiveAny(from: peers) { sender, _ in sender }
+            }
+        latestSender = sender
+        return .sender(sender)
+    }
+
+    func load(_ values: [Float]) throws(InputError) -> Vector {
+        if buffers.first?.count != values.count { buffers = [try Vector(count: values.count)] }
+        _ = unsafe buffers[0].floats.update(fromContentsOf: values)
+        return buffers[0]
+    }
+
+    func required<Part>(_ part: Part?, _ operation: String, _ what: String) throws(InputError) -> Part {
+        if let part { return part }
+        throw InputError(at: "the operation \(operation) of rank \(rank)", "needs \(what)")
+    }
+}

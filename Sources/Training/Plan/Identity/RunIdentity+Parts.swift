@@ -1,0 +1,89 @@
+// Gives parts and numbers the form that an identity has, in which equal values are equal. Any thread may use it.
+
+internal import Compression
+internal import Datasets
+internal import Glibc
+package import Measurement
+internal import Platform
+
+extension RunIdentity {
+    /// Stands for a file, whose checksum is under the key `files`.
+    static let file = "FILE"
+
+    /// The number with 13 digits, so that the rounding of a unit, as in `1000us`, makes no difference.
+    package static func number(_ value: Double) -> String {
+        let scale = pow(10, 12 - floor(log10(abs(value))))
+        let rounded = scale.isNormal ? (value * scale).rounded() / scale : value
+        return Int(exactly: rounded).map { "\($0)" } ?? "\(rounded)"
+    }
+
+    /// Nil for 0, which switches a setting off.
+    static func number(unlessZero value: Double) -> String? { value == 0 ? nil : number(value) }
+
+    package static func checksum(of values: [some BitwiseCopyable]) -> String {
+        String(unsafe values.withUnsafeBytes { unsafe Checksum.of($0) }, radix: 16)
+    }
+
+    /// Nil if the file cannot be read. The part that needs it reports that.
+    package static func checksum(ofFile path: String) -> String? {
+        (try? InputFiles.contents(of: path, expected: "")).map { checksum(of: $0.bytes) }
+    }
+
+    mutating func addFile(checksum: String?) {
+        if let checksum { self[Self.files] = self[Self.files].map { $0 + "," + checksum } ?? checksum }
+    }
+
+    /// A stored identity as this version would write it.
+    package var reparsed: RunIdentity {
+        guard isCanonical else { return self }
+        var new = self
+        // Only the built-in algorithms are known here.
+        if let algorithm = self[.algorithm].flatMap({ try? Algorithm(parsing: $0) }) {
+            new[.algorithm] = algorithm.identity(among: OptimizerKind.builtIn).description
+        }
+        new[.codec] = self[.codec].map {
+            SettingTree(parsing: $0, CodecConfiguration.syntax).identityOfCodec.description
+        }
+        return new
+    }
+}
+
+extension Algorithm {
+    func identity(among kinds: [OptimizerKind]) -> SettingTree {
+        // The defaults of a host's algorithm can change from one job to the next.
+        if let hosted { return hosted.completed(tree).identity { _ in [] } }
+        // Another outer optimizer has other defaults.
+        let values = values
+        let hasOwnOuterStep = facts.settings.contains {
+            (OuterStep.optimizerKeys + ["outer-step"]).contains($0.key) && values[$0.key] != $0.standard
+        }
+        return settled(among: kinds).identity { _ in hasOwnOuterStep ? [] : facts.settings }
+    }
+}
+
+extension SettingTree {
+    /// The tree with sorted settings, without those that have their default among `known`, and without spellings and paths.
+    func identity(_ known: (_ name: String) -> [SettingFacts]) -> SettingTree {
+        let defaults = known(name).map { Entry($0.key, $0.standard.map { SettingValue(parsing: $0).identity }) }
+        var tree = self
+        tree.entries = entries.map { Entry($0.key, $0.value?.identity) }.filter { !defaults.contains($0) }
+            .sorted { $0.description < $1.description }
+        tree.joined = joined.map { $0.identity(known) }
+        return tree
+    }
+
+    var identityOfCodec: SettingTree { identity { name in CodecFacts.all.first { $0.name == name }?.settings ?? [] } }
+}
+
+extension SettingValue {
+    var identity: SettingValue {
+        switch self {
+        case .number(let value, let spelled):
+            SettingValue(parsing: Int(spelled).map { "\($0)" } ?? RunIdentity.number(value))
+        case .text: self
+        case .words(let words): .words(words.map(\.identity))
+        case .file(let marker, _): .file(marker: SettingTree(parsing: marker).name + ":", path: RunIdentity.file)
+        case .part(let tree): .part(tree.identity { _ in [] })
+        }
+    }
+}

@@ -1,0 +1,128 @@
+// Chooses the default options of a run, for the command and for programs. Any thread may use it.
+
+public import Datasets
+internal import Measurement
+internal import Messaging
+
+/// The defaults that depend on the data, on N, or on the algorithms that are compared.
+package struct RunDefaults: Sendable {
+    private let format: DataFormat
+    private let compared: [Algorithm]
+    /// What the user has chosen instead.
+    package var batchSize, epochs: Int?
+    package var order: RowOrder?
+    package var keepsStepSize = false
+
+    package init(on format: DataFormat, comparing compared: [Algorithm]) {
+        (self.format, self.compared) = (format, compared)
+    }
+
+    package var usualEpochs: Int { format == .ratings ? 20 : 5 }
+
+    /// The batch size if there are enough rows.
+    package func batchSize(of algorithm: Algorithm) -> Int { batchSize ?? algorithm.facts.batchSize(among: compared) }
+    private func order(of algorithm: Algorithm) -> RowOrder { order ?? algorithm.facts.order(on: format) }
+
+    /// The workers on `cores` cores: fewer if a worker would not have the rows of a minibatch. Two remain, so that a
+    /// parallel algorithm stays parallel.
+    package func workers(of algorithms: [Algorithm], rows: Int, cores: Int) -> Int {
+        let needed = algorithms.map { max(batchSize(of: $0), $0.facts.isDataParallel ? order(of: $0).rowsPerBlock : 1) }
+        return min(cores, rows, max(2, rows / (needed.max() ?? 1)))
+    }
+
+    /// Sets the order, the batch size, the epochs and the step size. `wanted` can replace the usual number of epochs.
+    package func fit(
+        _ options: inout TrainingOptions, rowsPerWorker: Int = .max,
+        epochs wanted: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
+    ) {
+        let usual = batchSize(of: options.algorithm)
+        (options.order, options.batchSize) = (order(of: options.algorithm), batchSize ?? min(rowsPerWorker, usual))
+        options.shareOfUsualBatch = Double(options.batchSize) / Double(usual)
+        options.epochs = epochs ?? wanted(usualEpochs, options.batchSize)
+        if keepsStepSize { return }
+        let step =
+            options.stepRule.optimizer.facts.ownStepSize.map { StepSize($0) }
+            ?? options.algorithm.facts.stepSize(on: format)
+        (options.stepSize, options.epochsOfStepSize) = (
+            step.stretched(from: usualEpochs, to: options.epochs), options.epochs
+        )
+        options.usualStepSize = options.stepSize
+    }
+
+    /// Local steps visit many rows in an update, so the usual epochs would give each client only a few uploads.
+    package func lengthenForStaleness(_ options: inout TrainingOptions, workers: Int) {
+        guard epochs == nil, options.steps == nil, options.algorithm.hosted == nil,
+            options.algorithm.facts.evaluates.countsUpdates
+        else { return }
+        options.rounds = options.rounds ?? max(200, 2 * workers)
+    }
+
+    /// Sets what follows from the length of the run, once its steps or rounds are converted to epochs.
+    static func complete(_ options: inout TrainingOptions, for problem: any MinibatchProblem) {
+        if options.steps != nil, options.replay == nil, let usual = options.epochsOfStepSize.take() {
+            options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs)
+        }
+        if options.limitsEvaluation {
+            let summary = problem.summary
+            // The number of multiplications for each value of a row: 1 in a linear model with one output, more in
+            // others.
+            let work = max(1, Double(problem.parameterCount) / Double(max(1, summary.train.features)))
+            let budget = EvaluationBudget(
+                epochs: options.epochs, rows: problem.rowCount, heldOutRows: summary.test?.rows,
+                rowWork: problem.capabilities.isHosted
+                    ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
+                startsAtZero: options.startParameters == nil && problem.startsAtZero)
+            options.epochsPerEvaluation = budget.epochsPerEvaluation
+            options.trainLoss = budget.trainLoss
+            options.samplesTrainingRows =
+                budget.samplesTrainingRows && !(options.probing == .forSpeedUp && options.clock.kind.isVirtual)
+            if options.pausesDelayClients { options.evaluationsPerEpoch = 0 }
+        }
+    }
+}
+
+extension TrainingOptions {
+    /// The options that `relaxed train` has by default for this problem and N `workers`.
+    ///
+    /// Other defaults follow `batchSize` and `epochs`, and the algorithms that are `compared`, so give these here.
+    public init(
+        _ algorithm: Algorithm, for problem: any MinibatchProblem, workers: Int, batchSize: Int? = nil,
+        epochs: Int? = nil, compared: [Algorithm] = []
+    ) {
+        self.init(algorithm)
+        let isSparse = problem is LinearProblem || problem is SoftmaxProblem
+        var defaults = RunDefaults(
+            on: problem is RatingsProblem ? .ratings : isSparse ? .libsvm : .csv, comparing: compared + [algorithm])
+        (defaults.batchSize, defaults.epochs, limitsEvaluation) = (batchSize, epochs, true)
+        defaults.fit(&self, rowsPerWorker: max(1, problem.rowCount / (algorithm.facts.isSerial ? 1 : max(1, workers))))
+    }
+}
+
+extension AlgorithmFacts {
+    /// Whether this is data-parallel SGD: all workers contribute to each step, on one model or on models that they average. It needs minibatches.
+    public var isDataParallel: Bool { options.contains(.clock) && !evaluates.countsUpdates && !isSerial }
+
+    /// Whether each update uses a single row by default.
+    var stepsAlongRows: Bool { automaticStep == .forRows && batchSize == 1 }
+
+    /// The default batch size when `algorithms` are compared. If one of them is data-parallel, all use its batch size, so that their updates use
+    /// equally many rows. Otherwise, and for algorithms without `--batch-size`, it is the algorithm's own default.
+    public func batchSize(among algorithms: [Algorithm]) -> Int {
+        guard options.contains(.batchSize), let other = algorithms.first(where: { $0.facts.isDataParallel }) else {
+            return batchSize
+        }
+        return other.facts.batchSize
+    }
+
+    /// The default step size on data of this format.
+    public func stepSize(on format: DataFormat) -> StepSize {
+        // An algorithm declares a number because `auto` does not suit it.
+        if stepSize.start != nil { return stepSize }
+        if format == .ratings { return StepSize(nil, decay: 0.9) }
+        // Steps along minibatches of dense rows need no decay.
+        return format.isDense && options.contains(.clock) && !stepsAlongRows ? StepSize(nil) : stepSize
+    }
+
+    /// The default row order for this data format. Dense rows are long, so reading neighbours together gains nothing.
+    public func order(on format: DataFormat) -> RowOrder { format.isDense ? .shuffled : order }
+}

@@ -1,0 +1,109 @@
+// Translates between `HostCall` and the structs of relaxed.h, whose fields serve many operations. Any thread may use it.
+
+package import Platform
+
+/// The fields of `relaxed_call`. Addresses are 0 if there is nothing.
+package struct CallFields: Sendable {
+    /// In the order of `relaxed_call_kind`.
+    package enum Kind: Int32, Sendable {
+        case step, encode, decode, stepSizes, start, resume, point, shapes, plan, finished, begin, round, labels
+    }
+
+    package var kind = Kind.resume
+    package var (part, rank, count, length, first, number) = (0, 0, 0, 0, 0, 0)
+    package var (instance, oldestInstance, seed): (UInt64, UInt64, UInt64) = (0, 0, 0)
+    package var (values, gradient, bytes): (UInt, UInt, UInt) = (0, 0, 0)
+    package var (stepSize, factor, seconds) = (0.0, 0.0, 0.0)
+    /// What `values` and `bytes` show, if that is not the run's own memory.
+    private var (ownValues, ownBytes) = ([Float](), [UInt8]())
+
+    init(_ call: HostCall) {
+        switch call {
+        case .step(let x, let g, let start, let resets, let size, let share):
+            (kind, values, count, gradient) = (.step, x.address, x.count, g.address)
+            (first, number, stepSize, factor) = (start, resets, Double(size), Double(share))
+        case .encode(let vector, let room, let key, let label, let step):
+            (kind, values, count, bytes, length) = (.encode, vector.address, vector.count, room.address, room.count)
+            (seed, rank, number) = (key, label, Int(truncatingIfNeeded: step))
+        case .decode(let message, let vector):
+            (kind, values, count, bytes, length) = (
+                .decode, vector.address, vector.count, message.address, message.count
+            )
+        case .stepSizes(let start, let sizes):
+            (kind, first, values, count) = (.stepSizes, start, sizes.address, sizes.count)
+        case .start(let own, let workers, let x, let g, let rows, let weight, let key, let settings):
+            (kind, rank, number, values, count, gradient) = (.start, own, workers, x.address, x.count, g.address)
+            (first, factor, seed, ownBytes) = (rows, weight, key, Array(settings.utf8))
+        case .resume(let own, let task, let now, let result):
+            (rank, first, seconds) = (own, task, now)
+            show(result)
+        case .point(let json): (kind, ownBytes) = (.point, Array(json.utf8))
+        case .shapes(let shapes): (kind, ownBytes) = (.shapes, Array("\(shapes)".utf8))
+        case .plan(let json): (kind, ownBytes) = (.plan, Array(json.utf8))
+        case .finished(let run, let json, let x):
+            (kind, number, ownBytes, ownValues) = (.finished, run, Array(json.utf8), x)
+        case .begin(let key, let hasClients, let steps):
+            (kind, seed, first, number) = (.begin, key, hasClients ? 1 : 0, steps.rawValue)
+        case .round(let own, let round): (kind, rank, number) = (.round, own, Int(round))
+        case .labels(let labels): (kind, values, count) = (.labels, labels.address, labels.count)
+        }
+    }
+
+    private mutating func show(_ result: HostResult) {
+        switch result {
+        case .done: break
+        case .absent: number = -1
+        case .step(let t, let size): (number, stepSize) = (Int(t), Double(size))
+        case .vector(let vector): (values, count) = (vector.address, vector.count)
+        case .neighbours(let targets, let sources, let weights):
+            show(.clients(targets + sources))
+            (number, ownValues) = (targets.count, ownValues + weights.map { Float($0) })
+        case .clients(let ranks):
+            (ownValues, ownBytes) = (ranks.map { Float($0) }, unsafe ranks.withUnsafeBytes { unsafe Array($0) })
+        case .sender(let value), .task(let value): number = value
+        case .version(let value), .pushed(let value): number = Int(value)
+        case .arrival(let window, let tau, let size):
+            (values, count, number, stepSize) = (window.address, window.count, Int(tau), Double(size))
+        }
+    }
+
+    /// Calls `body` with fields whose addresses are all valid.
+    func pinned<Value>(_ body: (CallFields) -> Value) -> Value {
+        unsafe ownValues.withUnsafeBufferPointer { values in
+            unsafe ownBytes.withUnsafeBytes { bytes in
+                var fields = self
+                if !ownValues.isEmpty {
+                    (fields.values, fields.count) = (UInt(bitPattern: values.baseAddress), values.count)
+                }
+                if fields.bytes == 0 {
+                    (fields.bytes, fields.length) = (UInt(bitPattern: bytes.baseAddress), bytes.count)
+                }
+                return body(fields)
+            }
+        }
+    }
+}
+
+extension HostAnswer {
+    /// From the fields of `relaxed_answer`.
+    package init(operation code: Int, number: Int, length: Int, real: Double, values: [Float]) throws(InputError) {
+        self.init(text: nil)
+        let peer = number < 0 ? nil : number
+        // In the order of `relaxed_operation`.
+        let all: [HostOperation] = [
+            .end, .nextStep, .gradient, .descend(stepSize: Float(real)), .compute(seconds: real), .sum(values: values),
+            .mix(values: values), .neighbours, .barrier, .send(bytes: length, to: number),
+            .receive(from: peer, until: nil),
+            .tryReceive(from: number), .pull, .push(gradient: values), .pushOwn(bytes: length), .drawClients,
+            .recordStaleness(tau: number), .receive(from: peer, until: real), .startTask, .awaitTask(number: number),
+            .leave,
+        ]
+        let fixedSize = 256
+        guard all.indices.contains(code & ~fixedSize) else {
+            throw InputError(at: "operation", found: "\(code)", expected: "a relaxed_operation")
+        }
+        (operation, hasFixedSize, messageBytes, isYes) = (
+            all[code & ~fixedSize], code & fixedSize != 0, length, number != 0
+        )
+    }
+}
