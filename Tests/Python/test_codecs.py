@@ -96,8 +96,7 @@ def test_error_feedback_loses_nothing_in_the_end():
         feedback.encode(X[0])
     feedback.reset()
     assert feedback.encode(X[0]) == rs.Codec("sign").encode(X[0])
-    with pytest.raises(TypeError):
-        copy.copy(feedback)
+    assert np.array_equal(copy.copy(feedback).residual, feedback.residual)
 
 
 def test_damaged_bytes_are_refused():

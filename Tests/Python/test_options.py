@@ -96,7 +96,7 @@ def test_tuning_finds_the_step_size_of_a_quadratic():
         ({"hidden": 4}, "^hidden"),
         ({"test": "file"}, "^test"),
         ({"nesterov": True}, "^nesterov=True needs momentum"),
-        ({"resume": True}, "^resume is only for the command"),
+        ({"resume": True}, "^resume needs json"),
         ({"json": "-"}, "^json"),
     ],
     ids=str,

@@ -350,7 +350,6 @@ def test_an_exception_has_its_traceback_and_the_unfinished_run(form, kind):
 def test_what_cannot_work_is_refused():
     for message, options in [
         ("^clock: found native", {"clock": "native", "compute": None}),
-        ("^faults", {"faults": "loss:0.1"}),
         ("^codec", {"codec": "bf16"}),
         ("^collective", {"collective": "parameter-server"}),
         ("^algorithm: found <built-in", {"algorithm": len}),

@@ -282,11 +282,13 @@ def test_clients_have_the_rows_and_buffers_of_a_plain_loop(layer, rule):
                 LOSS(local(inputs[rows]), targets[rows]).backward()
                 torch.optim.SGD(local.parameters(), 0.5).step()
         x = sum(vector(local) * size / 64 for local, size in zip(locals_, SIZES))
+        own = [next(local.buffers()) for local in locals_]
+        mean = sum(buffer * size / 64 for buffer, size in zip(own, SIZES))
+        for buffer in [] if rule else own:
+            buffer.copy_(mean)
     run = pickle.loads(pickle.dumps(runs[0]))
     np.testing.assert_allclose(run.parameters, x, atol=1e-4)
 
-    own = [next(local.buffers()) for local in locals_]
-    mean = sum(buffer * size / 64 for buffer, size in zip(own, SIZES))
     for client, buffer, (inputs, targets) in zip(run.clients, own, CLIENTS):
         problem.load(run, model, client=client["client"])
         np.testing.assert_allclose(

@@ -24,6 +24,10 @@ def as_numpy(value: Any, keyword: str) -> NDArray[Any]:
         value = value.detach()
         value = value.float() if value.dtype == torch.bfloat16 else value
         value = value if value.layout == torch.strided else value.to_dense()
+    if isinstance(value, np.ndarray) and np.any(getattr(value, "_mask", False)):
+        raise ValueError(
+            f"{keyword}: found masked values, expected numbers; use .filled(...)"
+        )
     try:
         array: NDArray[Any] = np.asarray(value)
     except (ValueError, RuntimeError) as error:

@@ -7,7 +7,7 @@ import os
 import threading
 import weakref
 from collections.abc import Sequence
-from typing import Any, NoReturn, overload
+from typing import Any, overload
 
 import numpy as np
 from numpy.typing import NDArray
@@ -148,6 +148,8 @@ class ErrorFeedback(_Coder):
     """A codec that adds what it has lost so far to the next array.
 
     Use one for each sender and tensor. All arrays must have the same shape until `reset`.
+    A refused array leaves the residual as it was. A copy has the residual, too. After
+    both, `low-rank` begins with new factors.
     """
 
     def __init__(self, codec: Codec | str, *, seed: int | None = None) -> None:
@@ -156,6 +158,9 @@ class ErrorFeedback(_Coder):
         )
         super().__init__(name, own_seed if seed is None else seed, has_feedback=True)
         self._shape: tuple[int, ...] | None = None
+        self._step_size = 1.0
+        # A residual that the library does not have: after a copy, or a refused array.
+        self._carried: Floats | None = None
 
     @overload
     def encode(
@@ -171,8 +176,29 @@ class ErrorFeedback(_Coder):
         If `step_size` differs from the last one, the residual is multiplied by old / new.
         """
         values = as_floats(array, "array")
-        encoded = self._encode(values, out, None, float(step_size))
-        self._shape = values.shape
+        step, step_size = self._step, float(step_size)
+        with np.errstate(all="ignore"):
+            if self._carried is not None and step_size > 0:
+                if values.shape != self._shape:
+                    raise ValueError(
+                        f"array: found the shape {values.shape}, expected {self._shape} until reset"
+                    )
+                factor = np.float32(self._step_size / step_size)
+                values = as_floats(
+                    values + factor * self._carried.astype(np.float64), "array"
+                )
+            # The library forgets its residual if it refuses numbers, which only huge ones cause.
+            is_huge = not np.einsum("i,i", values.ravel(), values.ravel()) < 1e9
+        before = self.residual if is_huge else None
+        try:
+            encoded = self._encode(values, out, None, step_size)
+        except ValueError:
+            self._step = step
+            if before is not None:
+                _check(c.library().relaxed_codec_reset(self._handle()))
+                self._carried = before
+            raise
+        self._shape, self._step_size, self._carried = values.shape, step_size, None
         return encoded
 
     @property
@@ -180,6 +206,8 @@ class ErrorFeedback(_Coder):
         """A copy of what the messages so far have lost. None before the first one."""
         if self._shape is None:
             return None
+        if self._carried is not None:
+            return self._carried.copy()
         values = np.empty(self._shape, np.float32)
         read = c.library().relaxed_codec_residual
         _check(read(self._handle(), values.ctypes.data, values.size))
@@ -188,10 +216,14 @@ class ErrorFeedback(_Coder):
     def reset(self) -> None:
         """Forgets the residual and the shape."""
         _check(c.library().relaxed_codec_reset(self._handle()))
-        self._shape = None
+        self._shape = self._carried = None
 
-    def __reduce__(self) -> NoReturn:
-        raise TypeError("an ErrorFeedback cannot be copied or pickled")
+    def __reduce__(self) -> tuple[Any, ...]:
+        state = {
+            name: vars(self)[name]
+            for name in ("_seed", "_step", "_shape", "_step_size")
+        }
+        return ErrorFeedback, (self._name,), {**state, "_carried": self.residual}
 
 
 def _check(result: int) -> None:

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Sequence
 from typing import Any
+
+import numpy as np
 
 from ._keywords import keyword_of
 from ._point import flattened
@@ -17,6 +20,7 @@ _AXES = {
     "hours": ("seconds", 3600, "hours"),
     "epochs": ("epoch", 1, "epochs"),
     "bytes": ("bytesSent", 1, "bytes sent"),
+    "priced_bytes": ("pricedBytesSent", 1, "bytes as priced"),
 }
 
 
@@ -24,6 +28,12 @@ def labels(records: Sequence[Record], *, with_seed: bool) -> list[str]:
     """Each run's algorithm, and every setting in which the runs differ."""
     identities = [record.get("identity") or {} for record in records]
     hidden = {"algorithm", "version"} | (set() if with_seed else {"seed"})
+    # A fingerprint tells a reader nothing, so it appears only if all else is equal.
+    kinds = [
+        len({_key(own, without) for own in identities})
+        for without in ({"seed"}, {"seed", "code"})
+    ]
+    hidden |= {"code"} if kinds[0] == kinds[1] else set()
     keys = sorted({key for own in identities for key in own} - hidden)
     differing = [k for k in keys if len({own.get(k) for own in identities}) > 1]
     return [
@@ -33,6 +43,22 @@ def labels(records: Sequence[Record], *, with_seed: bool) -> list[str]:
         )
         for record, own in zip(records, identities)
     ]
+
+
+def _key(identity: dict[str, str], without: set[str]) -> frozenset[tuple[str, str]]:
+    return frozenset(item for item in identity.items() if item[0] not in without)
+
+
+def series(records: Sequence[Record]) -> list[list[Record]]:
+    """The seeds of each series. A seed that comes again begins another one."""
+    groups: dict[object, list[Record]] = {}
+    seen: Counter[object] = Counter()
+    for record in records:
+        settings = record["settings"]
+        key = _key(record.get("identity") or {}, {"seed"}), settings["workers"]
+        seen[key, settings["seed"]] += 1
+        groups.setdefault((key, seen[key, settings["seed"]]), []).append(record)
+    return list(groups.values())
 
 
 def kept_point(record: Record) -> dict[str, Any]:
@@ -73,30 +99,63 @@ def check(records: Sequence[Record], name: str, keyword: str) -> None:
         )
 
 
-def plot(records: Sequence[Record], x: str, y: str, ax: Any) -> Any:
+def plot(records: Sequence[Record], x: str, y: str, ax: Any, *, band: bool) -> Any:
     check(records, x, "x")
     check(records, y, "y")
     if ax is None:
         from matplotlib import pyplot
 
         ax = pyplot.subplots(layout="constrained")[1]
-    # The seeds of a series have one colour and one entry in the legend.
-    colours: dict[str, Any] = {}
-    for label, record in zip(labels(records, with_seed=False), records):
-        pairs = [(_value(p, x), _value(p, y)) for p in record["points"]]
-        pairs = [pair for pair in pairs if not math.isnan(sum(pair))]
-        (line,) = ax.plot(
-            [pair[0] for pair in pairs],
-            [pair[1] for pair in pairs],
-            marker="x" if record["status"] == "diverged" else ".",
-            color=colours.get(label),
-            label=None if label in colours else label,
-        )
-        colours[label] = line.get_color()
+    groups = series(records)
+    for label, seeds in zip(labels([g[0] for g in groups], with_seed=False), groups):
+        curves = [_curve(record, x, y) for record in seeds]
+        markers = ["x" if record["status"] == "diverged" else "." for record in seeds]
+        # A mean would hide that a seed has diverged.
+        if (
+            band
+            and len(seeds) > 1
+            and "x" not in markers
+            and all(c.size for c in curves)
+        ):
+            _draw_band(curves, label, ax)
+            continue
+        # The seeds of a series have one colour and one entry in the legend.
+        (line,) = ax.plot(*curves[0], marker=markers[0], label=label)
+        for curve, marker in zip(curves[1:], markers[1:]):
+            ax.plot(*curve, marker=marker, color=line.get_color())
     ax.set(xlabel=_title(records, x), ylabel=_title(records, y))
     ax.grid(alpha=0.3)
     ax.legend(fontsize="small")
     return ax
+
+
+def _curve(record: Record, x: str, y: str) -> Any:
+    points = sorted(
+        [*(record.get("probes") or []), *record["points"]], key=lambda p: p["updates"]
+    )
+    pairs = np.array([(_value(point, x), _value(point, y)) for point in points])
+    return pairs[~np.isnan(pairs).any(axis=1)].T
+
+
+def _draw_band(curves: list[Any], label: str, ax: Any) -> None:
+    """Draws the mean at the evaluations of the shortest run."""
+    places = min(curves, key=lambda curve: curve[0, -1])[0]
+    heights = np.array(
+        [
+            c[1] if np.array_equal(c[0], places) else np.interp(places, *c)
+            for c in curves
+        ]
+    )
+    mean, error = heights.mean(axis=0), heights.std(axis=0, ddof=1) / len(curves) ** 0.5
+    (line,) = ax.plot(places, mean, marker=".", label=label)
+    ax.fill_between(
+        places,
+        mean - error,
+        mean + error,
+        color=line.get_color(),
+        alpha=0.2,
+        linewidth=0,
+    )
 
 
 def _value(point: dict[str, Any], name: str) -> float:

@@ -21,10 +21,18 @@ SHARED = -1
 class RunState:
     """What the computers of one run share."""
 
-    def __init__(self, has_clients: bool = False) -> None:
+    def __init__(
+        self, has_clients: bool = False, seed: int = 0, steps: int = 0
+    ) -> None:
         # Whether each worker is one of the problem's clients.
         self.has_clients = has_clients
+        # `steps` says how the workers' steps are related, as in RELAXED_BEGIN.
+        self.seed, self.steps = seed, steps
+        # The buffers of the workers that have trained in the latest round, and those that
+        # they began it with.
         self.workers: dict[int, Buffers] = {}
+        self.round = 0
+        self.common: Buffers | None = None
         # By the checksum of an evaluated x. The run may keep an earlier one than its last.
         self.evaluated: dict[int, Snapshot] = {}
 

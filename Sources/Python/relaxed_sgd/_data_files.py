@@ -45,6 +45,23 @@ def path_of(data: Any, keyword: str, folder: Path) -> str:
     return str(file)
 
 
+def aligned(test: Any, data: Any) -> Any:
+    """The test rows with their columns in the order of the training rows, if both have names."""
+    if not all(
+        isinstance(pair, (tuple, list))
+        and len(pair) == 2
+        and hasattr(pair[0], "columns")
+        for pair in (test, data)
+    ):
+        return test
+    wanted, found = list(data[0].columns), list(test[0].columns)
+    if missing := [name for name in wanted if name not in found]:
+        raise ValueError(
+            f"test: found no column {missing[0]!r}, expected those of the training rows"
+        )
+    return test if wanted == found else (test[0][wanted], test[1])
+
+
 def _write_libsvm(rows: Any, labels: Any, file: Path) -> None:
     rows.sum_duplicates()
     with file.open("w") as stream:

@@ -45,6 +45,7 @@ class Job:
         parts: Sequence[Part] = (),
         *,
         reports_points: bool = False,
+        fingerprint: str = "",
     ) -> None:
         described = None
         own = [c.CPart(name=c.c_string(p.name, "name"), **p.facts) for p in parts]
@@ -53,6 +54,8 @@ class Job:
             parts=(c.CPart * len(own))(*own),
             part_count=len(own),
             reports_points=reports_points,
+            fingerprint=fingerprint.encode(),
+            follows_runs=bool(fingerprint),
             details=(c.CPartDetails * len(own))(*(p.details for p in parts)),
         )
         if problem is not None:
@@ -63,9 +66,6 @@ class Job:
                 [n for shape in problem._shapes for n in (len(shape), *shape)], np.int64
             )
             additions.shapes, additions.shape_count = shapes.ctypes.data, shapes.size
-            # Finding the labels can mean reading every row.
-            needs_labels = any("partition=" in w and "=by:" not in w for w in words)
-            labels = problem._labels() if needs_labels else None
             sizes = np.array(problem._layer_sizes, np.int64)
             described = c.CProblem(
                 size=ctypes.sizeof(c.CProblem),
@@ -74,7 +74,6 @@ class Job:
                 parameter_count=problem.x0.size,
                 row_count=problem.rows,
                 test_row_count=problem._test_rows,
-                labels=None if labels is None else labels.ctypes.data,
                 layer_sizes=sizes.ctypes.data,
                 layer_count=sizes.size,
                 max_rows=problem._max_rows,
@@ -122,6 +121,10 @@ class Job:
         return call
 
     def reply_call(self, request: c.CRequest, answer: Answer) -> None:
+        if answer.text is not None:
+            text = answer.text.encode()
+            c.check(self._library.relaxed_reply_text(self._handle, request.id, text))
+            return
         reply = c.CAnswer(*answer[:4])
         if answer.values is not None:
             reply.values, reply.count = answer.values.ctypes.data, answer.values.size

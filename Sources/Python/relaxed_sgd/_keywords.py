@@ -23,6 +23,8 @@ _OPTIMIZER = "str | Callable[..., Any]"
 _TAKING_OBJECTS = {
     "algorithm": "str | Algorithm | Callable[..., Coroutine[Any, Any, None]]",
     "optimizer": _OPTIMIZER,
+    "outer-optimizer": _OPTIMIZER,
+    "tune": "str",
     "step-size": "float | str | Callable[[int], Any]",
     "codec": "str | _Coding",
     "test": "Any",
@@ -30,9 +32,9 @@ _TAKING_OBJECTS = {
 
 # The keywords that are no options of the command, with their types and help.
 _OWN = {
-    "outer_optimizer": (
-        f"{_OPTIMIZER} | Iterable[{_OPTIMIZER}] | None",
-        "The optimizer of the outer step of diloco, fedavg and their relatives.",
+    "resume": (
+        "bool | None",
+        "Make only the runs that earlier calls have not saved beside json.",
     ),
     "callback": (
         "Callable[[Point], object] | None",
@@ -46,7 +48,8 @@ _ELSEWHERE = {
     "dtype fp16 bf16 amp precision mixed_precision": "parameters are float32;"
     ' codec="bf16" shortens the messages',
     "checkpoint checkpoints checkpoint_every checkpoint_dir save_steps save_every"
-    " resume_from_checkpoint": "a run cannot be saved and continued; callback gets the model"
+    " resume_from_checkpoint": "resume=True keeps finished runs, but half a run cannot be saved;"
+    " callback gets the model"
     " at each evaluation, and a new problem can start from it",
     "scheduler lr_scheduler lr_schedule schedule": "step_size takes a function of the step",
     "gradient_accumulation_steps accumulate_grad_batches micro_batch_size": "raise"
@@ -90,8 +93,6 @@ def declared(verb: str) -> dict[str, Option]:
 
 def unknown(keyword: str, verb: str) -> str:
     """What to tell a user who gives this keyword."""
-    if keyword == "resume":
-        return "resume is only for the command relaxed: a resumed run has no parameters"
     message = f"{keyword}: {verb} has no such keyword"
     if verb != "report":
         for names, answer in _ELSEWHERE.items():

@@ -23,7 +23,7 @@ from typing import Any
 # relaxed_result
 OK, TIMEOUT, ENDED, INVALID = 0, 1, 2, -1
 # relaxed_text
-OUTPUT, NOTES, ACTIVITY, RECORDS = range(4)
+OUTPUT, NOTES, ACTIVITY, RECORDS, ERROR_PLACE = range(5)
 # relaxed_request_kind
 GRADIENT, LOSS, TEST, CALL = 1, 2, 3, 4
 NO_RANK, ANY_RANK = -1, -2
@@ -34,10 +34,15 @@ OPTIMIZER, CODEC, SCHEDULE, ALGORITHM = 1, 2, 3, 4
 MEAN, RANK_ZERO, WINDOW, SERVER = range(4)
 # relaxed_call_kind
 STEP, ENCODE, DECODE, STEP_SIZES, START, RESUME, POINT, SHAPES = range(8)
+PLAN, FINISHED, BEGIN, ROUND, LABELS = range(8, 13)
+# The `number` of BEGIN
+OWN_STEPS, SAME_STEPS, STEPS_OF_CLIENTS = range(3)
 # relaxed_operation
 RETURN, NEXT_STEP, COMPUTE_GRADIENT, DESCEND, COMPUTE, SUM, MIX, NEIGHBOURS = range(8)
 BARRIER, SEND, RECEIVE, TRY_RECEIVE, PULL, PUSH, PUSH_OWN = range(8, 15)
-DRAW_CLIENTS, RECORD_STALENESS = 15, 16
+DRAW_CLIENTS, RECORD_STALENESS, RECEIVE_UNTIL = range(15, 18)
+START_TASK, AWAIT_TASK, LEAVE = range(18, 21)
+FIXED_SIZE = 256
 
 
 class CProblem(ctypes.Structure):
@@ -99,8 +104,23 @@ class CPart(ctypes.Structure):
     )
 
 
+class CSetting(ctypes.Structure):
+    _fields_ = (
+        ("key", c_char_p),
+        ("value", c_char_p),
+        ("is_text", c_int32),
+        ("is_given", c_int32),
+    )
+
+
 class CPartDetails(ctypes.Structure):
-    _fields_ = (("takes_shapes", c_int32),)
+    _fields_ = (
+        ("takes_shapes", c_int32),
+        ("fingerprint", c_char_p),
+        ("shown_name", c_char_p),
+        ("settings", POINTER(CSetting)),
+        ("setting_count", c_int64),
+    )
 
 
 class CAdditions(ctypes.Structure):
@@ -114,6 +134,8 @@ class CAdditions(ctypes.Structure):
         ("details", POINTER(CPartDetails)),
         ("shapes", c_void_p),
         ("shape_count", c_int64),
+        ("fingerprint", c_char_p),
+        ("follows_runs", c_int32),
     )
 
 
@@ -173,6 +195,8 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     "reply_figures": (_HANDLE, c_uint64, c_int, _STRINGS, POINTER(c_double)),
     "request_call": (_HANDLE, c_uint64, POINTER(CCall)),
     "reply_call": (_HANDLE, c_uint64, POINTER(CAnswer)),
+    "reply_text": (_HANDLE, c_uint64, c_char_p),
+    "summarise": (c_char_p, *_TEXT),
     "hold": (_HANDLE, c_uint64, POINTER(_HANDLE)),
     "release": (_HANDLE,),
     "codec_open": (c_char_p, c_int, POINTER(_HANDLE)),

@@ -5,12 +5,20 @@ from __future__ import annotations
 import numbers
 import os
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 
 from ._keywords import LISTS, Option, declared, unknown
 from ._library import description
+
+
+@dataclass(frozen=True)
+class Text:
+    """A value of a sweep whose characters mean nothing to the library."""
+
+    value: object
 
 
 def words(verb: str, values: Mapping[str, object]) -> list[str]:
@@ -84,6 +92,9 @@ def _items(value: Any, keyword: str) -> list[Any]:
 
 
 def text_of(value: Any, keyword: str) -> str:
+    if isinstance(value, Text):
+        escapes = {ord("\\"): "\\\\", ord('"'): '\\"', ord("\n"): "\\n"}
+        return f'"{text_of(value.value, keyword).translate(escapes)}"'
     if is_list(value):
         return ",".join(text_of(item, keyword) for item in _items(value, keyword))
     if isinstance(value, (bool, np.bool_)):

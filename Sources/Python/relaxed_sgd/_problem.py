@@ -35,7 +35,7 @@ class Problem:
         owners: The client of each training row, as a number or a name. Each client
             becomes a worker.
         client_loss: `client_loss(x, client)` returns the figures of one client as `loss`
-            does, for `Run.clients`.
+            does, or None, for `Run.clients`.
         drop_last: Skip the rows at the end of a worker's pass that do not fill a minibatch.
         shapes: The shape of each layer, in the order of x, for codecs, `lars`,
             `layerwise` and `overlap`.
@@ -157,6 +157,16 @@ class Problem:
         """A clearer error for one that a computation has raised, if there is one."""
         return None
 
+    def _fingerprinted(self) -> object:
+        """All that decides the results of a run."""
+        return vars(self)
+
+    def _averages_buffers(self) -> bool:
+        return False
+
+    def _begin_round(self, number: int, state: RunState) -> None:
+        """Called before a worker's local steps, if the problem averages buffers."""
+
     def _on_worker_thread(self) -> None:
         """Prepares a thread that serves one worker."""
 
@@ -173,10 +183,8 @@ class Problem:
         if self._client_loss is None:
             return []
         point = _read_only(x.copy(), self._x0.shape)
-        return [
-            _figures(self._client_loss(point, client), "client_loss")
-            for client in self._clients
-        ]
+        results = (self._client_loss(point, client) for client in self._clients)
+        return [{} if r is None else _figures(r, "client_loss") for r in results]
 
     def _module(self) -> Any:
         """A PyTorch module whose trained parameters make up x."""

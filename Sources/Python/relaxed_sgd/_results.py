@@ -4,25 +4,35 @@ from __future__ import annotations
 
 import statistics
 import textwrap
-
-import numpy as np
+from collections import defaultdict
 
 from . import _comparison
 from . import _library as c
 from ._job import Job
 from ._keywords import respell
 from ._runs import Run, Runs
-from ._serving import Session
+from ._session import Session
 from ._torch_problem import TorchProblem
 
 
-def results(
-    job: Job, session: Session, folder: str, *, evaluates_clients: bool = False
-) -> Runs:
+def results(job: Job, session: Session, folder: str) -> Runs:
     """`folder` has temporary files, and is left out of the table."""
-    runs = [
-        _run(job, k, session, evaluates_clients) for k in range(job.progress().runs)
-    ]
+    finished = defaultdict(list)
+    for _, run in sorted(session.study.runs.items()):
+        finished[frozenset(run.record["identity"].items())].append(run)
+    runs = []
+    for index in range(job.progress().runs):
+        record = job.record(index)
+        known = finished[frozenset((record.get("identity") or {}).items())]
+        # An exception leaves its run unfinished.
+        run = known.pop(0) if known else session.run(record, *job.parameters(index))
+        run.record = record
+        if isinstance(session.problem, TorchProblem):
+            run._problem = session.problem
+        # A saved run has the names of its clients as JSON has them.
+        for client, name in zip(run.clients, getattr(session.problem, "_clients", ())):
+            client["client"] = name
+        runs.append(run)
     records = [run.record for run in runs]
     tables = [respell(job.text(c.OUTPUT).replace(folder, ""))]
     if runs and runs[-1].status == "interrupted":
@@ -35,29 +45,14 @@ def results(
     own = [] if session.problem is None else session.problem._notes()
     notes = [
         respell(job.text(c.NOTES).replace(folder, "")),
-        *(textwrap.fill(f"note: {note}", 80, subsequent_indent="  ") for note in own),
+        *(
+            textwrap.fill(f"note: {note}", 80, subsequent_indent="  ")
+            for note in [*own, *session.study.notes]
+        ),
     ]
     shown = "\n\n".join(text.strip("\n") for text in tables if text)
     text = "\n".join(text.strip("\n") for text in [shown, *notes] if text)
     return Runs(runs, text, job.text(c.RECORDS))
-
-
-def _run(job: Job, index: int, session: Session, evaluates_clients: bool) -> Run:
-    problem, record, (x, serial) = (
-        session.problem,
-        job.record(index),
-        job.parameters(index),
-    )
-    if problem is None:
-        return Run(record, x, None)
-    snapshot = problem._snapshot(x, session.states[serial])
-    rows = [] if problem._owners is None else np.bincount(problem._owners).tolist()
-    clients = [{"client": n, "rows": count} for n, count in zip(problem._clients, rows)]
-    if clients and evaluates_clients and record["status"] != "diverged":
-        for client, figures in zip(clients, problem._client_figures(x, snapshot)):
-            client.update(figures)
-    torch = problem if isinstance(problem, TorchProblem) else None
-    return Run(record, x.reshape(problem.x0.shape), torch, snapshot, clients)
 
 
 def _on_clients(run: Run, label: str) -> str:

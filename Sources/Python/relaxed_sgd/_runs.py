@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
 from . import _comparison, _options
+from . import _library as c
 from ._arrays import Floats
 from ._computer import Snapshot
 from ._job import Job
@@ -107,6 +108,7 @@ class Run:
 
     def _summary(self) -> dict[str, Any]:
         tau = self.record.get("staleness") or {}
+        tau = {} if tau.get("method") == "off" else tau
         point = self._kept_point()
         if self.status == "diverged":
             # The run has kept an earlier model, whose loss would look like a result.
@@ -170,17 +172,22 @@ class Runs(Sequence[Run]):
             _comparison.check(records, column, "columns")
         has_classes = any(r._kept_point().get("accuracy") is not None for r in self)
         usual = ["loss", *["accuracy"] * has_classes, *_comparison.metrics(records)]
-        return _comparison.table(records, columns or [*usual, "seconds", "bytes"])
+        is_priced = any("pricedBytesSent" in run._kept_point() for run in self)
+        costs = ["seconds", "bytes", *["priced_bytes"] * is_priced]
+        return _comparison.table(records, columns or [*usual, *costs])
 
-    def plot(self, x: str = "seconds", y: str = "loss", *, ax: Any = None) -> Any:
+    def plot(
+        self, x: str = "seconds", y: str = "loss", *, ax: Any = None, band: bool = False
+    ) -> Any:
         """Draws a line for each run with matplotlib, and returns the axes.
 
         Args:
             x: "seconds", "minutes", "hours", "epochs", "updates" or "bytes".
             y: "loss", "accuracy", the name of a metric, or another key of the points.
             ax: The axes to draw on. Default: those of a new figure.
+            band: Draw the seeds of a series as their mean, with a band of one standard error.
         """
-        return _comparison.plot([run.record for run in self._runs], x, y, ax)
+        return _comparison.plot([run.record for run in self._runs], x, y, ax, band=band)
 
     def _repr_html_(self) -> str:
         return f"<pre>{html.escape(self._table)}</pre>"
@@ -222,11 +229,15 @@ class Runs(Sequence[Run]):
         return frame
 
     def _summaries(self) -> list[dict[str, Any]]:
-        files = [json.loads(text) for text in (self._records, *self._added)]
-        if any(file.get("summary") is None for file in files):
+        series = _comparison.series([run.record for run in self._runs])
+        if all(len(seeds) == 1 for seeds in series):
             raise ValueError("summary needs several seeds")
+        texts = (
+            c.text(c.library().relaxed_summarise, json.dumps(s).encode())
+            for s in series
+        )
         rows = []
-        for summary in (summary for file in files for summary in file["summary"]):
+        for summary in filter(None, map(json.loads, texts)):
             row = {
                 "algorithm": summary["algorithm"],
                 "workers": summary["workers"],

@@ -6,40 +6,21 @@ import contextlib
 import ctypes
 import json
 import threading
-from collections import defaultdict
 from collections.abc import Callable
 
 import numpy as np
 
 from . import _library as c
 from ._arrays import Floats
-from ._computer import Minibatch, RunState
+from ._computer import Minibatch
 from ._job import POLL_SECONDS, Job
 from ._own.algorithm import OwnAlgorithm
-from ._own.part import Answer, floats_at
-from ._own.parts import Parts
+from ._own.part import Answer, bytes_of, floats_at
 from ._point import Point
-from ._problem import Problem
+from ._session import Session
 
 # The end of the job wakes the threads of workers, so they need not poll.
 _WORKER_POLL_SECONDS = 0.5
-
-
-class Session:
-    """The user's side of one job."""
-
-    def __init__(
-        self,
-        problem: Problem | None,
-        parts: Parts,
-        callback: Callable[[Point], object] | None,
-        *,
-        has_clients: bool,
-    ) -> None:
-        self.problem, self.parts, self.callback = problem, parts, callback
-        self.has_clients = has_clients
-        # By the serial of a run. Only the caller's thread adds one, at its first evaluation.
-        self.states: dict[int, RunState] = defaultdict(lambda: RunState(has_clients))
 
 
 def serve(job: Job, session: Session, between_requests: Callable[[], None]) -> None:
@@ -114,10 +95,13 @@ class _Server:
             return job.take(self._rank, self._seconds, request)
         state = session.states[request.serial]
         if request.kind != c.GRADIENT:
-            x = floats_at(request.x, self._count)
+            trained = floats_at(request.x, self._count)
+            x = session.evaluated(trained)
             if self._evaluated is None:
                 self._evaluated = x
             figures = computer.figures(x, state, is_test=request.kind == c.TEST)
+            if request.kind == c.TEST:
+                session.note_test(figures["loss"], trained, x)
             job.reply_figures(request, figures)
             return job.take(self._rank, self._seconds, request)
         rows = bytearray(ctypes.string_at(request.rows, 8 * request.row_count))
@@ -125,7 +109,16 @@ class _Server:
         minibatch = Minibatch(indices, request.rank, request.step, request.seed)
         if request.rank != c.NO_RANK:
             x, out = self._lent(request, self._count)
-            own = session.parts.computer_of(request.rank)
+            own, running = (
+                session.parts.computer_of(request.rank),
+                session.parts.running,
+            )
+            if (
+                session.problem is not None
+                and running is not None
+                and (number := running.round())
+            ):
+                session.problem._begin_round(number, state)
             (own or computer).gradient(x, minibatch, out, state)
         else:
             # The library cannot keep this memory mapped for views that outlive the reply.
@@ -144,6 +137,8 @@ class _Server:
         call, parts = self._job.call_of(request), self._session.parts
         if call.kind == c.POINT:
             return Answer(number=self._ends_at_point(call))
+        if call.kind >= c.PLAN:
+            return self._session.answer(call, request.serial)
         part = parts.all[int(call.part)]
         if call.kind != c.START or not isinstance(part, OwnAlgorithm):
             return part.answer(call)
@@ -160,7 +155,7 @@ class _Server:
             return False
         snapshot = self._session.states[self._serial].snapshot_at(x)
         point = Point(
-            json.loads(ctypes.string_at(call.bytes, call.length)),
+            json.loads(bytes_of(call)),
             x.reshape(problem.x0.shape).copy(),
             lambda: problem._model_at(x, snapshot),
         )

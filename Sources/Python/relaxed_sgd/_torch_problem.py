@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -30,7 +31,7 @@ class TorchProblem(Problem):
         test: Test rows in the same form. Default: all of `client_tests`.
         clients: In the place of `train`: a list or a dict with a data set for each client.
             Each client becomes a worker.
-        client_tests: A test set for each client, for `Run.clients`.
+        client_tests: A test set for each client, for `Run.clients`. It may be empty or None.
         buffers: Where BatchNorm's statistics come from: the "average" of the workers', each
             client's own ("local"), or an estimate from "pooled" rows. Default: "average" with
             `clients`, otherwise "pooled".
@@ -41,7 +42,8 @@ class TorchProblem(Problem):
         collate: Makes a minibatch of a list of rows, as DataLoader's `collate_fn` does.
         drop_last: Skip the rows at the end of a worker's pass that do not fill a minibatch.
         max_rows: The most rows in one forward pass. Larger minibatches are split.
-        eval_batch_size: The same for evaluations. Default: 256, and at most `max_rows`.
+        eval_batch_size: The same for evaluations. Default: 256, at most `max_rows`, and
+            fewer if that would take much memory.
         step_size: The step size "auto". Default: 0.1.
         name: The name in tables and records. Default: that of the model's class.
     """
@@ -70,8 +72,12 @@ class TorchProblem(Problem):
         from ._torch.objective import Objective
         from ._torch.rows import ClientRows, Rows
 
-        def read(dataset: Any, keyword: str) -> Rows:
-            return Rows(dataset, keyword, collate, has_loss=loss is not None)
+        def read(dataset: Any, keyword: str, *, is_optional: bool = False) -> Rows:
+            given = [] if is_optional and dataset is None else dataset
+            rows = Rows(given, keyword, collate, has_loss=loss is not None)
+            if rows.count == 0 and not is_optional:
+                raise ValueError(f"{keyword}: found no rows, expected at least one")
+            return rows
 
         if (train is None) == (clients is None):
             raise ValueError("train or clients is required, but not both")
@@ -86,11 +92,18 @@ class TorchProblem(Problem):
             )
         task = Task(loss)
         joined = [
-            ClientRows([read(sets[key], f"{keyword}[{key!r}]") for key in own])
+            ClientRows(
+                [
+                    read(sets[key], f"{keyword}[{key!r}]", is_optional=sets is tests)
+                    for key in own
+                ]
+            )
             if sets
             else None
             for sets, keyword in ((own, "clients"), (tests, "client_tests"))
         ]
+        if joined[1] is not None and joined[1].count == 0:
+            raise ValueError("client_tests: found no rows, expected at least one")
         most = as_count(max_rows, "max_rows")
         self._objective = objective = Objective(
             model,
@@ -99,7 +112,7 @@ class TorchProblem(Problem):
             joined[1] if test is None else read(test, "test"),
             client_tests=() if joined[1] is None else joined[1].clients,
             max_rows=most,
-            evaluation_rows=min(most, 256)
+            evaluation_rows=None
             if eval_batch_size is None
             else as_count(eval_batch_size, "eval_batch_size"),
             metrics=check_metrics(metrics or {}),
@@ -122,6 +135,7 @@ class TorchProblem(Problem):
             name=type(model).__name__ if name is None else name,
         )
         self._clients = list(own)
+        self._found_labels = self._given_labels
 
     def load(
         self, parameters: Any, model: torch.nn.Module, *, client: Any = None
@@ -147,11 +161,23 @@ class TorchProblem(Problem):
     def _labels(self) -> Floats | None:
         # Sequences and vectors are no labels, but "iid" and "consecutive" need none.
         if (
-            self._given_labels is None
+            self._found_labels is None
             and (found := self._objective.labels()) is not None
         ):
-            self._given_labels = self._checked_labels(found)
-        return self._given_labels
+            self._found_labels = self._checked_labels(found)
+        return self._found_labels
+
+    def _fingerprinted(self) -> object:
+        own = self._given_labels, self._clients, self._drops_last, self._step_size
+        return self._objective, own
+
+    def _averages_buffers(self) -> bool:
+        return self._objective.averages_buffers
+
+    def _begin_round(self, number: int, state: RunState) -> None:
+        if number > state.round and self._averages_buffers():
+            state.round, state.common = number, self._objective.snapshot(state)[SHARED]
+            state.workers = {}
 
     def _computer(self, *, is_alone: bool) -> Computer:
         return self._objective.computer(is_alone=is_alone)
@@ -170,7 +196,8 @@ class TorchProblem(Problem):
             torch.set_autocast_cache_enabled(had_cache)
 
     def _explained(self, error: ValueError) -> ValueError | None:
-        if not str(error).startswith("Expected more than 1 value per channel"):
+        frames = traceback.extract_tb(error.__traceback__)
+        if frames[-1].name != "_verify_batch_size":
             return None
         return ValueError(
             "batch_size: found a minibatch of one row, expected at least two for BatchNorm."

@@ -3,24 +3,33 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import math
 import os
 import tempfile
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from . import _keywords, _options
+from . import _keywords, _options, _randomness
 from . import _library as c
-from ._data_files import path_of
+from ._arrays import as_count
+from ._data_files import aligned, path_of
 from ._job import Job
 from ._own.parts import Parts
 from ._problem import Problem
 from ._progress import ProgressBar
 from ._results import results
-from ._runs import Runs
-from ._serving import Session, serve
+from ._runs import Run, Runs
+from ._saved import SavedRuns
+from ._serving import serve
+from ._session import Session
+from ._study import Share, Study, one_thread
 
 _BY_CLIENT = "by:client"
+_ON_CLIENTS = (
+    '; clients sets partition="by:client", and partition="iid" pools their rows'
+)
 
 
 def train(data: Any = None, **options: Any) -> Runs:
@@ -53,6 +62,64 @@ def staleness(data: Any = None, **options: Any) -> Runs:
 
 
 def _run(verb: str, data: Any, given: dict[str, Any]) -> Runs:
+    resumes, path = bool(given.pop("resume", None)), given.get("json")
+    is_file = isinstance(path, (str, os.PathLike)) and (
+        os.path.isfile(path) or not os.path.exists(path)
+    )
+    saved = SavedRuns(os.fsdecode(given["json"])) if is_file else None
+    if resumes and saved is None:
+        raise ValueError("resume needs json with an ordinary file")
+    if (
+        resumes
+        and saved
+        and os.path.exists(given["json"])
+        and not saved.folder.exists()
+    ):
+        raise ValueError(
+            f"resume: found {path} without the folder {saved.folder.name}, expected both, or another name"
+        )
+    return _run_study(verb, data, _listed(given), Study(saved, resumes=resumes))
+
+
+def _listed(value: Any) -> Any:
+    """The options with lists for their iterators, so that other processes can read them, too."""
+    if isinstance(value, Mapping):
+        return {key: _listed(item) for key, item in value.items()}
+    return list(value) if isinstance(value, Iterator) else value
+
+
+def _make_share(
+    verb: str,
+    data: Any,
+    given: dict[str, Any],
+    fingerprints: list[str],
+    folder: str,
+    share: Share,
+) -> dict[int, Run]:
+    """Runs in another process, which may have served an earlier call in another folder."""
+    with contextlib.suppress(OSError):
+        os.chdir(folder)
+    study = Study(share=share)
+    alone = {
+        **given,
+        "json": None,
+        "csv": None,
+        "staleness_out": None,
+        "jobs": 1,
+        "quiet": True,
+    }
+    _run_study(verb, data, alone, study, fingerprints)
+    return {place: study.runs[place] for place in share.places}
+
+
+def _run_study(
+    verb: str,
+    data: Any,
+    whole: dict[str, Any],
+    study: Study,
+    fingerprints: list[str] | None = None,
+) -> Runs:
+    given = dict(whole)
     # --quiet would also drop the table, which is printed only on request here.
     is_quiet = bool(_options.words(verb, {"quiet": given.pop("quiet", None)}))
     problem = data if isinstance(data, Problem) else None
@@ -63,28 +130,51 @@ def _run(verb: str, data: Any, given: dict[str, Any]) -> Runs:
         )
     parts = Parts(problem)
     options = parts.named(given)
-    if problem is not None:
+    session = Session(problem, parts, callback, study)
+    fingerprints = session.take_fingerprints(fingerprints)
+    with contextlib.ExitStack() as stack:
+        if parts.all:
+            stack.enter_context(_randomness.preserved())
+        # Without any code of the user's, the library's own threads make the runs.
+        if (problem or parts.all) and (jobs := options.pop("jobs", None)) is not None:
+            stack.enter_context(one_thread())
+            if as_count(jobs, "jobs") > 1:
+                study.processes = (
+                    jobs,
+                    functools.partial(
+                        _make_share, verb, data, whole, fingerprints, os.getcwd()
+                    ),
+                )
+        if problem is not None:
+            if options.get("test") is not None:
+                raise ValueError(
+                    "test: give the test rows to the Problem or TorchProblem"
+                )
+            advice = ""
+            if problem._clients and options.get("partition") is None:
+                options["partition"], advice = _BY_CLIENT, _ON_CLIENTS
+            return _runs_of(
+                [verb, *_options.words(verb, options)], session, is_quiet, "", advice
+            )
+        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="relaxed-"))
         if options.get("test") is not None:
-            raise ValueError("test: give the test rows to the Problem or TorchProblem")
-        if problem._clients and options.get("partition") is None:
-            options["partition"] = _BY_CLIENT
-        has_clients = _options.words(verb, {"partition": options.get("partition")}) == [
-            f"--partition={_BY_CLIENT}"
-        ]
-        session = Session(problem, parts, callback, has_clients=has_clients)
-        return _runs_of([verb, *_options.words(verb, options)], session, is_quiet, "")
-    with tempfile.TemporaryDirectory(prefix="relaxed-") as folder:
-        if options.get("test") is not None:
-            options["test"] = path_of(options["test"], "test", Path(folder))
+            options["test"] = path_of(
+                aligned(options["test"], data), "test", Path(folder)
+            )
         words = [verb, *_options.words(verb, options)]
         if data is not None:
             words += ["--", path_of(data, "data", Path(folder))]
-        session = Session(None, parts, None, has_clients=False)
-        return _runs_of(words, session, is_quiet, folder + os.sep)
+        return _runs_of(words, session, is_quiet, folder + os.sep, "")
 
 
-def _runs_of(words: list[str], session: Session, is_quiet: bool, folder: str) -> Runs:
+def _runs_of(
+    words: list[str], session: Session, is_quiet: bool, folder: str, advice: str
+) -> Runs:
+    """`advice` follows an error about the partition or the workers."""
     bar, problem, parts = ProgressBar(quiet=is_quiet), session.problem, session.parts
+    session.study.show_progress = lambda *state: (
+        bar.draw(*state) if bar.is_due() else None
+    )
 
     def show_progress() -> None:
         if bar.is_due():
@@ -98,9 +188,12 @@ def _runs_of(words: list[str], session: Session, is_quiet: bool, folder: str) ->
                 show_progress()
         except ValueError as error:
             message = str(error).replace(folder, "")
-            raise ValueError(message + _advice(message, session)) from None
+            is_on_clients = job.text(c.ERROR_PLACE).startswith(
+                ("--partition", "--workers")
+            )
+            raise ValueError(message + advice * is_on_clients) from None
         except RuntimeError as error:
-            if parts.running is None or "rank" not in str(error):
+            if parts.running is None or job.text(c.ERROR_PLACE) != "ranks":
                 raise
             raise RuntimeError(
                 "\n  ".join([str(error), *parts.running.waits()])
@@ -108,7 +201,13 @@ def _runs_of(words: list[str], session: Session, is_quiet: bool, folder: str) ->
 
     with Job() as job:
         try:
-            job.start(words, problem, parts.all, reports_points=bool(session.callback))
+            job.start(
+                words,
+                problem,
+                parts.all,
+                reports_points=bool(session.callback),
+                fingerprint=session.fingerprint,
+            )
             try:
                 serve(job, session, show_progress)
             except ValueError as error:
@@ -117,7 +216,7 @@ def _runs_of(words: list[str], session: Session, is_quiet: bool, folder: str) ->
                     raise
                 raise clearer from error
             wait()
-            return results(job, session, folder, evaluates_clients=True)
+            return results(job, session, folder)
         except BaseException as error:
             # The job may not have started, or may belong to the parent of a fork.
             with contextlib.suppress(RuntimeError):
@@ -127,14 +226,6 @@ def _runs_of(words: list[str], session: Session, is_quiet: bool, folder: str) ->
         finally:
             bar.erase()
             parts.close()
-
-
-def _advice(message: str, session: Session) -> str:
-    if session.has_clients and message.startswith(("partition", "workers")):
-        return (
-            '; clients sets partition="by:client", and partition="iid" pools their rows'
-        )
-    return ""
 
 
 for _verb in (train, staleness):

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 import contextlib
-import ctypes
 import inspect
 import numbers
 from collections.abc import Callable, Coroutine
 from typing import Any, Literal
 
 from .. import _library as c
+from .. import _randomness
 from .._arrays import Floats
 from .._computer import Computer
 from .._options import text_of
 from .._problem import Problem
-from .part import Answer, Part
-from .worker import Team, Worker
+from .part import Answer, Part, bytes_of
+from .rank import Team
+from .worker import Worker
 
 Loop = Callable[..., Coroutine[Any, Any, None]]
 
@@ -65,20 +66,27 @@ class Algorithm:
                     f"algorithm: the parameter {key} of {self._name} needs a default,"
                     f" or Algorithm({self._name}, {key}=...)"
                 )
-        self._defaults = {
-            key: default if _is_setting(default := defaults.get(key)) else value
-            for key, value in self._values.items()
-            if _is_setting(value)
-        }
         self._given = [key for key in settings if _is_setting(settings[key])]
+        # The given ones come first, in their order.
+        keys = [*self._given, *(k for k, v in self._values.items() if _is_setting(v))]
+        self._settings = {key: self._values[key] for key in keys}
 
     def __repr__(self) -> str:
-        return f"<Algorithm {self._name}{self._suffix()}>"
+        given = [f"{_dashed(k)}={text_of(self._values[k], k)}" for k in self._given]
+        return f"<Algorithm {self._name}{':' * bool(given)}{','.join(given)}>"
 
-    def _suffix(self) -> str:
-        """The given settings, as they follow a name."""
-        texts = [_text(key, self._values[key]) for key in self._given]
-        return ":" + ",".join(texts) if texts else ""
+    def _fingerprinted(self) -> object:
+        """The identity of a run has the settings, but not their types."""
+        values = {k: type(v) if _is_setting(v) else v for k, v in self._values.items()}
+        return self._home, self._loops, sorted(values.items())
+
+    def _texts(self) -> set[str]:
+        """The settings that may hold any character."""
+        return {
+            _dashed(k)
+            for k, v in self._settings.items()
+            if isinstance(v, str) and k not in _KNOWN
+        }
 
     def _identity(self) -> object:
         """Equal for algorithms that differ only in the values of their given settings."""
@@ -90,10 +98,10 @@ class Algorithm:
     def _begin(self, worker: Worker, lines: str) -> Coroutine[Any, Any, None]:
         """The rank's coroutine, with the settings of the run."""
         values = dict(self._values)
-        texts = dict(line.split("=", 1) for line in lines.splitlines())
+        texts = dict(line.split("=", 1) for line in lines.split("\0")[:-1])
         for key, default in self._values.items():
             if _is_setting(default):
-                values[key] = _parsed(texts[key.replace("_", "-")], default, key)
+                values[key] = _parsed(texts[_dashed(key)], default, key)
         index = worker.rank // worker.workers
         own = {key: values[key] for key in self._parameters[index]}
         return self._loops[index](worker, **own)
@@ -103,17 +111,26 @@ class _Run(Team):
     def __init__(self, home: int, has_graph: bool) -> None:
         super().__init__(home, has_graph)
         self.loops: dict[int, Coroutine[Any, Any, None]] = {}
+        # By rank: an operation that waits until the library knows all started collectives.
+        self.held: dict[int, Answer] = {}
 
 
 class OwnAlgorithm(Part):
     def __init__(self, algorithm: Algorithm, problem: Problem | None) -> None:
-        texts = [_text(key, value) for key, value in algorithm._defaults.items()]
-        lines = c.c_string("\n".join(texts), "algorithm")
-        super().__init__(
-            algorithm._name, c.ALGORITHM, home=algorithm._home, settings=lines
-        )
+        super().__init__(algorithm._name, c.ALGORITHM, home=algorithm._home)
+        settings = [
+            c.CSetting(
+                _dashed(key).encode(),
+                c.c_string(text_of(value, key), key),
+                _dashed(key) in algorithm._texts(),
+                key in algorithm._given,
+            )
+            for key, value in algorithm._settings.items()
+        ]
+        self.details.settings = (c.CSetting * (len(settings) + 1))(*settings)
+        self.details.setting_count = len(settings)
         self._algorithm, self._problem = algorithm, problem
-        self._has_graph = "topology" in algorithm._defaults
+        self._has_graph = "topology" in algorithm._settings
 
     def start(self, call: c.CCall, x: Floats, gradient: Floats) -> Answer:
         """Begins a rank, whose vectors are the run's own memory."""
@@ -127,14 +144,17 @@ class OwnAlgorithm(Part):
 
         shape = x.shape if problem is None else problem.x0.shape
         worker = Worker(run, call, (x.reshape(shape), gradient.reshape(shape)), attach)
-        lines = ctypes.string_at(call.bytes, call.length).decode()
+        if not run.workers:
+            _randomness.seed_all(_randomness.seed_from(call.seed))
         run.workers[call.rank] = worker
-        run.loops[call.rank] = self._algorithm._begin(worker, lines)
+        run.loops[call.rank] = self._algorithm._begin(worker, bytes_of(call).decode())
         return self._resume(run, worker, None)
 
     def answer(self, call: c.CCall) -> Answer:
         run = self._states[call.instance]
-        worker = run.workers[call.rank]
+        worker: Worker = run.workers[call.rank]
+        if call.first:
+            return worker._advance(call.first, call)
         worker.seconds = call.seconds
         return self._resume(run, worker, call)
 
@@ -143,6 +163,11 @@ class OwnAlgorithm(Part):
         run = self._states[max(self._states)]
         computer: Computer | None = run.workers[rank]._computer
         return computer
+
+    def round(self) -> int | None:
+        """The server's round in the latest run, if it has a server."""
+        worker: Worker = next(iter(self._states[max(self._states)].workers.values()))
+        return worker.step if self._algorithm._home == c.SERVER else None
 
     def waits(self) -> list[str]:
         """Where the ranks of the latest run wait."""
@@ -158,6 +183,14 @@ class OwnAlgorithm(Part):
         ]
 
     def _resume(self, run: _Run, worker: Worker, result: c.CCall | None) -> Answer:
+        asked = run.held.pop(worker.rank, None) or self._next(run, worker, result)
+        if worker._announced == worker._started:
+            return asked
+        worker._announced += 1
+        run.held[worker.rank] = asked
+        return Answer(c.START_TASK)
+
+    def _next(self, run: _Run, worker: Worker, result: c.CCall | None) -> Answer:
         loop = run.loops[worker.rank]
         try:
             asked = loop.send(result)
@@ -172,7 +205,7 @@ class OwnAlgorithm(Part):
                 raise RuntimeError(
                     f"{self.name}: rank {worker.rank} returned at step {worker.step}, before"
                     " the run's end; loop over all of worker.steps(), or as the worker of a"
-                    " server, loop indefinitely"
+                    " server, loop indefinitely; await worker.leave() ends one worker"
                 ) from None
             return Answer()
         return asked
@@ -200,8 +233,8 @@ def _parameters(function: Any) -> dict[str, Any]:
     }
 
 
-def _text(key: str, value: object) -> str:
-    return f"{key.replace('_', '-')}={text_of(value, key)}"
+def _dashed(key: str) -> str:
+    return key.replace("_", "-")
 
 
 def _is_setting(value: object) -> bool:

@@ -7,11 +7,13 @@ import ctypes
 import hashlib
 import json
 import struct
+import zlib
 from typing import Any
 
 from .. import _library as c
 from .._arrays import as_floats
-from .part import Answer, Part, floats_at, required_parameters, write
+from .._randomness import in_use, seeded
+from .part import Answer, Part, bytes_of, floats_at, required_parameters, write
 
 
 class OwnCodec(Part):
@@ -40,10 +42,12 @@ class OwnCodec(Part):
         self.details.takes_shapes = any(self._takes_shapes)
 
     def answer(self, call: c.CCall) -> Answer:
-        own = copy.deepcopy if self._is_stateful else lambda codec: codec
-        codec, shapes = self._state(call, lambda: (own(self._codec), []))
+        def make() -> tuple[Any, list[Any]]:
+            return copy.deepcopy(self._codec) if self._is_stateful else self._codec, []
+
+        codec, shapes = self._state(call, make)
         if call.kind == c.SHAPES:
-            shapes += map(tuple, json.loads(ctypes.string_at(call.bytes, call.length)))
+            shapes += map(tuple, json.loads(bytes_of(call)))
             return Answer()
         takes = self._takes_shapes[call.kind == c.DECODE]
         keywords = {"shapes": list(shapes)} if takes else {}
@@ -53,11 +57,14 @@ class OwnCodec(Part):
         return Answer()
 
     def _encode(self, codec: Any, call: c.CCall, keywords: dict[str, Any]) -> int:
+        key = struct.pack("<Qqq", call.seed, call.rank, call.number)
+        seed = (
+            int.from_bytes(hashlib.blake2s(key, digest_size=4).digest(), "little") >> 1
+        )
         if self._takes_seed:
-            key = struct.pack("<Qqq", call.seed, call.rank, call.number)
-            digest = hashlib.blake2s(key, digest_size=4).digest()
-            keywords["seed"] = int.from_bytes(digest, "little") >> 1
-        result = codec.encode(floats_at(call.values, call.count), **keywords)
+            keywords["seed"] = seed
+        values = floats_at(call.values, call.count)
+        result = seeded(in_use(), seed, lambda: codec.encode(values, **keywords))
         try:
             message = memoryview(result).tobytes()
         except TypeError:
@@ -73,9 +80,14 @@ class OwnCodec(Part):
         return len(message)
 
     def _decode(self, codec: Any, call: c.CCall, keywords: dict[str, Any]) -> None:
-        message = ctypes.string_at(call.bytes, call.length) if call.length else b""
+        message = bytes_of(call)
         count = [call.count] if self._takes_count else []
-        values = as_floats(codec.decode(message, *count, **keywords), "codec")
+        # All receivers of a message draw the same numbers.
+        seed = zlib.crc32(message[:4096])
+        result = seeded(
+            in_use(), seed, lambda: codec.decode(message, *count, **keywords)
+        )
+        values = as_floats(result, "codec")
         if values.size != call.count:
             raise ValueError(
                 f"codec: found {values.size} numbers from {self.name}.decode,"

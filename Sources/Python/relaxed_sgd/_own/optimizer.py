@@ -4,22 +4,40 @@ from __future__ import annotations
 
 import ctypes
 import itertools
+from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 import torch
 
 from .. import _library as c
+from .. import _randomness as randomness
+from .._arrays import Floats
+from .._computer import RunState
 from .._problem import Problem
-from .._torch import randomness
 from .._torch.replica import Replica
-from .part import Answer, Part, write
+from .part import Answer, Part, required_parameters, write
 
 # These treat each element alone, so they can step along a part of a tensor.
 _ELEMENTWISE = {
     *("SGD", "ASGD", "Adam", "AdamW", "Adamax", "NAdam", "RAdam", "SparseAdam"),
     *("Adagrad", "Adadelta", "RMSprop", "Rprop"),
 }
+
+
+@dataclass
+class _Range:
+    """The optimizers of one instance for the parameters from `first` to before `end`."""
+
+    first: int
+    end: int
+    resets: int
+    optimizers: list[Any]
+    # The rate of each group at the optimizer's own step size.
+    rates: list[float | None]
+    # What tells its random numbers from those of other ranges.
+    label: int
+    steps: int = 0
 
 
 class OwnOptimizer(Part):
@@ -35,6 +53,8 @@ class OwnOptimizer(Part):
                 " such as lambda model: torch.optim.AdamW(model.parameters())"
             )
         self._make, self._keyword = make, keyword
+        self._run = RunState()
+        self._labels = itertools.count(1)
         self._replica = Replica(problem._module())
         self._x, self._g = problem.x0.flatten(), np.zeros(problem.x0.size, np.float32)
         self._views = self._replica.views(self._x)
@@ -45,7 +65,19 @@ class OwnOptimizer(Part):
         # One step shows errors before the run, and the size of the state.
         with randomness.preserved():
             optimizers, self._rates = self._made()
-            self._step(optimizers, 0, self._x.size)
+            try:
+                self._step(optimizers, 0, self._x.size)
+            except Exception:
+                self._refuse_closures(optimizers)
+                raise
+        self._has_modes = any(map(_has_modes, optimizers))
+        is_stock = all(type(o).__module__.startswith("torch.optim") for o in optimizers)
+        has_hooks = any(
+            o._optimizer_step_pre_hooks or o._optimizer_step_post_hooks
+            for o in optimizers
+            if is_stock
+        )
+        self._draws = () if is_stock and not has_hooks else randomness.ALL
         if self._rates[0] is not None and not self._rates[0] > 0:
             raise ValueError(
                 f"{keyword}: found lr={self._rates[0]} in the first group, expected a number"
@@ -71,15 +103,71 @@ class OwnOptimizer(Part):
         if call.factor != 1:
             g *= np.float32(call.factor)
         ranges = self._state(call, dict)
-        if first not in ranges or ranges[first][0] != call.number:
-            ranges[first] = call.number, self._made()[0]
-        optimizers = ranges[first][1]
-        for group, rate in zip(_groups(optimizers), self._rates):
-            if rate is not None:
-                group["lr"] = rate * (call.step_size / self._rate)
-        self._step(optimizers, first, end)
+        if first not in ranges or ranges[first].resets != call.number:
+            # Workers that must agree get the same draws.
+            agrees = self._run.steps == c.SAME_STEPS or self._keyword != "optimizer"
+            label = 0 if agrees else next(self._labels)
+            seed = randomness.seed_from(self._run.seed, label)
+            made = randomness.seeded(self._draws, seed, self._made)
+            ranges[first] = _Range(first, end, call.number, *made, label)
+        self._advance(ranges[first], call.step_size / self._rate)
         write(x, call.values)
         return Answer()
+
+    def begin(self, run: RunState) -> None:
+        self._run, self._labels = run, itertools.count(1)
+        self._states.clear()
+
+    def evaluated(self, x: Floats) -> Floats:
+        """The mean of the points to which the instances' `eval()` moves x."""
+        is_of_clients = (
+            self._keyword == "optimizer" and self._run.steps == c.STEPS_OF_CLIENTS
+        )
+        if not self._has_modes or is_of_clients:
+            return x
+        moves, counts = np.zeros(x.size), np.zeros(x.size)
+        for own in (own for ranges in self._states.values() for own in ranges.values()):
+            self._x[:] = x
+            with_modes = list(filter(_has_modes, own.optimizers))
+            for optimizer in with_modes:
+                optimizer.eval()
+            self._take_assigned()
+            part = slice(own.first, own.end)
+            moves[part] += self._x[part].astype(np.float64) - x[part]
+            counts[part] += 1
+            for optimizer in with_modes:
+                optimizer.train()
+            self._take_assigned()
+        return np.asarray(x + moves / np.maximum(counts, 1), np.float32)
+
+    def _advance(self, own: _Range, factor: float) -> None:
+        groups = _groups(own.optimizers)
+        for group, rate in zip(groups, own.rates):
+            if rate is not None:
+                group["lr"] = rate * factor
+        own.steps += 1
+        seed = randomness.seed_from(self._run.seed, own.label, own.first, own.steps)
+        randomness.seeded(
+            self._draws, seed, lambda: self._step(own.optimizers, own.first, own.end)
+        )
+        # A step may change its own rate. The run's schedule stays a factor on that.
+        for index, (group, rate) in enumerate(zip(groups, own.rates)):
+            if rate is not None and factor > 0 and group["lr"] != rate * factor:
+                own.rates[index] = float(group["lr"]) / factor
+
+    def _refuse_closures(self, optimizers: list[Any]) -> None:
+        """Raises if an optimizer whose step has failed makes it with a closure."""
+        for optimizer in optimizers:
+            if _fails(optimizer.step) and not _fails(
+                optimizer.step, lambda *_: torch.ones((), requires_grad=True)
+            ):
+                raise self._needs_closure(optimizer) from None
+
+    def _needs_closure(self, optimizer: Any) -> ValueError:
+        return ValueError(
+            f"{self._keyword}: found {type(optimizer).__name__}, which computes gradients itself;"
+            " expected an optimizer that takes one gradient for each step"
+        )
 
     def _made(self) -> tuple[list[Any], list[float | None]]:
         """New optimizers, and the learning rate of each of their groups."""
@@ -92,11 +180,10 @@ class OwnOptimizer(Part):
                     f"{self._keyword}: found {type(optimizer).__name__}, expected one or more"
                     " optimizers of torch.optim; give a schedule as step_size=lambda step: ..."
                 )
-            if isinstance(optimizer, torch.optim.LBFGS):
-                raise ValueError(  # noqa: TRY004
-                    f"{self._keyword}: found LBFGS, which computes gradients itself;"
-                    " expected an optimizer that takes one gradient for each step"
-                )
+            if required_parameters(optimizer.step):
+                raise self._needs_closure(optimizer)
+            if _has_modes(optimizer):
+                optimizer.train()
         groups = _groups(optimizers)
         own = {id(p) for p in self._replica.model.parameters()}
         if any(id(p) not in own for group in groups for p in group["params"]):
@@ -121,7 +208,10 @@ class OwnOptimizer(Part):
                 for p in (p for group in _groups([optimizer]) for p in group["params"]):
                     p.grad = None if p.grad is None else p.grad.to_sparse(1)
             optimizer.step()
-        for p, view in zip(parameters, self._views):
+        self._take_assigned()
+
+    def _take_assigned(self) -> None:
+        for p, view in zip(self._replica.parameters, self._views):
             # Some optimizers assign to `p.data`.
             if p.data_ptr() != view.data_ptr():
                 p.data = view.copy_(p.data)
@@ -136,6 +226,18 @@ class OwnOptimizer(Part):
                     f"{self._keyword}: {name} may need whole tensors, but this algorithm"
                     " cuts one between servers or fragments; use one server or fragment"
                 )
+
+
+def _has_modes(optimizer: Any) -> bool:
+    return all(callable(getattr(optimizer, name, None)) for name in ("train", "eval"))
+
+
+def _fails(function: Any, *arguments: Any) -> bool:
+    try:
+        function(*arguments)
+    except Exception:  # noqa: BLE001
+        return True
+    return False
 
 
 def _groups(optimizers: list[Any]) -> list[dict[str, Any]]:

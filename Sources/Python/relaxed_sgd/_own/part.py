@@ -11,6 +11,7 @@ import numpy as np
 
 from .. import _library as c
 from .._arrays import Floats
+from .._computer import RunState
 
 
 class Answer(NamedTuple):
@@ -21,6 +22,8 @@ class Answer(NamedTuple):
     length: int = 0
     real: float = 0
     values: Floats | None = None
+    # For relaxed_reply_text, in the place of all else.
+    text: str | None = None
 
 
 class Part:
@@ -35,6 +38,13 @@ class Part:
 
     def answer(self, call: c.CCall) -> Answer:
         raise NotImplementedError
+
+    def begin(self, run: RunState) -> None:
+        """Prepares a run of the user's problem."""
+
+    def evaluated(self, x: Floats) -> Floats:
+        """The parameters to evaluate and keep in the place of x."""
+        return x
 
     def forget(self, below: float) -> None:
         """Drops the states of the instances below this one."""
@@ -59,6 +69,14 @@ def floats_at(address: int, count: int) -> Floats:
     floats = np.empty(count, np.float32)
     ctypes.memmove(floats.ctypes.data, address, floats.nbytes)
     return floats
+
+
+def bytes_of(call: c.CCall) -> bytes:
+    return ctypes.string_at(call.bytes, call.length) if call.length else b""
+
+
+def ranks_of(call: c.CCall) -> list[int]:
+    return memoryview(bytes_of(call)).cast("q").tolist()
 
 
 def write(floats: Floats, address: int) -> None:

@@ -10,7 +10,7 @@ from typing import Any
 from .. import _library as c
 from .._codec import Codec, ErrorFeedback
 from .._computer import Computer
-from .._options import is_list, text_of
+from .._options import Text, is_list
 from .._problem import Problem
 from .algorithm import Algorithm, OwnAlgorithm
 from .codec import OwnCodec
@@ -24,6 +24,8 @@ class Parts:
     def __init__(self, problem: Problem | None) -> None:
         self._problem = problem
         self.all: list[Part] = []
+        # The user's object of each part.
+        self.sources: list[Any] = []
         self._identities: list[object] = []
         # The algorithm whose ranks have started last, until another run begins.
         self.running: OwnAlgorithm | None = None
@@ -33,9 +35,13 @@ class Parts:
         named = {key: self._value(key, value) for key, value in options.items()}
         if isinstance(named.get("sweep"), Mapping):
             sweep = named["sweep"].items()
-            named["sweep"] = {key: self._value(key, value) for key, value in sweep}
-        if (outer := named.pop("outer_optimizer", None)) is not None:
-            _add_outer(named, outer)
+            named["sweep"] = {key: self._swept(key, value) for key, value in sweep}
+        if is_list(named.get("outer_optimizer")):
+            if not isinstance(others := named.get("sweep") or {}, Mapping):
+                raise ValueError(
+                    "sweep: expected a dict, because outer_optimizer is a list"
+                )
+            named["sweep"] = {**others, "outer": named.pop("outer_optimizer")}
         kinds = {part.facts["kind"] for part in self.all}
         if c.SCHEDULE in kinds and named.get("tune") is not None:
             raise ValueError("tune cannot be combined with a function as step_size")
@@ -50,6 +56,12 @@ class Parts:
         self.running = None
         for part in self.all:
             part.forget(math.inf)
+
+    def _swept(self, key: str, values: Any) -> Any:
+        own = (source for source in self.sources if isinstance(source, Algorithm))
+        if any(str(key).replace("_", "-") in algorithm._texts() for algorithm in own):
+            return [Text(v) for v in (values if is_list(values) else [values])]
+        return self._value(key, values)
 
     def _value(self, keyword: str, value: Any) -> Any:
         makers: dict[str, Callable[[Any, str], Any]] = {
@@ -67,8 +79,15 @@ class Parts:
 
     def _algorithm(self, value: Any, keyword: str) -> str:
         own = value if isinstance(value, Algorithm) else Algorithm(value)
-        name = self._name(own._identity(), lambda: OwnAlgorithm(own, self._problem))
-        return name + own._suffix()
+        name = self._name(own, lambda: OwnAlgorithm(own, self._problem))
+        # Algorithms that differ only in their settings have one name in tables.
+        parts = [
+            p
+            for p, s in zip(self.all, self.sources)
+            if isinstance(s, Algorithm) and s._identity() == own._identity()
+        ]
+        parts[-1].details.shown_name = parts[0].name.encode()
+        return name
 
     def _codec(self, value: Any, keyword: str) -> str:
         if isinstance(value, ErrorFeedback):
@@ -77,7 +96,7 @@ class Parts:
             )
         if type(value) is Codec:
             return value._name
-        return self._name(_Same(value), lambda: OwnCodec(value))
+        return self._name(value, lambda: OwnCodec(value))
 
     def _optimizer(self, value: Any, keyword: str) -> str:
         problem = self._problem
@@ -88,14 +107,15 @@ class Parts:
             )
         from .optimizer import OwnOptimizer
 
-        return self._name(_Same(value), lambda: OwnOptimizer(value, keyword, problem))
+        return self._name(value, lambda: OwnOptimizer(value, keyword, problem), keyword)
 
     def _schedule(self, value: Any, keyword: str) -> Any:
         if not callable(value):
             return value
-        return self._name(_Same(value), lambda: OwnSchedule(value))
+        return self._name(value, lambda: OwnSchedule(value))
 
-    def _name(self, identity: object, make: Callable[[], Part]) -> str:
+    def _name(self, source: object, make: Callable[[], Part], role: str = "") -> str:
+        identity = id(source), role
         if identity in self._identities:
             return self.all[self._identities.index(identity)].name
         part, built_in = make(), c.description()
@@ -108,34 +128,6 @@ class Parts:
             count += 1
             part.name = f"{stem}-{count}"
         self.all.append(part)
+        self.sources.append(source)
         self._identities.append(identity)
         return part.name
-
-
-class _Same:
-    """Compares by identity. It keeps its object, so that no other gets that id."""
-
-    def __init__(self, value: object) -> None:
-        self._value = value
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, _Same) and other._value is self._value
-
-
-def _add_outer(options: dict[str, Any], outer: Any) -> None:
-    """Gives the setting `outer` to all algorithms that have it."""
-    takers = [
-        name for name, keys in c.description()["algorithms"].items() if "outer" in keys
-    ]
-    listed = text_of(options.get("algorithm") or "", "algorithm")
-    pattern = rf"(?<![^,])({'|'.join(takers)})(:|(?![^,]))"
-    if re.search(pattern, listed) is None:
-        raise ValueError(f"outer_optimizer needs an algorithm of {', '.join(takers)}")
-    if not is_list(outer):
-        options["algorithm"] = re.sub(
-            pattern, lambda m: f"{m[1]}:outer={outer}{',' if m[2] else ''}", listed
-        )
-    elif isinstance(sweep := options.get("sweep") or {}, Mapping):
-        options["sweep"] = {**sweep, "outer": outer}
-    else:
-        raise ValueError("sweep: expected a dict, because outer_optimizer is a list")

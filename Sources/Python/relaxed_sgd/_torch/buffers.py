@@ -100,7 +100,9 @@ def estimate(model: torch.nn.Module, rows: Rows, batch_size: int) -> None:
         return
     sample = np.random.RandomState(0).permutation(rows.count)[:_SAMPLE_ROWS]
     # Parts of equal size, because BatchNorm refuses a last minibatch of one row.
-    parts = np.array_split(sample, math.ceil(len(sample) / batch_size))
+    parts = np.array_split(
+        sample, max(1, min(math.ceil(len(sample) / batch_size), len(sample) // 2))
+    )
     for count, indices in enumerate(parts, 1):
         # This weights all parts equally. InstanceNorm would take None as 0.
         for layer in layers:

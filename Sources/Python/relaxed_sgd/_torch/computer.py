@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 import torch
 
+from .. import _randomness as randomness
 from .._arrays import Floats
 from .._computer import Figures, Minibatch, RunState
-from . import buffers, randomness
+from . import buffers
 from .evaluation import COUPLED_ROWS, MOST_JOINED_ROWS, UNKNOWN_WEIGHTS, Joined
 from .replica import Replica
 from .rows import Batch
@@ -50,9 +51,11 @@ class TorchComputer:
         self._bind(x, out)
         out.fill(0)
         objective, rank = self._objective, minibatch.rank
-        if objective.tracked and not self._is_attached:
+        is_new_round = state.common is not None and rank not in state.workers
+        if objective.tracked and (is_new_round or not self._is_attached):
             own = state.workers.get(rank) if minibatch.step > 0 else None
-            self._places.write(own or buffers.cloned(objective.first_buffers.items()))
+            first = state.common or objective.first_buffers
+            self._places.write(own or buffers.cloned(first.items()))
         indices, most = minibatch.indices, objective.max_rows
         if len(indices) > most:
             cut = np.split(indices, range(most, len(indices), most))

@@ -26,7 +26,7 @@ UNKNOWN_WEIGHTS = (
 )
 COUPLED_ROWS = (
     "the loss was computed in parts, but the loss of a row depends on the other rows of its"
-    " part; to get that of the whole batch, raise max_rows and eval_batch_size"
+    " part, or on their number; to get that of the whole batch, raise max_rows and eval_batch_size"
 )
 
 

@@ -155,8 +155,13 @@ class _Watcher(TorchFunctionMode):  # type: ignore[misc]
         if name == "mean":
             return known if first.ndim == 0 else first.numel()
         if name in _DIVISIONS and known == _SUM:
-            return None if getattr(second, "requires_grad", False) else float(second)
+            return (
+                None if getattr(second, "requires_grad", False) else abs(float(second))
+            )
         is_constant = second is None or isinstance(second, numbers.Real)
+        if name in _DIVISIONS and is_constant and known is not None:
+            # Any divisor may be the count. The others are the same for all parts.
+            return known * abs(float(second))
         return known if name in _DIVISIONS + _PRODUCTS and is_constant else None
 
     def _of_loss(

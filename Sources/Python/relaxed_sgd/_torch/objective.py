@@ -10,20 +10,24 @@ from typing import Any
 import numpy as np
 import torch
 
+from .. import _randomness as randomness
 from .._arrays import Floats, as_floats, as_numpy
 from .._computer import SHARED, Figures, Minibatch, RunState, Snapshot
-from . import buffers, randomness
+from .._randomness import Result
+from . import buffers
 from .computer import TorchComputer
 from .evaluation import Metrics, evaluate
 from .loss import Task
 from .probe import check_model, couples_rows, note_on_modes, probe
-from .randomness import Result
 from .replica import Replica
 from .rows import Batch, Rows
 
+# For the largest output of a module in an evaluation. A loss makes a few copies of it.
+_MOST_OUTPUT_BYTES = 32 << 20
+
 _BUFFER_NOTES = {
     "pooled": "are estimated from a sample of all training rows",
-    "average": "are averaged over the workers at each evaluation; no clock charges their bytes",
+    "average": "are averaged over the workers at each round and evaluation; no clock charges their bytes",
     "local": "stay with each client, which is evaluated with its own",
 }
 
@@ -40,7 +44,7 @@ class Objective:
         *,
         client_tests: Sequence[Rows],
         max_rows: int,
-        evaluation_rows: int,
+        evaluation_rows: int | None,
         metrics: Metrics,
         buffer_rule: str,
     ) -> None:
@@ -53,7 +57,10 @@ class Objective:
             raise ValueError('buffers="local" needs clients')
         self.task, self.train, self.test = task, train, test
         self._client_tests = client_tests
-        self.max_rows, self._evaluation_rows = max_rows, evaluation_rows
+        self.max_rows, self._evaluation_rows = (
+            max_rows,
+            evaluation_rows or min(max_rows, 256),
+        )
         self._metrics, self._rule = metrics, buffer_rule
         self._couples_rows: bool | None = None
         self.notes = note_on_modes(model)
@@ -71,7 +78,7 @@ class Objective:
         trial = self._replica_at(self.x0)
         before = buffers.cloned(trial.model.named_buffers())
         with torch.enable_grad():
-            self.draws = randomness.fixed(lambda: probe(trial, task, train))
+            self.draws, row_bytes = randomness.fixed(lambda: probe(trial, task, train))
         statistics = buffers.statistics(trial.model)
         others = [
             n for n in buffers.changed(before, trial.model) if n not in statistics
@@ -85,6 +92,18 @@ class Objective:
         if others:
             rule = "local" if buffer_rule == "local" else "average"
             self.notes.append(f"buffers such as {others[0]} {_BUFFER_NOTES[rule]}")
+        self.averages_buffers = buffer_rule == "average" and bool(self.tracked)
+        fitting = max(2, _MOST_OUTPUT_BYTES // row_bytes)
+        if evaluation_rows is None and fitting < self._evaluation_rows:
+            self._evaluation_rows = fitting
+            self.notes.append(
+                f"evaluations take {fitting} rows at once to save memory; eval_batch_size changes that"
+            )
+
+    def _fingerprinted(self) -> object:
+        sizes = self.max_rows, self._evaluation_rows
+        rows = self.train, self.test, self._client_tests
+        return self.template, self.x0, self.task, rows, sizes, self._metrics, self._rule
 
     def computer(self, *, is_alone: bool) -> TorchComputer:
         return TorchComputer(self, is_alone=is_alone)
@@ -151,14 +170,14 @@ class Objective:
         """Each client's figures on its test rows, or else on its training rows."""
         model = self.finished_model(x, snapshot)
         return [
-            self._evaluated(model, snapshot, {client: rows})
+            self._evaluated(model, snapshot, {client: rows}) if rows.count else {}
             for client, rows in enumerate(self._client_tests or self.train.clients)
         ]
 
     def snapshot(self, state: RunState) -> Snapshot:
         """The tracked buffers of the run as they are now."""
         if not state.workers:
-            return {SHARED: self.first_buffers}
+            return {SHARED: state.common or self.first_buffers}
         rows = [client.count for client in self.train.clients]
         weights = rows if state.has_clients else None
         snapshot = {SHARED: buffers.averaged(state.workers, weights)}

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 import numpy as np
 import torch
 
-from .loss import Task
-from .randomness import TORCH, Generator, drawn_from
+from .._randomness import TORCH, Generator, drawn_from
+from .loss import Task, logits_of
 from .replica import Replica, trained_parameters
 from .rows import Rows
 
@@ -75,8 +75,19 @@ def note_on_modes(model: torch.nn.Module) -> list[str]:
     return [f"{layers[0]}{more} in evaluation mode; model.train() changes that"]
 
 
-def probe(replica: Replica, task: Task, rows: Rows) -> Draws:
-    """Computes one small gradient with a replica that is not needed afterwards."""
+def probe(replica: Replica, task: Task, rows: Rows) -> tuple[Draws, int]:
+    """Computes one small gradient with a replica that is not needed afterwards.
+
+    Also returns the bytes of the largest output of a module, for each row.
+    """
+    sizes = [0]
+
+    def note(module: Any, inputs: Any, output: Any) -> None:
+        if torch.is_tensor(scores := logits_of(output)):
+            sizes.append(scores.numel() * scores.element_size())
+
+    for module in replica.model.modules():
+        module.register_forward_hook(note)
     parameters = trained_parameters(replica.model)
     for p in parameters.values():
         p.grad = torch.zeros_like(p)
@@ -100,28 +111,30 @@ def probe(replica: Replica, task: Task, rows: Rows) -> Draws:
             )
     if calls and by_forward and not by_backward:
         by_backward = [TORCH]
-    return Draws(by_rows, by_forward, by_backward)
+    return Draws(by_rows, by_forward, by_backward), max(1, max(sizes) // len(indices))
 
 
 def couples_rows(model: torch.nn.Module, task: Task, rows: Rows) -> bool:
-    """Whether two halves of a few rows have another loss than the whole, by their weights.
+    """Whether two parts of a few rows have another loss than the whole, by their weights.
 
-    A contrastive loss has a known denominator, so only such a trial shows it.
+    A contrastive loss has a known denominator, so only such a trial shows it. The parts
+    are unequal, because any weights suit equal ones.
     """
-    half = min(rows.count, _PROBED_ROWS) // 2
-    if half < 2 or not (task.function is None or task.is_custom):
+    indices = np.arange(min(rows.count, _PROBED_ROWS), dtype=np.int64)
+    if len(indices) < 4 or not (task.function is None or task.is_custom):
         return False
-    indices = np.arange(2 * half, dtype=np.int64)
-    (whole, *halves), generators = drawn_from(
+    (whole, *parts), generators = drawn_from(
         lambda: [
             task.watch(model, rows.batch(part))
-            for part in (indices, indices[:half], indices[half:])
+            for part in (indices, indices[:2], indices[2:])
         ]
     )
-    if generators or not all(part.weight for part in halves):
+    if generators or not all(part.weight for part in parts):
         return False
-    weights = sum(part.weight or 0 for part in halves)
-    joined = sum((part.weight or 0) * float(part.loss) for part in halves) / weights
+    weights = sum(part.weight or 0 for part in parts)
+    if not math.isclose(weights, whole.weight or 0, rel_tol=1e-2):
+        return True
+    joined = sum((part.weight or 0) * float(part.loss) for part in parts) / weights
     return math.isfinite(joined) and not math.isclose(
         joined, float(whole.loss), rel_tol=1e-2, abs_tol=1e-5
     )

@@ -10,6 +10,8 @@ import torch
 from torch.utils import data
 
 from .._arrays import Indices
+from .._fingerprint import IfPossible
+from .._randomness import fixed
 
 Collate = Callable[[list[Any]], Any]
 
@@ -60,8 +62,23 @@ class Rows:
         is_plain = type(dataset) is data.TensorDataset and collate is None
         self._tensors = dataset.tensors if is_plain else None
         self.count = len(dataset if self._chosen is None else self._chosen)
-        if self.count == 0:
-            raise ValueError(f"{keyword}: found no rows, expected at least one")
+
+    def _fingerprinted(self) -> object:
+        if self.clients:
+            return self.clients
+        dataset = self._dataset
+        if type(dataset) not in (data.TensorDataset, list, tuple):
+            # A lazy data set may read files, so only its rows show what it has.
+            some = np.unique(
+                np.linspace(0, self.count - 1, min(self.count, 32), dtype=np.int64)
+            )
+            dataset = (
+                type(dataset),
+                self.count,
+                fixed(lambda: self._items(some)),
+                IfPossible(dataset),
+            )
+        return dataset, self._chosen, self._keys, self._collate
 
     def batch(self, indices: Indices) -> Batch:
         if self._tensors is None:

@@ -1,18 +1,19 @@
-"""Seeds the global random generators that dropout and data augmentation draw from."""
+"""Seeds the global random generators that the user's code draws from, as dropout does."""
 
 from __future__ import annotations
 
+import hashlib
 import pickle
 import random
+import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
-import torch
 
-from .._computer import Minibatch
+from ._computer import Minibatch
 
 Result = TypeVar("Result")
 
@@ -32,12 +33,16 @@ def _generator(index: int) -> Generator:
     return ALL[index]
 
 
+def _torch() -> Any:
+    return sys.modules["torch"]
+
+
 # torch.manual_seed would also seed every other kind of device, which takes far longer.
 TORCH = Generator(
-    lambda seed: torch.default_generator.manual_seed(seed),
-    lambda: torch.get_rng_state().numpy().tobytes(),
-    lambda state: torch.set_rng_state(
-        torch.frombuffer(bytearray(state), dtype=torch.uint8)
+    lambda seed: _torch().default_generator.manual_seed(seed),
+    lambda: _torch().get_rng_state().numpy().tobytes(),
+    lambda state: _torch().set_rng_state(
+        _torch().frombuffer(bytearray(state), dtype=_torch().uint8)
     ),
 )
 ALL = (
@@ -52,6 +57,20 @@ ALL = (
 
 # All threads share the generators, so only one at a time may seed them and draw.
 _lock = threading.RLock()
+
+
+def in_use() -> Sequence[Generator]:
+    return ALL if sys.modules.get("torch") else ALL[1:]
+
+
+def seed_from(*numbers: int) -> int:
+    """A seed of 31 bits, which every generator takes."""
+    digest = hashlib.blake2s(repr(numbers).encode(), digest_size=4).digest()
+    return int.from_bytes(digest, "little") >> 1
+
+
+def seed_all(seed: int) -> None:
+    seeded(in_use(), seed, lambda: None)
 
 
 def seed_of(minibatch: Minibatch) -> int:
@@ -87,24 +106,24 @@ def seeded(
 @contextmanager
 def preserved() -> Iterator[None]:
     """Gives all generators their state back at the end."""
-    states = [generator.state() for generator in ALL]
+    states = [(generator, generator.state()) for generator in in_use()]
     try:
         yield
     finally:
         with _lock:
-            for generator, state in zip(ALL, states):
+            for generator, state in states:
                 generator.restore(state)
 
 
 def fixed(body: Callable[[], Result]) -> Result:
     """Returns body(), which draws the same numbers every time and disturbs no generator."""
     with _lock, preserved():
-        return seeded(ALL, 0, body)
+        return seeded(in_use(), 0, body)
 
 
 def drawn_from(body: Callable[[], Result]) -> tuple[Result, list[Generator]]:
     """Returns body(), and the generators that it drew from."""
     with _lock:
-        states = [generator.state() for generator in ALL]
+        states = [(generator, generator.state()) for generator in in_use()]
         result = body()
-        return result, [g for g, state in zip(ALL, states) if g.state() != state]
+        return result, [g for g, state in states if g.state() != state]

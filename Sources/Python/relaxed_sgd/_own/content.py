@@ -1,0 +1,58 @@
+"""Copies the content of messages, and counts its bytes."""
+
+from __future__ import annotations
+
+import copy
+import sys
+from typing import Any
+
+import numpy as np
+
+from .._arrays import Floats, as_numbers
+
+# The arrays that make up a sparse tensor of PyTorch, by its layout.
+_BY_ROW, _BY_COLUMN = (
+    ("crow_indices", "col_indices", "values"),
+    ("ccol_indices", "row_indices", "values"),
+)
+_SPARSE = {
+    "torch.sparse_coo": ("_indices", "_values"),
+    **dict.fromkeys(("torch.sparse_csr", "torch.sparse_bsr"), _BY_ROW),
+    **dict.fromkeys(("torch.sparse_csc", "torch.sparse_bsc"), _BY_COLUMN),
+}
+
+
+def _is_tensor(value: Any) -> bool:
+    torch = sys.modules.get("torch")
+    return torch is not None and isinstance(value, torch.Tensor)
+
+
+def like(array: Any, values: Floats) -> Any:
+    """The values with the shape of `array`, and as a tensor if that is one."""
+    shaped = values.reshape(np.shape(array))
+    return sys.modules["torch"].from_numpy(shaped) if _is_tensor(array) else shaped
+
+
+def copied(message: Any) -> tuple[Any, int]:
+    """A copy of the message, and its bytes. A Python number has 8."""
+    if isinstance(message, (bytes, bytearray, memoryview)):
+        content = bytes(message)
+        return content, len(content)
+    if isinstance(message, tuple):
+        parts = [copied(part) for part in message]
+        return tuple(part for part, _ in parts), sum(size for _, size in parts)
+    if _is_tensor(message):
+        stored = [getattr(message, n)() for n in _SPARSE.get(str(message.layout), ())]
+        size = sum(t.numel() * t.element_size() for t in stored or [message])
+        return message.detach().clone(), size
+    if hasattr(message, "tocoo"):
+        own = message if hasattr(message, "indptr") else message.tocoo()
+        places = (
+            [own.indices, own.indptr]
+            if hasattr(own, "indptr")
+            else getattr(own, "coords", None) or [own.row, own.col]
+        )
+        return message.copy(), sum(array.nbytes for array in (own.data, *places))
+    array = as_numbers(message, "message")
+    size = getattr(message, "nbytes", array.nbytes)
+    return copy.copy(message) if np.isscalar(message) else array.copy(), size

@@ -1,0 +1,123 @@
+"""Holds the user's side of one job, and answers the calls about whole runs."""
+
+from __future__ import annotations
+
+import json
+import math
+import uuid
+import zlib
+from collections import defaultdict
+from collections.abc import Callable
+from typing import Any
+
+import numpy as np
+
+from . import _library as c
+from ._arrays import Floats
+from ._computer import RunState
+from ._fingerprint import fingerprint
+from ._own.part import Answer, bytes_of, floats_at, write
+from ._own.parts import Parts
+from ._point import Point
+from ._problem import Problem
+from ._runs import Run
+from ._study import Study
+
+
+class Session:
+    def __init__(
+        self,
+        problem: Problem | None,
+        parts: Parts,
+        callback: Callable[[Point], object] | None,
+        study: Study,
+    ) -> None:
+        self.problem, self.parts, self.callback, self.study = (
+            problem,
+            parts,
+            callback,
+            study,
+        )
+        # By the serial of a run. Only the caller's thread adds one.
+        self.states: dict[int, RunState] = defaultdict(RunState)
+        self.fingerprint = ""
+        # The run's lowest test loss, the checksum of its x, and what was evaluated for that x.
+        self._best: tuple[float, int, Floats] | None = None
+
+    def take_fingerprints(self, known: list[str] | None) -> list[str]:
+        """Gives the problem and each part a fingerprint, and returns them."""
+        names = ["the problem", *(part.name for part in self.parts.all)]
+        found = known or [
+            self._fingerprint(*pair)
+            for pair in zip(names, [self.problem, *self.parts.sources])
+        ]
+        self.fingerprint = found[0]
+        for part, own in zip(self.parts.all, found[1:]):
+            part.details.fingerprint = own.encode()
+        return found
+
+    def _fingerprint(self, name: str, source: object) -> str:
+        try:
+            return fingerprint(source)
+        except Exception as error:  # noqa: BLE001
+            self.study.notes.append(
+                f"{name} has no fingerprint ({error}), so its runs are neither resumed nor pooled with those of other calls"
+            )
+            return f"call-{uuid.uuid4().hex[:11]}"
+
+    def answer(self, call: c.CCall, serial: int) -> Answer:
+        problem = self.problem
+        if call.kind == c.PLAN:
+            return Answer(text=self.study.answer(json.loads(bytes_of(call))))
+        if call.kind == c.FINISHED or problem is None:
+            x = floats_at(call.values, call.count)
+            self.study.add(
+                call.number,
+                self.run(json.loads(bytes_of(call)), x, serial, with_figures=True),
+            )
+        elif call.kind == c.BEGIN:
+            self.states.clear()
+            self.states[serial], self._best = (
+                RunState(bool(call.first), call.seed, call.number),
+                None,
+            )
+            for part in self.parts.all:
+                part.begin(self.states[serial])
+            return Answer(number=problem._averages_buffers())
+        elif call.kind == c.ROUND:
+            problem._begin_round(call.number, self.states[serial])
+        elif (labels := problem._labels()) is not None:
+            write(labels, call.values)
+            return Answer(number=True)
+        return Answer()
+
+    def evaluated(self, x: Floats) -> Floats:
+        """The parameters to evaluate and keep in the place of the run's x."""
+        if self._best is not None and self._best[1] == zlib.crc32(x.data):
+            return self._best[2].copy()
+        for part in self.parts.all:
+            x = part.evaluated(x)
+        return x
+
+    def note_test(self, loss: float, x: Floats, evaluated: Floats) -> None:
+        """With `early_stop` the run keeps this x, when the optimizers have moved on."""
+        if evaluated is not x and loss < (self._best or (math.inf,))[0]:
+            self._best = loss, zlib.crc32(x.data), evaluated
+
+    def run(
+        self, record: Any, x: Floats, serial: int, *, with_figures: bool = False
+    ) -> Run:
+        """The result of the latest run. `with_figures` evaluates each client."""
+        problem = self.problem
+        if problem is None:
+            return Run(record, x, None)
+        x = self.evaluated(x)
+        snapshot = problem._snapshot(x, self.states[serial])
+        rows = [] if problem._owners is None else np.bincount(problem._owners).tolist()
+        clients = [
+            {"client": n, "rows": count} for n, count in zip(problem._clients, rows)
+        ]
+        if clients and with_figures and record["status"] != "diverged":
+            for client, figures in zip(clients, problem._client_figures(x, snapshot)):
+                client.update(figures)
+        return Run(record, x.reshape(problem.x0.shape), None, snapshot, clients)
