@@ -237,13 +237,13 @@ let package = Package(
         .testTarget(
             name: "SwitchModelTests", dependencies: ["TestSupport", "SwitchModel", "Platform"], swiftSettings: tests),
         .testTarget(
-            name: "ReportingTests", dependencies: ["Reporting", "Measurement", "SwitchModel", "Platform"],
+            name: "ReportingTests", dependencies: ["Reporting", "Measurement", "SwitchModel", "Kernels", "Platform"],
             swiftSettings: tests),
         .testTarget(
             name: "ExperimentsTests",
             dependencies: [
                 "TestSupport", "Experiments", "Training", "Compression", "Collectives", "Messaging", "SwitchModel",
-                "Objectives", "Measurement", "Reporting", "Datasets", "Platform",
+                "Objectives", "Measurement", "Reporting", "Datasets", "Kernels", "Platform",
             ], swiftSettings: tests),
         .testTarget(
             name: "CommandTests",

@@ -40,6 +40,13 @@ import Training
         #expect(runs.allSatisfy { $0.memoryBytes > 0 })
     }
 
+    @Test func `a program can take the defaults of the command`() throws {
+        let (alone, other) = try (Algorithm(parsing: "asgd"), Algorithm(parsing: "dsgd"))
+        #expect(TrainingOptions(alone, for: problem, workers: 4).batchSize == min(12, alone.facts.batchSize))
+        let compared = TrainingOptions(alone, for: problem, workers: 8, compared: [other])
+        #expect(compared.batchSize == 6 && compared.epochs == 5 && compared.limitsEvaluation)
+    }
+
     @Test(arguments: [1, 3]) func `each seed gives the results of a single run`(mostAtOnce: Int) throws {
         let requests = try [request("asgd", seeds: [4, 9]), request("dsgd", seeds: [5])]
         let experiment = try Experiment(requests)

@@ -79,8 +79,7 @@ import Testing
     }
 
     @Test func `numbers keep their value and lose their spelling`() {
-        var text = CanonicalText()
-        #expect(text.value("loss:.10+stop:03:1e2:5") == "loss:0.1+stop:3:100:5")
+        #expect(SettingValue(parsing: "stop:03:1e2:.10").identity.text == "stop:3:100:0.1")
         #expect(RunIdentity.number(0.1 + 0.2) == "0.3" && RunIdentity.number(1.000001) == "1.000001")
         #expect([0, -2, .leastNonzeroMagnitude].map(RunIdentity.number) == ["0", "-2", "5e-324"])
     }

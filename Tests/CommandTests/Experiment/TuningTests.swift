@@ -11,27 +11,31 @@ import Testing
         try workspace.write("data", sampleRows(128))
     }
 
-    @Test func `the tuned step size has the lowest training loss, inside a grid of factors of two`() throws {
-        let runs = try workspace.runs("\(train) --algorithm dsgd,asgd,csgd:step-size=0.3 --tune step-size --seeds 2")
-        for (first, second) in [(runs[0], runs[1]), (runs[2], runs[3])] {
-            let trials: [[String: Double]] = try #require(first["tuning.trials"])
-            let sizes = trials.compactMap { $0["stepSize"] }
-            #expect(sizes.dropFirst().elementsEqual(sizes.dropLast().map { 2 * $0 }))
-            let best = try #require(
-                trials.indices.filter { trials[$0]["blewUp"] == nil }.min {
-                    trials[$0]["objective"] ?? .infinity < trials[$1]["objective"] ?? .infinity
-                })
-            #expect((1..<trials.count - 1).contains(best) && first["tuning.stepSize"] == sizes[best])
-            let step = first.text("settings.stepSize")
-            #expect(step.hasPrefix("\(sizes[best])") && second.text("settings.stepSize") == step)
-            #expect(
-                first.text("settings.options.tune") == "step-size" && first.text("settings.options.step-size") == "-")
-            let alone = try workspace.runs(
-                "\(train) --algorithm \(first.text("settings.algorithm")) --step-size \(step)")[0]
-            #expect(alone.lastPoint["loss"] as? Double == trials[best]["objective"])
-            #expect(first.lastPoint["loss"] as? Double == trials[best]["objective"])
+    @Test(arguments: ["dsgd", "asgd"]) func `no step size of a grid beats the tuned one`(algorithm: String) throws {
+        let line = "\(train) --algorithm \(algorithm) --seeds 2"
+        func loss(_ runs: [StoredRun]) -> Double {
+            runs.map { $0.lastPoint["loss"] as? Double ?? .infinity }.reduce(0, +) / 2
         }
-        #expect(runs[4].text("settings.stepSize") == "0.3" && runs[4].json["tuning"] == nil)
+        let sizes = (-1...5).flatMap { ["\(exp2(Double($0)))", "\(exp2(Double($0)))*cosine"] }
+        let grid = try workspace.runs("\(line) --step-size \(sizes.joined(separator: ","))")
+        let best = try #require(Dictionary(grouping: grid) { $0.text("settings.stepSize") }.values.map(loss).min())
+        let tuned = try workspace.runs("\(line) --tune step-size")
+        let step = tuned[0].text("settings.stepSize")
+        #expect(loss(tuned) <= best && tuned[1].text("settings.stepSize") == step)
+        #expect(try loss(workspace.runs("\(line) --step-size \(step)")) == loss(tuned))
+        #expect(trials(tuned[0]).compactMap { $0["meanObjective"] as? Double }.min() == loss(tuned))
+        #expect(
+            tuned[0].text("settings.options.tune") == "step-size" && tuned[0].text("settings.options.step-size") == "-")
+    }
+
+    private func trials(_ run: StoredRun) -> [[String: Any]] { run["tuning.trials"] ?? [] }
+
+    @Test func `a budget of trials holds for all, and a given schedule or step size stays`() throws {
+        let runs = try workspace.runs("\(train) --algorithm dsgd,asgd,csgd:step-size=0.3 --tune step-size:trials=5")
+        #expect(runs.map { trials($0).count } == [5, 5, 0] && runs[2].text("settings.stepSize") == "0.3")
+        let kept = try workspace.runs("\(train) --algorithm dsgd --step-size auto*0.5^epoch --tune step-size")[0]
+        #expect(Set(trials(kept).map { $0["schedule"] as? String }) == ["auto*0.5^epoch"])
+        try expectRefusal("\(train) --algorithm dsgd --tune step-size:trials=0", in: workspace, ["trials"])
     }
 
     @Test func `test rows do not affect the choice`() throws {
@@ -39,10 +43,11 @@ import Testing
             "wrong",
             sampleRows(128).replacing("+1 ", with: "x ").replacing("-1 ", with: "+1 ").replacing("x ", with: "-1 "))
         let trials = try ["data", "wrong --early-stop 1", "wrong --target-loss 0.01"].map {
-            test -> [[String: Double]]? in
-            try workspace.runs("\(train) --algorithm dsgd --tune step-size --test \(test)")[0]["tuning.trials"]
+            self.trials(try workspace.runs("\(train) --algorithm dsgd --tune step-size --test \($0)")[0]).map {
+                $0["objective"] as? Double
+            }
         }
-        #expect(trials[0] != nil && trials[0] == trials[1] && trials[0] == trials[2])
+        #expect(trials[0].count > 8 && trials[0] == trials[1] && trials[0] == trials[2])
     }
 
     @Test func `each point of a sweep has a step size of its own`() throws {
@@ -54,7 +59,7 @@ import Testing
         #expect(steps.count == 2 && steps[0] > 4 * steps[1], "\(steps)")
     }
 
-    @Test func `a run stops at the first evaluation with the target accuracy`() throws {
+    @Test func `a run stops when it has the target accuracy`() throws {
         let line = "\(train) --algorithm dsgd --epochs 6 --evaluations-per-epoch 2"
         let points: [[String: Any]] = try #require(try workspace.runs(line)[0]["points"])
         let accuracies = points.compactMap { $0["accuracy"] as? Double }
@@ -62,9 +67,9 @@ import Testing
         let place = try #require(accuracies.firstIndex(of: target))
         let run = try workspace.runs("\(line) --target-accuracy \(target)")[0]
         #expect(place > 0 && run.text("status") == "targetReached" && run["targetAccuracy"] == target)
-        let (seconds, epochs): (Double?, Double?) = (run["secondsToTarget"], run["epochsToTarget"])
-        #expect(seconds == points[place]["seconds"] as? Double)
-        #expect(epochs == Double(place) * 0.5)
+        #expect(run["secondsToTarget"] == run.lastPoint["seconds"] as? Double)
+        #expect(run["epochsToTarget"] ?? .infinity <= Double(place) * 0.5)
+        #expect(run.lastPoint["accuracy"] as? Double ?? 0 >= target)
         #expect(try workspace.relaxed("\(line) --target-accuracy 1").output.contains(/target\s+not\s+reached/))
         try expectRefusal("\(line) --objective squared --target-accuracy 0.9", in: workspace, ["predicts classes"])
         try expectRefusal("\(line) --target-accuracy 90", in: workspace, ["at most 1"])

@@ -1,0 +1,56 @@
+import Foundation
+import Kernels
+import Measurement
+import Testing
+
+@testable import Reporting
+
+@Suite struct VerdictTests {
+    private let known: RunRecord
+
+    init() throws {
+        known = try knownRun { ($0.secondsToTarget, $0.settings.targetLoss, $0.status) = (nil, nil, .completed) }
+    }
+
+    private func verdict(_ losses: [[Double]], seconds: [[Double?]]? = nil) throws -> RunVerdict {
+        let all = losses.indices.map { place in
+            let runs = losses[place].indices.map { seed in
+                var run = known
+                (run.settings.seed, run.points[2].loss, run.secondsToTarget) = (
+                    UInt64(seed), losses[place][seed], seconds?[place][seed]
+                )
+                return run
+            }
+            return (label: ["a", "b"][place], summary: RunSummary(ofAll: runs))
+        }
+        return try #require(RunVerdict(all))
+    }
+
+    @Test(arguments: [(0.0, 0...8), (5, 90...100)])
+    func `of 100 verdicts, few follow noise and most follow a lead`(errors: Double, expected: ClosedRange<Int>) throws {
+        var random = RandomStream(seed: 1, for: .madeUpData)
+        func seeds(_ mean: Double) -> [Double] {
+            (0..<3).map { _ in
+                mean + 0.01 * sqrt(-2 * log(1 - .random(in: 0..<1, using: &random)))
+                    * cos(.random(in: 0..<2 * .pi, using: &random))
+            }
+        }
+        let winners = try (0..<100).compactMap { _ in
+            try verdict([seeds(0.4 + errors * 0.01 * sqrt(2 / 3)), seeds(0.4)]).winner
+        }
+        #expect(expected.contains(winners.count) && (errors == 0 || !winners.contains("a")))
+    }
+
+    @Test func `one seed names no winner, and a tie is named`() throws {
+        let (one, tie) = try (verdict([[0.1], [0.5]]), verdict([[0.1, 0.3], [0.2, 0.25]]))
+        #expect(
+            one.winner == nil && one.text.contains("one seed") && tie.winner == nil && tie.text.contains("a tie with b")
+        )
+    }
+
+    @Test func `a target ranks by time, and a missed seed cannot win`() throws {
+        let losses = [[0.1, 0.1], [0.2, 0.2]]
+        #expect(try verdict(losses, seconds: [[0.9, 0.91], [0.1, 0.11]]).winner == "b")
+        #expect(try verdict(losses, seconds: [[0.9, 0.91], [0.1, nil]]).winner != "b")
+    }
+}
