@@ -59,16 +59,13 @@ let kernels = hot + (Context.environment["RELAXED_PLAIN_KERNELS"] == "1" ? [] : 
 /// an update of 30 ns.
 let ranks = hot + [.unsafeFlags(["-enforce-exclusivity=unchecked"])]
 
-/// The pkg-config module of MPI. On Debian, `mpi-c` is the default implementation; `ompi-c` and `mpich` choose one.
-let mpi = Context.environment["RELAXED_MPI"] ?? "mpi-c"
-
 let package = Package(
     name: "RelaxedSGD",
     products: [
         .library(name: "RelaxedSGD", targets: ["RelaxedSGD"]),
         .executable(name: "relaxed", targets: ["relaxed"]),
     ],
-    traits: [.trait(name: "MPI", description: "`--clock mpi`: runs on several machines. Needs Open MPI or MPICH.")],
+    traits: [.trait(name: "MPI", description: "Accepted for older commands. Every build has `--clock mpi`.")],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
@@ -80,7 +77,7 @@ let package = Package(
         .systemLibrary(name: "CArchive", pkgConfig: "libarchive", providers: [.apt(["libarchive-dev"])]),
         .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(name: "COpenBLAS", pkgConfig: "openblas", providers: [.apt(["libopenblas-pthread-dev"])]),
-        .systemLibrary(name: "CMPI", pkgConfig: mpi, providers: [.apt(["libopenmpi-dev"])]),
+        .target(name: "CMPI"),
         .target(name: "CPlatformShims"),
         .target(name: "CChecksum", cSettings: [.unsafeFlags(["-O2"])]),
         .target(name: "CRelaxed", exclude: ["Example"]),
@@ -104,7 +101,7 @@ let package = Package(
             swiftSettings: ranks),
         .target(
             name: "MPILink",
-            dependencies: ["Messaging", "Platform", .target(name: "CMPI", condition: .when(traits: ["MPI"]))],
+            dependencies: ["Messaging", "Platform", "CMPI"],
             swiftSettings: strict),
         .target(
             name: "Collectives",
@@ -178,7 +175,8 @@ let package = Package(
             swiftSettings: cold),
         // Not `hot`: it checks the processor. `Scripts/link-library` makes the shared library.
         .target(
-            name: "CInterface", dependencies: ["CRelaxed", "Command", "Training", "Compression", "Platform"],
+            name: "CInterface",
+            dependencies: ["CRelaxed", "Command", "Training", "Compression", "MPILink", "Messaging", "Platform"],
             swiftSettings: strict),
         .executableTarget(name: "relaxed", dependencies: ["Command", "Platform"], swiftSettings: strict),
         .target(

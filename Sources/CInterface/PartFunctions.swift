@@ -21,12 +21,22 @@ public func callOfRequest(_ handle: UInt64, _ id: UInt64, _ target: UnsafeMutabl
 
 @_cdecl("relaxed_reply_call")
 public func replyToCall(_ handle: UInt64, _ id: UInt64, _ given: UnsafePointer<relaxed_answer>?) -> Int32 {
+    unsafe replyWithContent(handle, id, given, nil, 0)
+}
+
+@_cdecl("relaxed_reply_content")
+public func replyWithContent(
+    _ handle: UInt64, _ id: UInt64, _ given: UnsafePointer<relaxed_answer>?, _ bytes: UnsafeRawPointer?, _ length: Int
+) -> Int32 {
     perform {
+        let content = unsafe try bytes.map {
+            unsafe try Array(buffer($0.assumingMemoryBound(to: UInt8.self), count: length, "bytes"))
+        }
         let given = unsafe try checked(given, "answer").pointee
         let answer = unsafe try HostAnswer(
             operation: Int(given.operation), number: Int(given.number),
             length: checked(given.length, in: 0...Int(UInt32.max), "length"), real: checked(given.real, "real"),
-            values: Array(buffer(given.values, count: given.count, "values")))
+            values: Array(buffer(given.values, count: given.count, "values")), content: content)
         try Job.open[handle].queue.reply(to: id, with: .answer(answer))
     }
 }

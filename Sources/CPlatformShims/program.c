@@ -31,11 +31,16 @@ static const ElfW(Nhdr) *build_note(const unsigned char *notes, size_t count) {
     return NULL;
 }
 
-// Visits only the first object, which is the program.
+// Stops at the object that has this code: the program, or our library inside another program.
 static int identify(struct dl_phdr_info *program, size_t size, void *result) {
     (void)size;
     uint64_t *sum = result;
     const ElfW(Phdr) *end = program->dlpi_phdr + program->dlpi_phnum;
+    int is_own = 0;
+    for (const ElfW(Phdr) *part = program->dlpi_phdr; part < end; part++) {
+        is_own |= part->p_type == PT_LOAD && (uintptr_t)&arguments - program->dlpi_addr - part->p_vaddr < part->p_memsz;
+    }
+    if (!is_own) return 0;
     for (const ElfW(Phdr) *part = program->dlpi_phdr; part < end; part++) {
         if (part->p_type != PT_NOTE) continue;
         const ElfW(Nhdr) *note = build_note((const void *)(program->dlpi_addr + part->p_vaddr), part->p_filesz);

@@ -36,6 +36,12 @@ package final class CompressedUpload: CodedMessages {
 
     package func byteCount(of slot: Int) -> Int { unsafe messages[slot].count }
 
+    package func message(of slot: Int) -> UnsafeRawBufferPointer { unsafe messages[slot] }
+
+    package func decode(_ message: UnsafeRawBufferPointer, into vector: Vector) throws {
+        try unsafe sites.codec(of: 0).decode(message, scale: nil, into: vector.floats)
+    }
+
     /// Decodes the message of a slot, as its receiver does.
     package func decode(_ slot: Int, into vector: Vector, over communicator: Communicator) throws {
         try code(elements, communicator) { () throws(CodecError) in

@@ -6,6 +6,7 @@ import CommandOptions
 import Compression
 import Glibc
 import Graphs
+import MPILink
 import Platform
 import Reporting
 import Training
@@ -49,7 +50,13 @@ struct Relaxed: ParsableCommand {
             // The idle threads of OpenBLAS would disturb measurements.
             _ = SquareMatrix.oneThread
             words = try ArgumentFile.expanding(words)
-            try Processes.start(ifAskedBy: words)
+            // This comes before the words are parsed, so that only one process reports a mistake in them.
+            if Processes.isAsked(by: words) { try MPIWorld.start(isShared: false) }
+        } catch {
+            defer { Launcher.endOthers() }
+            return end(error, code: 2, words)
+        }
+        do {
             command = try self.command(words)
             if let command = command as? any VerbCommand { try command.meetOtherProcesses() }
         } catch {
@@ -60,7 +67,7 @@ struct Relaxed: ParsableCommand {
         } catch {
             return end(error, code: code(of: error), words)
         }
-        Processes.end()
+        MPIWorld.end()
         // Some output may still be in a buffer, and writing it can fail.
         if console.flush() == nil { return 0 }
         say("error: standard output could not be written")
@@ -112,19 +119,19 @@ struct Relaxed: ParsableCommand {
     /// Reports the error, and returns the exit code.
     private static func end(_ error: any Error, code: Int32, _ words: [String]) -> Int32 {
         if let own = error as? ExitCode {
-            Processes.end()
+            MPIWorld.end()
             return own.rawValue
         }
         // ArgumentParser also throws to print the help or the version.
         if exitCode(for: error) == .success {
             let text = fullMessage(for: error)
             if !Processes.isFollower { console.show((text.contains("USAGE: ") ? text.withSections : text) + "\n") }
-            Processes.end()
+            MPIWorld.end()
             return 0
         }
         let line = line(of: error, in: words)
         if !Processes.isFollower { say("error: \(line)") }
-        Processes.end(error: line)
+        defer { MPIWorld.end(error: line) }
         // mpirun returns the first exit code that is not 0, and kills the processes that have not ended by then.
         return Processes.isFollower ? 0 : code
     }

@@ -299,7 +299,6 @@ public final class RunSection: OptionSection {
             evaluateEvery.excludes(evaluationsPerEpoch),
             rounds.excludes(epochs), targetAccuracy.excludes(targetLoss),
             tune.excludes(Options.files.replay),
-            tune.excludes(Options.clock.clock, of: ["mpi"]),
         ]
     }
 }

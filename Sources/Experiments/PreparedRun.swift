@@ -41,8 +41,9 @@ public struct PreparedRun: Sendable {
     /// How the number of workers was chosen; nil if it was given, or is one for each core.
     package private(set) var workerChoice: RunRecord.WorkerChoice?
     package var origin = Origin()
-    /// Across processes: the place of this run among all runs with N workers, by which the others find it.
-    package var number = 0
+    /// What other processes find a run by. `number` counts the runs of the variant with N workers.
+    package typealias Place = (variant: Int, workers: Int, number: Int)
+    package var place: Place?
 
     private let varied: [String: String]
     /// The threads of this process's ranks; nil if they need none.
@@ -166,7 +167,7 @@ public struct PreparedRun: Sendable {
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> TrainingResult {
         // The other processes wait for this, and then call `follow`.
-        try options.clock.processes?.group.broadcast(ControlMessage((workers, number)))
+        try options.clock.processes?.group.broadcast(ControlMessage(place))
         let training = try training(team: team, stop: stop)
         let figures = [workerChoice?.figure, tuning?.figure].compactMap(\.self)
         func completed(_ record: RunRecord) -> RunRecord {

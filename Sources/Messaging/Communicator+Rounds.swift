@@ -32,6 +32,12 @@ extension Communicator {
     /// Runs `body`, during which pauses do not wait for this rank. Whenever another rank pauses, this one must be
     /// waiting for a message, or be about to.
     package func withoutPauses(_ body: () throws -> Void) rethrows {
+        if let processes {
+            // Its process may have no other rank that could pause.
+            processes.followsPauses = true
+            defer { processes.followsPauses = false }
+            return try body()
+        }
         fabric.gate.beginWait()
         defer { fabric.gate.endWait { [signals] in signals.isOver } }
         try body()

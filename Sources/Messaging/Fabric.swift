@@ -105,7 +105,8 @@ public final class Fabric: Sendable {
     /// With `processes`, this process runs only some of the ranks, and `placement` is theirs. The clock must be native.
     ///
     /// - `passiveRanks`: how many of the last ranks only own windows.
-    /// - `lanes`: on the virtual clock, how many tasks each rank can have in flight: see `VirtualRank`.
+    /// - `lanes`: on the virtual clock, how many tasks each rank can have in flight: see `VirtualRank`. Across processes,
+    ///   any number above 0 allows a `ProcessRank`.
     /// - `meetsByTree`: overrides the choice of a `TreeRendezvous`, which otherwise depends on the number of cores.
     package init(
         count: Int, clock: FabricClock = .native, straggler: Straggler = .none, firstStep: UInt64 = 0,
@@ -147,7 +148,7 @@ public final class Fabric: Sendable {
         barrier = unsafe DisseminationBarrier(count: count, memory: memory, sleepers: sleepers)
         gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty, resumesTogether: cores.mostHaveOwn)
         post = try processes.map { [sleepers] layout throws(InputError) in
-            try RankPost(layout, count: count, sleepers: sleepers)
+            try RankPost(layout, count: count, sleepers: sleepers, mail: lanes > 0 ? RankMail() : nil)
         }
         activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
         failure = try FabricFailure(count: count, sleepers: sleepers, gate: gate)
@@ -289,6 +290,9 @@ public final class Fabric: Sendable {
     func makeTransport(rank: Int, lane: Int) -> any Transport {
         if let scheduler { return VirtualTransport(fabric: self, rank: rank, lane: lane, scheduler: scheduler) }
         if let wall { return WallTransport(fabric: self, rank: rank, wall: wall) }
+        if let post, let mail = post.mail {
+            return MailTransport(fabric: self, rank: rank, post: post, mail: mail, task: lane)
+        }
         if let post { return ProcessTransport(fabric: self, rank: rank, post: post) }
         return NativeTransport(fabric: self, rank: rank)
     }

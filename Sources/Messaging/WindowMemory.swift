@@ -39,6 +39,8 @@ internal import Synchronization
     var isLent = false
     /// Across processes: how updates are applied, and a buffer for their vectors.
     var rule: (rule: any WindowRule, payload: Vector)?
+    /// Across processes: how messages of any form are applied.
+    var handler: Submission.Handler?
 
     /// The number of ranks that wait for a condition.
     let waiters = PaddedCounter()

@@ -198,13 +198,23 @@ def test_low_rank_with_momentum_is_powersgd():
     torch.manual_seed(1)
     model = nn.Sequential(nn.Linear(12, 16), nn.Tanh(), nn.Linear(16, 8))
     problem = rs.TorchProblem(model, LOSS, (A, CLASSES))
-    options = {"algorithm": "ec-sgd:codec=low-rank:rank=2", "momentum": 0.9, "batch_size": 130, "step_size": 0.3}
-    first, last = (train(problem, epochs=steps, **options)[0].parameters for steps in (1, 8))
+    options = {
+        "algorithm": "ec-sgd:codec=low-rank:rank=2",
+        "momentum": 0.9,
+        "batch_size": 130,
+        "step_size": 0.3,
+    }
+    first, last = (
+        train(problem, epochs=steps, **options)[0].parameters for steps in (1, 8)
+    )
     matrices = {0: (16, 12), 208: (8, 16)}
     # The first step reveals the first factors.
     x, momentum = first, (problem.x0 - first) / 0.3
     error = problem.gradient(problem.x0, range(260)) - momentum
-    q = {at: np.linalg.svd(momentum[at : at + r * c].reshape(r, c))[2][:2].T for at, (r, c) in matrices.items()}
+    q = {
+        at: np.linalg.svd(momentum[at : at + r * c].reshape(r, c))[2][:2].T
+        for at, (r, c) in matrices.items()
+    }
     for _ in range(7):
         wanted = problem.gradient(x, range(260)) + error
         sent = wanted.copy()

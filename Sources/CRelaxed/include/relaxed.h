@@ -223,7 +223,7 @@ enum relaxed_part_kind {
     RELAXED_CODEC = 2,
     /// For --step-size.
     RELAXED_SCHEDULE = 3,
-    /// For --algorithm. It needs --clock virtual.
+    /// For --algorithm. It needs --clock virtual or mpi.
     RELAXED_ALGORITHM = 4
 };
 
@@ -349,7 +349,14 @@ enum relaxed_call_kind {
     /// Worker `rank` of a built-in algorithm begins local steps from the common model. `number` grows with that model.
     RELAXED_ROUND = 11,
     /// Write the labels of the `count` rows to `values`, and answer with `number` 1; or with 0 if there are none.
-    RELAXED_LABELS = 12
+    RELAXED_LABELS = 12,
+    /// With --clock mpi, before an evaluation: `relaxed_reply_content` may describe the state of this process's worker.
+    RELAXED_EXPORT_STATE = 13,
+    /// In process 0: `bytes` is such a state of another process.
+    RELAXED_IMPORT_STATE = 14,
+    /// In the process of a window: `bytes`, the content of a push by `rank`, has arrived. Change the window, `values`.
+    /// `number` is tau, and there is a `step_size`. This call does not need `follows_runs`.
+    RELAXED_APPLY = 15
 };
 
 /// The arguments of a RELAXED_CALL. The pointers are valid until the reply.
@@ -396,7 +403,7 @@ enum relaxed_operation {
     /// `bytes` has the same ranks as int64_t.
     RELAXED_NEIGHBOURS = 7,
     RELAXED_BARRIER = 8,
-    /// Sends `length` bytes to rank `number`. The library orders and prices messages, and their content stays with you.
+    /// Sends `length` bytes to rank `number`. Their content stays with you, unless you use `relaxed_reply_content`.
     /// Result: `number` is -1 if a fault keeps the message from arriving. The same holds for a push.
     RELAXED_SEND = 9,
     /// Waits for a message of rank `number`, or of any rank if that is -1. Result: the sender as `number`.
@@ -423,6 +430,8 @@ enum relaxed_operation {
     RELAXED_AWAIT_TASK = 19,
     /// Ends this worker's part in the run. It is not resumed.
     RELAXED_LEAVE = 20,
+    /// Result: the number of each worker's rows, in `bytes` as int64_t.
+    RELAXED_WORKER_ROWS = 21,
     /// Add this to an operation whose messages do not grow with --as-parameters.
     RELAXED_FIXED_SIZE = 256
 };
@@ -442,6 +451,21 @@ typedef struct relaxed_answer {
 int relaxed_request_call(relaxed_job job, uint64_t id, relaxed_call *call);
 int relaxed_reply_call(relaxed_job job, uint64_t id, const relaxed_answer *answer);
 int relaxed_reply_text(relaxed_job job, uint64_t id, const char *text);
+/// `relaxed_reply_call` with the content of a message, in any encoding; the answer's `length` is what counts as sent. A
+/// receive gets it as `bytes`. For RELAXED_PUSH_OWN, RELAXED_APPLY replaces the extra RELAXED_RESUME. Use it for all
+/// messages of a run, or for none.
+int relaxed_reply_content(relaxed_job job, uint64_t id, const relaxed_answer *answer, const void *bytes, size_t length);
+
+// MARK: MPI
+
+/// Loads MPI, and starts it unless it runs already. Jobs can then have --clock mpi: one at a time, and the same in all
+/// processes. Each process has one rank, and process 0 has the results. Later calls only store the two numbers.
+int relaxed_mpi_start(int64_t *process, int64_t *count);
+/// Copies `length` bytes from process `root` to all others. All processes call it, between jobs.
+int relaxed_mpi_broadcast(int64_t root, void *bytes, size_t length);
+/// With 0, waits for all processes, and ends MPI if `relaxed_mpi_start` has started it. Any other `code` ends all
+/// processes at once with that exit code. Do that if a job fails, because the others may wait for it.
+int relaxed_mpi_end(int code);
 
 // MARK: Codecs
 

@@ -10,6 +10,7 @@ import Training
 struct ExperimentData {
     private let machine: Topology
     private let team: WorkerTeam
+    private var count = 0
     /// The last variant for each way to read the data, and for each model.
     private var byData: [[String: String]: LoadedVariant] = [:]
     private var byModel: [[String: String]: LoadedVariant] = [:]
@@ -22,6 +23,12 @@ struct ExperimentData {
 
     /// The plan with its rows, for runs of N `workers`.
     mutating func load(_ plan: CheckedVariant, workers: Int) throws -> LoadedVariant {
+        var loaded = try readOrShare(plan, workers: workers)
+        (loaded.number, count) = (count, count + 1)
+        return loaded
+    }
+
+    private mutating func readOrShare(_ plan: CheckedVariant, workers: Int) throws -> LoadedVariant {
         if let problem = console.host?.problem { return LoadedVariant(plan, on: machine, rows: HostedRows(problem)) }
         let texts = plan.given.texts(without: [])
         var data = texts.filter { Self.dataNames.contains($0.key) }

@@ -76,9 +76,9 @@ struct OptionGrid {
         for (index, axes) in used.enumerated() {
             try expand(axes, of: listed.isEmpty ? nil : index, among: listed, texts)
         }
-        if variants.contains(where: { $0.given.clockKind == .mpi }) {
+        if Set(variants.map { $0.given.clockKind == .mpi }).count > 1 {
             throw InputError(
-                at: "\(Options.clock.clock) mpi", "cannot be combined with a sweep or with options for one algorithm")
+                at: "\(Options.clock.clock) mpi", "cannot be combined with a sweep over other clocks")
         }
     }
 

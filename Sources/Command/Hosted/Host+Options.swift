@@ -76,7 +76,9 @@ extension Host {
 
     private func check(_ given: GivenOptions) throws(InputError) {
         let isForCommand = "is only for the command relaxed"
-        if given.clockKind == .mpi { throw InputError(at: "\(Options.clock.clock) mpi", isForCommand) }
+        if given.clockKind == .mpi && Processes.group == nil {
+            throw InputError(at: "\(Options.clock.clock) mpi", "is only for jobs after relaxed_mpi_start")
+        }
         if let option = Self.forCommand.first(where: given.has) { throw InputError(at: "\(option)", isForCommand) }
         for (option, text) in given.all where option.valueName == "file" && text == "-" {
             throw Self.streamRefusal(at: "\(option)")

@@ -65,6 +65,8 @@ package final class Host: Console {
     /// Whether the results include a run that was cancelled. Hosts that know nothing of parts expect only finished runs.
     var keepsAbandonedRun: Bool { ownParts != nil }
 
+    var spansProcesses: Bool { Processes.isAsked(by: Array(commandLine.dropFirst())) }
+
     package var report: Report { reported.withLock { $0 } }
 
     /// Runs the command on the calling thread.
@@ -80,6 +82,7 @@ package final class Host: Console {
             words = try ArgumentFile.expanding(words)
             var command = try Relaxed.command(words)
             try check(command)
+            if spansProcesses { try (command as? any VerbCommand)?.meetOtherProcesses() }
             hasStarted = true
             try command.run()
         } catch is ExitCode {
@@ -90,6 +93,10 @@ package final class Host: Console {
             let line = Relaxed.line(of: error, in: words).printable
             reported.withLock { $0.errorPlace = error is FabricError ? "ranks" : (error as? InputError)?.place ?? "" }
             return hasStarted && Relaxed.code(of: error) == 1 ? .failed(line) : .invalid(line)
+        }
+        // The processes outlive the job, so the others must be told that no run follows.
+        if let group = Processes.group, group.isLeader {
+            _ = try? group.broadcast(ControlMessage(PreparedRun.Place?.none))
         }
         if !stop.isRequested { reported.withLock { $0.fraction = 1 } }
         return .done
@@ -107,7 +114,7 @@ package final class Host: Console {
     // MARK: Runs
 
     func begin(_ runs: [PreparedRun]) {
-        let threads = runs.filter { !$0.options.clock.kind.isVirtual }.map {
+        let threads = runs.filter { !$0.options.clock.kind.isVirtual && $0.options.clock.processes == nil }.map {
             $0.options.algorithm.facts.isSerial ? 1 : $0.workers
         }
         reported.withLock { $0.threads = threads.max() ?? 0 }

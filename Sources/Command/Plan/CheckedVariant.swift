@@ -245,6 +245,12 @@ struct CheckedVariant {
         options.rounds = given.rounds
         (options.steps, options.stepsPerEvaluation) = (given.steps, given.evaluateEvery)
         options.orderVariant = given.order.flatMap(OrderVariant.init)
+        if given.tune != nil && given.clockKind == .mpi {
+            throw InputError(
+                at: "\(Options.run.tune)",
+                "cannot be combined with \(Options.clock.clock) mpi; tune on the virtual clock, and give its step size here"
+            )
+        }
         if given.tune != nil, let text = given.stepSize, !text.hasPrefix("auto") {
             throw InputError(
                 at: "\(Options.run.tune)",

@@ -28,7 +28,7 @@ extension VerbCommand {
     /// Throws if other processes of `--clock mpi` run another command. Otherwise finds those that share its CPUs.
     func meetOtherProcesses() throws {
         guard let group = Processes.group else { return Processes.warnIfAlone(Self.verb) }
-        try Processes.requireSameCommand(Self.verb, given)
+        try Processes.requireSameCommand(Self.verb, arguments.grid().variants.map(\.given))
         try SharedCPUs.find(in: group, given)
     }
 

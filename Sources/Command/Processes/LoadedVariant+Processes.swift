@@ -48,7 +48,7 @@ extension LoadedVariant {
     /// Notes for process 0 about runs with up to `workers` workers.
     func processNotes(workers: Int) -> [String] {
         guard let layout = plan.given.processes else { return [] }
-        var notes = [layout.bindingNote].compactMap(\.self)
+        var notes = console.host == nil ? [layout.bindingNote].compactMap(\.self) : []
         let used = layout.process(of: workers - 1) + 1
         if files != nil, used < layout.group.count {
             let last = layout.group.count - 1
@@ -69,19 +69,22 @@ extension LoadedVariant {
         return "mpi    \(Quantity.plural(workers, "worker")) in \(count) process\(count == 1 ? "" : "es")"
             + (all.map { "; their files have \(Quantity.grouped($0)) rows in all" } ?? "") + "\n"
     }
+}
 
-    /// Takes part in each run that process 0 begins, until it ends. Only for the other processes.
-    func follow(team: WorkerTeam) throws {
-        guard let group = Processes.group else { return }
+extension ExperimentData {
+    /// Takes part in each run that process 0 begins, until it has no more. Only for the other processes.
+    mutating func follow(_ plans: [CheckedVariant], team: WorkerTeam, workers: (_ plan: Int) throws -> Int) throws {
+        let variants = try plans.indices.map { try load(plans[$0], workers: workers($0)) }
         let stop = console.stopRequest()
         var known: [PreparedRun] = []
+        var key = (0, 0)
         // If this fails, process 0 has ended, or it reports the error.
-        while let message = try? group.receive(from: 0) {
-            let (workers, index) = message.first((Int, Int).self)
-            if known.first?.workers != workers {
-                known = try series(workers: workers, team: team.placement).flatMap(\.self)
+        while let next = (try? Processes.group?.receive(from: 0))?.first(PreparedRun.Place?.self) {
+            if key != (next.variant, next.workers) {
+                key = (next.variant, next.workers)
+                known = try variants[next.variant].series(workers: next.workers, team: team.placement).flatMap(\.self)
             }
-            try known[index].follow(team: team, stop: stop)
+            try known[next.number].follow(team: team, stop: stop)
         }
     }
 }

@@ -1,4 +1,4 @@
-// Starts and ends the group of processes of `--clock mpi`, and checks that they agree. The main thread uses it.
+// Checks that the processes of `--clock mpi` agree. The main thread uses it.
 
 import CommandOptions
 import Glibc
@@ -9,26 +9,10 @@ import Reporting
 
 /// The processes that run this command together. Process 0 prints and writes, and reports the errors of all.
 enum Processes {
-    private static let started = Locked<ProcessGroup?>(nil)
-
     /// Nil without `--clock mpi`.
-    static var group: ProcessGroup? { started.withLock { $0 } }
+    static var group: ProcessGroup? { console.host?.spansProcesses == false ? nil : MPIWorld.group }
     /// Whether this is one of the processes after process 0.
     static var isFollower: Bool { group?.isLeader == false }
-
-    /// Starts MPI if the command line asks for it. This comes before the words are parsed, so that only one process
-    /// reports a mistake in them.
-    static func start(ifAskedBy words: [String]) throws(InputError) {
-        guard isAsked(by: words) else { return }
-        let group = try ProcessGroup.overMPI()
-        started.withLock { $0 = group }
-        // Under the launcher of another MPI, each process would think that it is alone, and all would write the same files.
-        if case let size = Launcher.processCount(), size > 1, group.count == 1 {
-            throw InputError(
-                at: "\(Options.clock.clock) mpi", found: "\(size) processes that cannot reach each other",
-                expected: "the mpirun of the MPI with which relaxed was built, or srun --mpi=pmix")
-        }
-    }
 
     /// Warns if a launcher has started several processes of a verb that could use MPI, but does not. That is no error,
     /// because a script may give each process options of its own.
@@ -50,16 +34,14 @@ enum Processes {
             && Set(words).isDisjoint(with: ["-h", "--help", "--help-hidden"])
     }
 
-    /// Waits until all processes have ended. `error` is the line that process 0 prints for this process.
-    static func end(error: String? = nil) { group?.close(error: error) }
-
     // MARK: Agreement
 
     /// Throws on all processes unless all have the same build, verb and options.
-    static func requireSameCommand(_ verb: Verb, _ given: GivenOptions) throws(InputError) {
+    static func requireSameCommand(_ verb: Verb, _ variants: [GivenOptions]) throws(InputError) {
         let build = "version \(RunEnvironment.version) with the build id \(String(Program.buildID, radix: 16))"
         try requireSame([("the version", build), ("the verb", "`\(verb.rawValue)`")])
-        try requireSame(sharedOptions(given))
+        try requireSame([("sweep", Quantity.plural(variants.count, "set") + " of options")])
+        for given in variants { try requireSame(sharedOptions(given)) }
     }
 
     /// Each option that affects other processes, as it was typed. Paths may differ between machines.

@@ -32,11 +32,11 @@ struct StalenessCommand: VerbCommand {
         let environment = console.environment(seed: seeds[0])
         let team = try WorkerTeam(placement: ranges[0].cores)
         var rows = ExperimentData(on: machine, team: team)
+        if Processes.isFollower { return try rows.follow(plans, team: team) { ranges[$0].counts[0] } }
         var series: [ExperimentRun.Series] = []
         var notes = Notes(output)
         for (index, plan) in plans.enumerated() {
             let loaded = try rows.load(plan, workers: ranges[index].counts[0])
-            if Processes.isFollower { return try loaded.follow(team: team) }
             series += try ranges[index].series(of: loaded, &notes).map { (loaded, $0) }
         }
         series.removeRepetitions(&notes)

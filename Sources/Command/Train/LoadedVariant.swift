@@ -26,6 +26,8 @@ struct LoadedVariant {
     /// What the rows and the model contribute to the identity of a run.
     private let problemIdentity: RunIdentity
     let machine: Topology
+    /// Its place among the variants of the command.
+    var number = 0
     /// For `staleness` on the native clock: the largest number of workers, and the number of cores.
     var largest: (workers: Int, cores: Int)?
 
@@ -110,7 +112,7 @@ struct LoadedVariant {
             (request.team, request.choosesWorkers) = (team, choosesWorkers)
             var runs = try PreparedRun.all(of: request, on: machine, stop: console.host?.stop)
             for seed in runs.indices {
-                runs[seed].number = index * runs.count + seed
+                runs[seed].place = (number, workers, index * runs.count + seed)
                 describe(&runs[seed])
             }
             return runs

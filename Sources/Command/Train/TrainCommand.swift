@@ -39,13 +39,15 @@ struct TrainCommand: VerbCommand {
             placement: grid.isPlain ? first.placement : given.place(workers: nil, on: machine).placement)
         let environment = console.environment(seed: seeds[0])
         var rows = ExperimentData(on: machine, team: team)
+        if Processes.isFollower {
+            return try rows.follow(plans, team: team) { try Workers(plans[$0].given, on: machine).count }
+        }
         var series: [ExperimentRun.Series] = []
         var notes = Notes(output)
         var processLine = ""
         for plan in plans {
             var workers = series.isEmpty ? first : try Workers(plan.given, on: machine)
             let loaded = try rows.load(plan, workers: workers.count)
-            if Processes.isFollower { return try loaded.follow(team: team) }
             series += try workers.series(of: loaded, &notes).map { (loaded, $0) }
             processLine = loaded.processLine(workers: workers.count)
         }

@@ -4,12 +4,12 @@
 ///
 /// Values travel as they lie in memory. So all processes must run the same build on the same kind of processor.
 package struct ControlMessage: Sendable {
-    private(set) var bytes: [UInt8]
+    package private(set) var bytes: [UInt8]
     private var next = 0
 
     package init() { bytes = [] }
 
-    init(bytes: [UInt8]) { self.bytes = bytes }
+    package init(bytes: [UInt8]) { self.bytes = bytes }
 
     /// A message with one value.
     package init(_ value: some BitwiseCopyable) {

@@ -11,6 +11,8 @@ struct PacketHeader: BitwiseCopyable {
         case goodbye
         /// A message from rank `from` to rank `to`.
         case message
+        /// A message on the lane `number`: see `RankMail`. `version` is its stamp.
+        case letter
         /// Rank `to` may send `MessageRelay.creditBatch` more messages to rank `from`.
         case credit
         /// `detail` ranks have arrived at barrier number `version`.
@@ -26,7 +28,7 @@ struct PacketHeader: BitwiseCopyable {
         /// Asks process 0 to count an update: see `Communicator.countUpdate`.
         case count
         /// Requests to the owner of `window`: see `WindowOwner`.
-        case read, borrow, giveBack, update
+        case read, borrow, giveBack, update, submit
         /// The answer to request `number` of rank `to`.
         case answer
     }
@@ -36,7 +38,7 @@ struct PacketHeader: BitwiseCopyable {
     /// The sender's `Communicator.endsBefore`.
     var endsBefore = UInt64.max
     var version: UInt64 = 0
-    /// An update is dropped if its staleness is at least this.
+    /// An update is dropped if its staleness is at least this. For `submit`: the stamp, and in its answer the progress.
     var bound = UInt64.max
     /// The sending process.
     var process: Int32 = 0

@@ -7,7 +7,7 @@ internal import DequeModule
 internal import Platform
 
 extension ProcessTransport {
-    private func request(_ kind: PacketHeader.Kind, _ window: WindowMemory, detail: Int32 = 0) -> PacketHeader {
+    func request(_ kind: PacketHeader.Kind, _ window: WindowMemory, detail: Int32 = 0) -> PacketHeader {
         var header = PacketHeader(kind, to: window.owner)
         (header.window, header.detail) = (Int32(window.index), detail)
         return header

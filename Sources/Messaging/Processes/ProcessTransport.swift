@@ -7,7 +7,7 @@ internal import Synchronization
 
 /// Real time, and messages through the channels of the native clock. The service thread empties and fills the channels
 /// of ranks in other processes. Barriers and remote windows are requests to that thread.
-final class ProcessTransport: Transport {
+class ProcessTransport: Transport {
     /// How long a rank yields its core before it sleeps. Waking it would take about as long as a message.
     private static let lingerNanoseconds: UInt64 = 200_000
 
@@ -21,6 +21,9 @@ final class ProcessTransport: Transport {
     var updates: Deque<(number: UInt32, whenAnswered: (PacketHeader) -> Void)> = []
     /// Windows that were given back, and whose owners have not confirmed that yet.
     var returns: Deque<UInt32> = []
+    /// Whether this rank has no steps of its own, and pauses while it waits for a message.
+    var followsPauses = false
+    var beforePause = {}
 
     init(fabric: Fabric, rank: Int, post: RankPost) {
         context = RankContext(fabric: fabric, rank: rank)
@@ -66,6 +69,11 @@ final class ProcessTransport: Transport {
 
     func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         linger { native.messages.isThere(from: peer) }
+        func hasNews() -> Bool { native.messages.isThere(from: peer) || context.signals.isLost(peer) }
+        while followsPauses && !hasNews() {
+            context.sleepers.wait(rank, for: .anything) { hasNews() || isPauseDue }
+            try followPause()
+        }
         let bytes = try unsafe native.peek(from: peer)
         activity.note(.received, peer: peer, byteCount: bytes.count)
         return unsafe bytes
@@ -143,7 +151,10 @@ final class ProcessTransport: Transport {
     /// Whether a rank of any process has begun a pause in which this process has not taken part yet.
     var isPauseDue: Bool { post.latestPause.load(ordering: .relaxed) > context.gate.openings }
 
+    func followPause() throws(FabricError) { if followsPauses && isPauseDue { try pause() } }
+
     func pause() throws(FabricError) {
+        beforePause()
         // The coordinators compare the windows with what the ranks have recorded.
         try settle()
         activity.endEvents()

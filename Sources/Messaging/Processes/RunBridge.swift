@@ -14,13 +14,16 @@ final class RankPost: Sendable {
     private let sleepers: RankSleepers
     /// The latest pause that any rank of any process has begun, counted from 1. Relaxed: it publishes no other data.
     let latestPause = Atomic<UInt64>(0)
+    /// Nil unless the fabric has lanes.
+    let mail: RankMail?
     /// See `Fabric.share`.
     let stop = Locked<(any SharedStop)?>(nil)
 
     /// The answers that one rank has not taken yet, by the numbers of its requests.
     private final class Answers: Sendable { let packets = Locked<[UInt32: Packet]>([:]) }
 
-    init(_ layout: RankLayout, count: Int, sleepers: RankSleepers) throws(InputError) {
+    init(_ layout: RankLayout, count: Int, sleepers: RankSleepers, mail: RankMail?) throws(InputError) {
+        self.mail = mail
         self.layout = layout
         self.sleepers = sleepers
         ranks = layout.ranks(among: count)
@@ -113,6 +116,7 @@ final class RunBridge: @unchecked Sendable {
     /// Returns whether there was work.
     func poll() -> Bool {
         var hasWorked = post.receive(handle)
+        if sendLetters() { hasWorked = true }
         if relay.poll() { hasWorked = true }
         tellFailure()
         if stop?.isRequested == true {
@@ -125,7 +129,15 @@ final class RunBridge: @unchecked Sendable {
 
     // MARK: From this process
 
+    @discardableResult private func sendLetters() -> Bool {
+        let letters = post.mail?.takeOutgoing() ?? []
+        letters.forEach(route)
+        return !letters.isEmpty
+    }
+
     private func handle(_ packet: Packet) {
+        // Letters must not arrive after the pause or the end of their sender.
+        sendLetters()
         if let action = packet.action { return action() }
         var header = packet.header
         switch header.kind {
@@ -146,7 +158,9 @@ final class RunBridge: @unchecked Sendable {
             tellAll(header)
             leftCount += 1
             note(leaver: header)
-        case .pausing: tellAll(header)
+        case .pausing:
+            tellAll(header)
+            deliver(packet)
         default: route(packet)
         }
     }
@@ -198,7 +212,11 @@ final class RunBridge: @unchecked Sendable {
         case .stop:
             stop?.request()
             stop = nil
-        case .pausing: post.latestPause.max(header.version, ordering: .relaxed)
+        case .pausing:
+            post.latestPause.max(header.version, ordering: .relaxed)
+            fabric.sleepers.wakeAll()
+            post.mail?.bell.ring()
+        case .letter: post.mail?.deliver(packet)
         case .count:
             var answer = header.answer
             answer.version = fabric.countUpdate()
@@ -206,7 +224,7 @@ final class RunBridge: @unchecked Sendable {
         case .read where !wire.link.isOnThisMachine(post.layout.process(of: Int(header.from))):
             reads.append(packet)
             answerNextRead()
-        case .read, .borrow, .giveBack, .update: windows.serve(packet, answer: route)
+        case .read, .borrow, .giveBack, .update, .submit: windows.serve(packet, answer: route)
         case .control, .goodbye: preconditionFailure("a \(header.kind) in a run")
         }
     }
@@ -228,6 +246,7 @@ final class RunBridge: @unchecked Sendable {
     private func leave(_ header: PacketHeader) -> Bool {
         guard relay.isIdle(with: Int(header.from)) else { return false }
         signals.leave(Int(header.from), endsBefore: header.endsBefore)
+        post.mail?.bell.ring()
         leftCount += 1
         return true
     }

@@ -11,8 +11,11 @@ final class ServiceThread: @unchecked Sendable {
 
     /// After this time without work, the thread sleeps between polls. Until then it only yields its core.
     private static let eagerNanoseconds: UInt64 = 300_000
-    /// The length of such a sleep. A packet from another process cannot wake the thread, so it may wait this long.
-    private static let napNanoseconds: Int64 = 50_000
+    /// A packet from another process cannot wake the thread. So a sleep takes only a small share of the time without
+    /// work so far, within these limits.
+    private static let napNanoseconds: (least: UInt64, inRun: UInt64, betweenRuns: UInt64) = (
+        50_000, 500_000, 20_000_000
+    )
     /// A poll that takes longer has moved a part of a long transfer.
     private static let busyPollNanoseconds: UInt64 = 15_000
 
@@ -80,14 +83,16 @@ final class ServiceThread: @unchecked Sendable {
             let end = monotonicNanoseconds()
             if hasWorked || end - start > Self.busyPollNanoseconds { lastWork = end }
             if hasWorked { continue }
-            if end - lastWork < Self.eagerNanoseconds { sched_yield() } else { nap() }
+            if end - lastWork < Self.eagerNanoseconds { sched_yield() } else { nap(after: end - lastWork) }
         }
         wire.close()
     }
 
-    private func nap() {
+    private func nap(after idle: UInt64) {
+        let limits = Self.napNanoseconds
+        let length = min(max(limits.least, idle / 32), bridge == nil ? limits.betweenRuns : limits.inRun)
         unsafe sleeping.word.pointee.store(1, ordering: .relaxed)
-        unsafe Futex.wait(on: sleeping.word, while: 1, nanoseconds: Self.napNanoseconds)
+        unsafe Futex.wait(on: sleeping.word, while: 1, nanoseconds: Int64(length))
         unsafe sleeping.word.pointee.store(0, ordering: .relaxed)
     }
 

@@ -26,10 +26,10 @@ struct WindowParts: OptionSet {
     static let state = WindowParts(rawValue: 2)
 }
 
-/// Serves four kinds of requests, for each window in the order of their arrival:
+/// Serves these kinds of requests, for each window in the order of their arrival:
 ///
 /// - `read` returns a copy.
-/// - `update` applies a vector by the window's `WindowRule`.
+/// - `update` applies a vector by the window's `WindowRule`, and `submit` any message by its `Submission.Handler`.
 /// - `borrow` returns a copy and holds back all other requests until `giveBack` brings the changed copy. This makes any
 ///   closure atomic, but costs a round trip more than `update`. A rank of this process works in place.
 final class WindowOwner {
@@ -70,6 +70,7 @@ extension WindowMemory {
             let answer = Packet(header, byteCount: lentBytes)
             store(in: answer)
             return answer
+        case .submit: if !isClosed { handle(request, answer: &header) }
         case .giveBack:
             isLent = false
             guard asked.isUpdate else { break }

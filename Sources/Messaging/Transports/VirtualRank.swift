@@ -5,7 +5,7 @@ internal import DequeModule
 internal import SwitchModel
 
 /// A rank's program, or one of its lanes.
-package final class VirtualRank {
+package final class VirtualRank: RankLink {
     package let communicator: Communicator
     private let transport: VirtualTransport
     private var scheduler: VirtualScheduler { transport.scheduler }
@@ -29,11 +29,18 @@ package final class VirtualRank {
 
     // MARK: Messages
 
-    /// Sends a message without content: see `VirtualScheduler.sendTogether`.
-    package func send(byteCount: Int, to peer: Int, _ passage: Faults.Passage) throws(FabricError) {
+    package var now: Double { communicator.now }
+    package func pass(seconds: Double) throws { try communicator.compute(seconds: seconds, isStep: false) {} }
+
+    /// See `VirtualScheduler.sendTogether`.
+    package func send(_ content: [UInt8]?, byteCount: Int, to peer: Int, _ passage: Faults.Passage) throws(FabricError)
+    {
         try communicator.check(peer)
         if passage == .arrives {
             communicator.count(&communicator.traffic.sent, byteCount)
+            if let content {
+                scheduler.contents[SIMD2(transport.rank, transport.first + peer), default: []].append(content)
+            }
         } else {
             communicator.countAsMessages(1, byteCount: byteCount)
             communicator.count(passage)
@@ -50,15 +57,29 @@ package final class VirtualRank {
         try waiting { scheduler.advance(transport.rank, to: end) }
     }
 
-    /// Waits for the first message of `peers`, and returns its sender; nil if none arrives until `deadline`.
-    package func firstToArrive(of peers: [Int], until deadline: Double) throws(FabricError) -> Int? {
+    package func receive(from peers: [Int], until deadline: Double?) throws(FabricError) -> (
+        sender: Int, content: [UInt8]
+    )? {
+        var peers = peers
+        if let deadline {
+            guard let first = try firstToArrive(of: peers, until: deadline) else { return nil }
+            peers = [first]
+        }
+        if peers.isEmpty { throw .deadlock(waiting: [], for: [], inBarrier: [], forAnybody: [communicator.rank]) }
+        let sender =
+            if peers.count == 1 { try unsafe communicator.receive(from: peers[0]) { _ in peers[0] } } else {
+                try unsafe communicator.receiveAny(from: peers) { sender, _ in sender }
+            }
+        return (sender, scheduler.contents[SIMD2(transport.first + sender, transport.rank)]?.popFirst() ?? [])
+    }
+
+    private func firstToArrive(of peers: [Int], until deadline: Double) throws(FabricError) -> Int? {
         for peer in peers { try communicator.check(peer) }
         let first = transport.first
         return try waiting { scheduler.firstToArrive(transport.rank, of: peers.map { first + $0 }, until: deadline) }
             .map { $0 - first }
     }
 
-    /// Runs `body`, whose messages are priced as if they were `factor` times as long. Returns the bytes that it has sent.
     package func exchange(sizeFactor factor: Double, _ body: () throws -> Void) rethrows -> Int {
         func bytes() -> Int { communicator.traffic.sent.bytes + communicator.traffic.pushed.bytes - bytesOfLanes }
         let before = bytes()
@@ -117,16 +138,14 @@ package final class VirtualRank {
         let traffic = lane.traffic
         lane.traffic = Communicator.AllTraffic()
         bytesOfLanes += traffic.sent.bytes
-        for path: WritableKeyPath<Communicator.AllTraffic, Int> in [
-            \.sent.bytes, \.sent.messages, \.received.bytes, \.received.messages, \.lost, \.missing,
-        ] { communicator.traffic[keyPath: path] += traffic[keyPath: path] }
+        communicator.traffic.add(traffic)
     }
 
     package func awaitTask(_ number: Int) throws(FabricError) {
         while queues.values.contains(where: { $0.contains { $0.number == number } }) { try suspend() }
     }
 
-    /// Ends the program. Peers may need its remaining tasks, so these run to their end, but its clock does not wait for them.
+    /// The program's clock does not wait for the tasks.
     package func finish() throws(FabricError) {
         let end = transport.now
         defer { scheduler.rewind(transport.rank, to: end) }

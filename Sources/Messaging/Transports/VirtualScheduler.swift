@@ -1,4 +1,5 @@
 internal import CPlatformShims
+internal import DequeModule
 internal import HeapModule
 internal import Platform
 internal import SwitchModel
@@ -35,6 +36,8 @@ internal import SwitchModel
 
     /// N, and the number of ranks together with their lanes.
     let owners, count: Int
+    /// What the messages of `VirtualRank` in flight contain, by sender and receiver.
+    var contents: [SIMD2<Int>: Deque<[UInt8]>] = [:]
     /// The program of each lane.
     private var lanes: [Int: () -> Void] = [:]
     /// Messages of this instant that have not reserved their ports yet, and their senders.

@@ -11,6 +11,9 @@ from __future__ import annotations
 import importlib
 from typing import TYPE_CHECKING
 
+# Imported at once, because an exception before the first call must end the other processes.
+from ._processes import process
+
 if TYPE_CHECKING:
     from ._codec import Codec, ErrorFeedback
     from ._keywords import keywords
@@ -35,6 +38,7 @@ __all__ = [
     "TorchProblem",
     "Worker",
     "keywords",
+    "process",
     "staleness",
     "train",
 ]

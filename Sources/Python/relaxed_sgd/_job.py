@@ -128,7 +128,12 @@ class Job:
         reply = c.CAnswer(*answer[:4])
         if answer.values is not None:
             reply.values, reply.count = answer.values.ctypes.data, answer.values.size
-        c.check(self._library.relaxed_reply_call(self._handle, request.id, reply))
+        content = answer.content, len(answer.content or b"")
+        c.check(
+            self._library.relaxed_reply_content(
+                self._handle, request.id, reply, *content
+            )
+        )
 
     def lend(self, request: c.CRequest, count: int) -> tuple[Floats, Floats]:
         """Views of x and of the gradient of a request that has a rank.

@@ -34,14 +34,14 @@ OPTIMIZER, CODEC, SCHEDULE, ALGORITHM = 1, 2, 3, 4
 MEAN, RANK_ZERO, WINDOW, SERVER = range(4)
 # relaxed_call_kind
 STEP, ENCODE, DECODE, STEP_SIZES, START, RESUME, POINT, SHAPES = range(8)
-PLAN, FINISHED, BEGIN, ROUND, LABELS = range(8, 13)
+PLAN, FINISHED, BEGIN, ROUND, LABELS, EXPORT_STATE, IMPORT_STATE, APPLY = range(8, 16)
 # The `number` of BEGIN
 OWN_STEPS, SAME_STEPS, STEPS_OF_CLIENTS = range(3)
 # relaxed_operation
 RETURN, NEXT_STEP, COMPUTE_GRADIENT, DESCEND, COMPUTE, SUM, MIX, NEIGHBOURS = range(8)
 BARRIER, SEND, RECEIVE, TRY_RECEIVE, PULL, PUSH, PUSH_OWN = range(8, 15)
 DRAW_CLIENTS, RECORD_STALENESS, RECEIVE_UNTIL = range(15, 18)
-START_TASK, AWAIT_TASK, LEAVE = range(18, 21)
+START_TASK, AWAIT_TASK, LEAVE, WORKER_ROWS = range(18, 22)
 FIXED_SIZE = 256
 
 
@@ -194,8 +194,11 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     "reply_and_next": (_HANDLE, c_int32, c_double, POINTER(CRequest)),
     "reply_figures": (_HANDLE, c_uint64, c_int, _STRINGS, POINTER(c_double)),
     "request_call": (_HANDLE, c_uint64, POINTER(CCall)),
-    "reply_call": (_HANDLE, c_uint64, POINTER(CAnswer)),
     "reply_text": (_HANDLE, c_uint64, c_char_p),
+    "reply_content": (_HANDLE, c_uint64, POINTER(CAnswer), c_char_p, c_size_t),
+    "mpi_start": (POINTER(c_int64), POINTER(c_int64)),
+    "mpi_broadcast": (c_int64, c_void_p, c_size_t),
+    "mpi_end": (c_int,),
     "summarise": (c_char_p, *_TEXT),
     "hold": (_HANDLE, c_uint64, POINTER(_HANDLE)),
     "release": (_HANDLE,),

@@ -6,7 +6,7 @@ import statistics
 import textwrap
 from collections import defaultdict
 
-from . import _comparison
+from . import _comparison, _processes, _wire
 from . import _library as c
 from ._job import Job
 from ._keywords import respell
@@ -27,12 +27,7 @@ def results(job: Job, session: Session, folder: str) -> Runs:
         # An exception leaves its run unfinished.
         run = known.pop(0) if known else session.run(record, *job.parameters(index))
         run.record = record
-        if isinstance(session.problem, TorchProblem):
-            run._problem = session.problem
-        # A saved run has the names of its clients as JSON has them.
-        for client, name in zip(run.clients, getattr(session.problem, "_clients", ())):
-            client["client"] = name
-        runs.append(run)
+        runs.append(_attached(run, session))
     records = [run.record for run in runs]
     tables = [respell(job.text(c.OUTPUT).replace(folder, ""))]
     if runs and runs[-1].status == "interrupted":
@@ -53,6 +48,22 @@ def results(job: Job, session: Session, folder: str) -> Runs:
     shown = "\n\n".join(text.strip("\n") for text in tables if text)
     text = "\n".join(text.strip("\n") for text in [shown, *notes] if text)
     return Runs(runs, text, job.text(c.RECORDS))
+
+
+def shared(runs: Runs, session: Session) -> Runs:
+    """The runs of process 0, in all processes."""
+    own = runs._table, runs._records, *(run._as_data() for run in runs)
+    table, records, *data = _wire.decoded(_processes.broadcast(_wire.encoded(own)))
+    return Runs([_attached(Run._from_data(d), session) for d in data], table, records)
+
+
+def _attached(run: Run, session: Session) -> Run:
+    if isinstance(session.problem, TorchProblem):
+        run._problem = session.problem
+    # A run that was saved or sent has the names of its clients as JSON has them.
+    for client, name in zip(run.clients, getattr(session.problem, "_clients", ())):
+        client["client"] = name
+    return run
 
 
 def _on_clients(run: Run, label: str) -> str:

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
-from . import _comparison, _options
+from . import _comparison, _options, _processes
 from . import _library as c
 from ._arrays import Floats
 from ._computer import Snapshot
@@ -92,6 +92,18 @@ class Run:
     def __reduce__(self) -> tuple[Any, ...]:
         # The problem would bring the model and all its data.
         return Run, (self.record, self.parameters, None, self._snapshot, self.clients)
+
+    def _as_data(self) -> tuple[Any, ...]:
+        return (
+            json.dumps([self.record, self.clients], default=str),
+            self.parameters,
+            self._snapshot,
+        )
+
+    @staticmethod
+    def _from_data(data: tuple[Any, ...]) -> Run:
+        record, clients = json.loads(data[0])
+        return Run(record, data[1], None, data[2], clients)
 
     def _kept_point(self) -> dict[str, Any]:
         return _comparison.kept_point(self.record)
@@ -267,6 +279,8 @@ class Runs(Sequence[Run]):
             raise ValueError(f"path: found {path!r}, expected a path")  # noqa: TRY004
         if options.get("out") is not None:
             raise ValueError("out cannot be combined with path, its other name")
+        if _processes.is_follower():
+            return
         words = _options.words("report", {**options, "out": path})
         with tempfile.TemporaryDirectory(prefix="relaxed-") as folder, Job() as job:
             words.append("--")

@@ -11,6 +11,7 @@ from collections.abc import Callable
 import numpy as np
 
 from . import _library as c
+from . import _processes
 from ._arrays import Floats
 from ._computer import Minibatch
 from ._job import POLL_SECONDS, Job
@@ -41,7 +42,10 @@ def serve(job: Job, session: Session, between_requests: Callable[[], None]) -> N
             while result != c.ENDED and workers.error is None:
                 between_requests()
                 result = server.advance(request, result)
-        except BaseException:
+        except BaseException as error:
+            # The others would take an abandoned job for the error, and report that first.
+            if session.parts.spans_processes:
+                _processes.abort(error)
             job.abandon(request)
             raise
         finally:
@@ -137,7 +141,7 @@ class _Server:
         call, parts = self._job.call_of(request), self._session.parts
         if call.kind == c.POINT:
             return Answer(number=self._ends_at_point(call))
-        if call.kind >= c.PLAN:
+        if c.PLAN <= call.kind < c.APPLY:
             return self._session.answer(call, request.serial)
         part = parts.all[int(call.part)]
         if call.kind != c.START or not isinstance(part, OwnAlgorithm):

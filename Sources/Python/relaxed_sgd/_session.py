@@ -13,6 +13,7 @@ from typing import Any
 import numpy as np
 
 from . import _library as c
+from . import _processes, _wire
 from ._arrays import Floats
 from ._computer import RunState
 from ._fingerprint import fingerprint
@@ -38,6 +39,14 @@ class Session:
             callback,
             study,
         )
+        if (
+            parts.spans_processes
+            and problem is not None
+            and problem._averages_buffers()
+        ):
+            study.notes.append(
+                "across processes, buffers are averaged only for evaluations, and not before each round"
+            )
         # By the serial of a run. Only the caller's thread adds one.
         self.states: dict[int, RunState] = defaultdict(RunState)
         self.fingerprint = ""
@@ -51,6 +60,8 @@ class Session:
             self._fingerprint(*pair)
             for pair in zip(names, [self.problem, *self.parts.sources])
         ]
+        if self.parts.spans_processes:
+            _processes.require_same(names, found)
         self.fingerprint = found[0]
         for part, own in zip(self.parts.all, found[1:]):
             part.details.fingerprint = own.encode()
@@ -83,7 +94,14 @@ class Session:
             )
             for part in self.parts.all:
                 part.begin(self.states[serial])
-            return Answer(number=problem._averages_buffers())
+            return Answer(
+                number=problem._averages_buffers() and not self.parts.spans_processes
+            )
+        elif call.kind == c.EXPORT_STATE:
+            buffers = self.states[serial].workers
+            return Answer(content=_wire.encoded(buffers) if buffers else None)
+        elif call.kind == c.IMPORT_STATE:
+            self.states[serial].workers.update(_wire.decoded(bytes_of(call)))
         elif call.kind == c.ROUND:
             problem._begin_round(call.number, self.states[serial])
         elif (labels := problem._labels()) is not None:

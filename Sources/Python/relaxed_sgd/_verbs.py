@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from . import _keywords, _options, _randomness
+from . import _keywords, _options, _processes, _randomness
 from . import _library as c
 from ._arrays import as_count
 from ._data_files import aligned, path_of
@@ -19,7 +19,7 @@ from ._job import Job
 from ._own.parts import Parts
 from ._problem import Problem
 from ._progress import ProgressBar
-from ._results import results
+from ._results import results, shared
 from ._runs import Run, Runs
 from ._saved import SavedRuns
 from ._serving import serve
@@ -62,6 +62,26 @@ def staleness(data: Any = None, **options: Any) -> Runs:
 
 
 def _run(verb: str, data: Any, given: dict[str, Any]) -> Runs:
+    if not _spans_processes(given):
+        return _run_and_save(verb, data, given)
+    if given.pop("jobs", None) not in (None, 1):
+        raise ValueError(
+            'jobs cannot be combined with clock="mpi"; tune and compare on the virtual clock'
+        )
+    with _processes.together():
+        silent = (
+            {"json": None, "resume": None, "quiet": True}
+            if _processes.is_follower()
+            else {}
+        )
+        return _run_and_save(verb, data, {**given, **silent})
+
+
+def _spans_processes(given: dict[str, Any]) -> bool:
+    return str(given.get("clock")) == "mpi"
+
+
+def _run_and_save(verb: str, data: Any, given: dict[str, Any]) -> Runs:
     resumes, path = bool(given.pop("resume", None)), given.get("json")
     is_file = isinstance(path, (str, os.PathLike)) and (
         os.path.isfile(path) or not os.path.exists(path)
@@ -128,7 +148,7 @@ def _run_study(
         raise ValueError(
             "callback needs a Problem or TorchProblem, and must be a function"
         )
-    parts = Parts(problem)
+    parts = Parts(problem, spans_processes=_spans_processes(given))
     options = parts.named(given)
     session = Session(problem, parts, callback, study)
     fingerprints = session.take_fingerprints(fingerprints)
@@ -216,7 +236,8 @@ def _runs_of(
                     raise
                 raise clearer from error
             wait()
-            return results(job, session, folder)
+            runs = results(job, session, folder)
+            return shared(runs, session) if parts.spans_processes else runs
         except BaseException as error:
             # The job may not have started, or may belong to the parent of a fork.
             with contextlib.suppress(RuntimeError):

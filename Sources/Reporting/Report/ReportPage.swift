@@ -23,6 +23,7 @@ extension ReportFigures {
             return Self.document(title: title ?? surveyTitle, theme: theme, try surveyBody(targetLoss: targetLoss))
         }
         var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList
+        page += ModelCheck.section(for: groups)
         let layout = PageLayout(self)
         for figures in layout.answers { page += try Self.section(figures) }
         if !groups.isEmpty { page += "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n" }
@@ -59,7 +60,11 @@ extension ReportFigures {
 
     /// Empty for `relaxed staleness`, whose runs do not compete.
     private var verdictOnRuns: String {
-        guard verb != "staleness", let verdict = RunVerdict(groups.map { ($0.label, $0.summary) }) else { return "" }
+        // Nor does a run compete with its own simulation.
+        let simulated = ModelCheck.all(in: groups).map(\.modelled.label)
+        guard verb != "staleness",
+            let verdict = RunVerdict(groups.filter { !simulated.contains($0.label) }.map { ($0.label, $0.summary) })
+        else { return "" }
         return "<p class=\"verdict\">\(HTML.escaped(verdict.text.asTitle)).</p>\n"
     }
 

@@ -20,11 +20,12 @@ final class HostLink: Sendable {
             }
         }
 
-        /// Waits for the host's answer. Returns nil if the job is cancelled.
-        func ask(_ call: HostCall) -> HostAnswer? {
+        /// Waits for the host's answer. Returns nil if the job is cancelled. Threads that ask at the same time
+        /// need `own` askers.
+        func ask(_ call: HostCall, as own: RequestQueue.Asker? = nil) -> HostAnswer? {
             var call = CallFields(call)
             (call.part, call.instance, call.oldestInstance) = (link.part, number, link.instances.withLock { $0.oldest })
-            return link.queue.ask(call, serial: link.problem?.serial ?? 0, as: asker)
+            return link.queue.ask(call, serial: link.problem?.serial ?? 0, as: own ?? asker)
         }
     }
 

@@ -1,4 +1,4 @@
-// The algorithm whose loop a host program runs. One thread runs all its ranks.
+// The algorithm whose loop a host program runs. One thread runs all its ranks, or each has a process.
 
 internal import Collectives
 internal import Messaging
@@ -55,11 +55,13 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
     let count = WorkCount()
     let progress: any HostedProgress
     let team: HostedTeam
+    /// Whether the run's length is given in the algorithm's own steps.
+    let countsSteps: Bool
 
     init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let algorithm = run.options.algorithm
         guard let program = algorithm.hosted else { preconditionFailure("\(algorithm) has no host") }
-        try run.requireVirtualClock()
+        try run.requireClockOfHosts()
         (plan, home, host) = (run, program.home, program.link.makeInstance())
         let values = algorithm.values
         self.settings = values.map { "\($0.key)=\($0.value)" + (program.hasValues ? "\0" : "\n") }.joined()
@@ -70,6 +72,7 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
         period = try given.integer("period", default: 1, in: 1...1_000_000)
         draw = try ClientDraw(&given, for: run)
         let (options, workers) = (run.options, run.workers)
+        countsSteps = options.steps != nil || options.rounds != nil && program.facts.takesRounds
         progress =
             if home.hasWindow {
                 PushedGradients(count, workers: workers, quota: options.rounds.map { [period] in $0 * period })
@@ -78,7 +81,7 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
             } else {
                 SteppedGradients(
                     count, workers: workers,
-                    countsSteps: options.steps != nil || options.rounds != nil && program.facts.takesRounds,
+                    countsSteps: countsSteps,
                     waitsForAll: home.hasOwnModels)
             }
         team = HostedTeam(workers: workers, faults: options.faults)
@@ -110,8 +113,10 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
     }
 
     func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        guard let link = VirtualRank(communicator) else { preconditionFailure("the clock is not virtual") }
-        let rank = HostedRank(self, worker, link)
+        let seat: any HostedSeat =
+            VirtualRank(communicator).map { VirtualSeat(algorithm: self, worker: worker, rank: $0) }
+            ?? ProcessSeat(self, worker, communicator)
+        let rank = HostedRank(self, worker, seat)
         if home.hasLeader && !worker.isServer { return try communicator.withoutPauses(rank.run) }
         try rank.run()
     }

@@ -1,4 +1,4 @@
-// Sends and receives for a host's algorithm. The thread of all ranks uses it.
+// Sends and receives for a host's algorithm. The thread of a program or task uses it.
 
 internal import Collectives
 internal import Graphs
@@ -21,8 +21,9 @@ final class HostedExchange {
     }
 
     private let algorithm: HostedAlgorithm
-    private let link: VirtualRank
+    private let link: any RankLink
     private let task: Int
+    private let asker = RequestQueue.Asker()
     let shared: Rank
     /// The step whose faults apply.
     var step: UInt64
@@ -33,13 +34,13 @@ final class HostedExchange {
     private var communicator: Communicator { link.communicator }
     private var rank: Int { communicator.rank }
 
-    init(_ algorithm: HostedAlgorithm, _ link: VirtualRank, _ shared: Rank, task: Int = 0, step: UInt64 = 0) {
+    init(_ algorithm: HostedAlgorithm, _ link: any RankLink, _ shared: Rank, task: Int = 0, step: UInt64 = 0) {
         (self.algorithm, self.link, self.shared, self.task, self.step) = (algorithm, link, shared, task, step)
     }
 
     /// Gives the host a result, and returns its next operation; nil if the job is cancelled.
     func resume(with result: HostResult) -> HostAnswer? {
-        algorithm.host.ask(.resume(rank: rank, task: task, seconds: communicator.now, result: result))
+        algorithm.host.ask(.resume(rank: rank, task: task, seconds: link.now, result: result), as: asker)
     }
 
     /// Lets `perform` do the host's operations from `first` on, until it returns nil. Returns false if the job is cancelled.
@@ -49,7 +50,7 @@ final class HostedExchange {
             var result: HostResult?
             let factor = asked.hasFixedSize ? 1 / algorithm.plan.options.clock.messageScale : 1
             let bytes = try link.exchange(sizeFactor: factor) { result = try perform(asked.operation) }
-            if asked.hasFixedSize { algorithm.count.fixedBytes += bytes }
+            if asked.hasFixedSize && bytes > 0 { algorithm.count.fixedBytes += bytes }
             guard let result else { return true }
             next = resume(with: result)
         }
@@ -72,12 +73,12 @@ final class HostedExchange {
                 targets: mixing.graph.targets(of: rank, round: place),
                 sources: mixing.graph.sources(of: rank, round: place),
                 weights: mixing.incoming(of: rank, round: place))
-        case .send(let bytes, let peer):
+        case .send(let bytes, let content, let peer):
             let passage = algorithm.team.passage(from: rank, to: peer, at: step)
-            try link.send(byteCount: bytes, to: peer, passage)
+            try link.send(content, byteCount: bytes, to: peer, passage)
             return passage == .arrives ? .done : .absent
         case .receive(let peer, let deadline): return try receive(from: peer, until: deadline)
-        case .tryReceive(let peer): return try receive(from: peer, until: communicator.now)
+        case .tryReceive(let peer): return try receive(from: peer, until: link.now)
         default: throw InputError(at: "task \(task) of rank \(rank)", "can only exchange messages")
         }
     }
@@ -85,10 +86,14 @@ final class HostedExchange {
     private func sum(_ vector: Vector) throws -> HostResult {
         let (collective, team) = (try required(algorithm.collective, "sum", "no server"), algorithm.team)
         try team.require(0..<communicator.count, at: step, for: rank)
-        let senders = try link.senders { try collective.sum(vector, in: 0..<vector.count, over: communicator) }
-        if !team.faults.isNone,
-            let peer = senders.first(where: { team.passage(from: $0, to: rank, at: step) != .arrives })
-        {
+        func reduce() throws { try collective.sum(vector, in: 0..<vector.count, over: communicator) }
+        guard !team.faults.isNone, let link = link as? VirtualRank else {
+            try reduce()
+            return .vector(vector.memory())
+        }
+        if let peer = try link.senders(during: reduce).first(where: {
+            team.passage(from: $0, to: rank, at: step) != .arrives
+        }) {
             throw MissedMessage(rank: rank, peer: peer, step: step)
         }
         return .vector(vector.memory())
@@ -112,18 +117,10 @@ final class HostedExchange {
 
     private func receive(from peer: Int?, until deadline: Double?) throws -> HostResult {
         let count = algorithm.home.hasLeader ? communicator.count : algorithm.plan.workers
-        var peers = peer.map { [$0] } ?? (0..<count).filter { $0 != rank }
-        if let deadline {
-            guard let first = try link.firstToArrive(of: peers, until: deadline) else { return .absent }
-            peers = [first]
-        }
-        if peers.isEmpty { throw FabricError.deadlock(waiting: [], for: [], inBarrier: [], forAnybody: [rank]) }
-        let sender =
-            if let peer { try unsafe communicator.receive(from: peer) { _ in peer } } else {
-                try unsafe communicator.receiveAny(from: peers) { sender, _ in sender }
-            }
+        let peers = peer.map { [$0] } ?? (0..<count).filter { $0 != rank }
+        guard let (sender, content) = try link.receive(from: peers, until: deadline) else { return .absent }
         latestSender = sender
-        return .sender(sender)
+        return .message(sender: sender, content: content)
     }
 
     func load(_ values: [Float]) throws(InputError) -> Vector {
@@ -135,5 +132,9 @@ final class HostedExchange {
     func required<Part>(_ part: Part?, _ operation: String, _ what: String) throws(InputError) -> Part {
         if let part { return part }
         throw InputError(at: "the operation \(operation) of rank \(rank)", "needs \(what)")
+    }
+
+    func require(_ holds: Bool, _ operation: String, _ what: String) throws(InputError) {
+        _ = try required(holds ? true : nil, operation, what)
     }
 }

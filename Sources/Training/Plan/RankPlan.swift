@@ -78,10 +78,21 @@ final class RankPlan: Sendable {
     /// The length of a rank's x and gradient. Clients borrow theirs.
     func floats(isServer: Bool) -> Int { federation != nil && !isServer ? 0 : workerFloats }
 
+    /// Counted rows: those of all gradients that were begun, and those that went into the model.
+    typealias Work = (begun: Int, visited: Int)
+    /// What the other processes have reported.
+    let workElsewhere = Locked<[Int: Work]>([:])
+
+    var ownWork: Work {
+        guard let count = counting?.count else { return (0, Int(federation?.visitedRows ?? 0)) }
+        return (count.begun * run.options.batchSize, count.evaluated * run.options.batchSize)
+    }
+
+    var work: Work { workElsewhere.withLock { $0.values.reduce(ownWork) { ($0.0 + $1.0, $0.1 + $1.1) } } }
+
     /// The rows that went into the model, which has made `count` steps.
     func visitedRows(after count: UInt64) -> Double {
-        if let counting { return Double(counting.count.evaluated) * Double(run.options.batchSize) }
-        return federation.map { Double($0.visitedRows) } ?? Double(count) * steps.rows
+        counting == nil && federation == nil ? Double(count) * steps.rows : Double(work.visited)
     }
 
     /// `bytes` as the clock has charged them with --as-parameters; nil without that.

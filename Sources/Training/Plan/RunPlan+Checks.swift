@@ -76,9 +76,15 @@ extension RunPlan {
     }
 
     /// Throws unless the clock is virtual. Only that clock runs all ranks on one thread, and finds their deadlocks.
-    func requireVirtualClock() throws(InputError) {
-        guard !options.clock.kind.isVirtual else { return }
-        throw InputError(at: .clock, found: "\(options.clock.name) for \(options.algorithm.name)", expected: "virtual")
+    func requireClockOfHosts() throws(InputError) {
+        if options.clock.kind.isVirtual { return }
+        guard options.clock.processes != nil else {
+            throw InputError(
+                at: .clock, found: "\(options.clock.name) for \(options.algorithm.name)", expected: "virtual or mpi")
+        }
+        if !options.faults.isNone {
+            throw InputError(at: .faults, "needs \(Setting.clock) virtual for \(options.algorithm.name)")
+        }
     }
 
     /// Throws if the clock is modelled, which requires an algorithm that exchanges messages.

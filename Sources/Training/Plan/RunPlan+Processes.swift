@@ -25,14 +25,6 @@ extension RunPlan {
         }
     }
 
-    /// Throws if the run spans processes.
-    func requireOneProcess() throws(InputError) {
-        guard options.clock.processes != nil else { return }
-        throw InputError(
-            at: .clock, found: "\(options.clock.name) for \(options.algorithm.name), whose clients share buffers",
-            expected: "native, virtual or wall; or \(Setting.algorithm) local-sgd or diloco")
-    }
-
     /// Returns this plan and its step size as all processes have agreed on them. Files of their own can give them
     /// different automatic values. Throws if they have read different models, graphs or faults.
     func agreeing(on stepSize: StepSize) throws(InputError) -> (RunPlan, StepSize) {

@@ -41,7 +41,11 @@ final class ProcessRanks: RankGroup {
 
     var isLeader: Bool { group.isLeader }
 
-    func fill() {
+    func fill() throws(InputError) {
+        var own = ControlMessage()
+        own.add(all: local.workerRows)
+        var all = try group.share(own)
+        local.workerRows = all.indices.flatMap { all[$0].takeAll(Int.self) }
         guard plan.run.releasesRows else { return }
         plan.run.releaseRows(except: workers[fabric.localRanks].flatMap(\.minibatches.samplers))
     }
@@ -49,6 +53,11 @@ final class ProcessRanks: RankGroup {
     /// A closure cannot travel, so the servers of this process get a rule by which they apply gradients.
     func begin(segments: Int) throws -> RankSchedule {
         try local.begin(segments: segments) { schedule in
+            if let algorithm = plan.algorithm as? any SubmittingAlgorithm,
+                let server = workers[fabric.localRanks].first(where: \.isPassive)
+            {
+                fabric.setHandler(of: .parameters, on: server.rank, try algorithm.handler(on: server, schedule))
+            }
             guard let algorithm = plan.gradientServer else { return }
             for index in plan.chunks.indices where fabric.localRanks.contains(local.owner(ofChunk: index)) {
                 try fabric.setRule(
@@ -160,6 +169,8 @@ final class ProcessRanks: RankGroup {
         if let failure { throw failure }
         // The process that has failed now says why, and this call throws its error.
         if let failed = outcomes.firstIndex(of: .failed) { _ = try group.receive(from: failed) }
+        // The clients of a server never end by themselves.
+        if plan.pauses.pauser == .server && outcomes[layout.process(of: plan.run.workers)] == .ended { return .ended }
         return outcomes.contains(.paused) ? .paused : .ended
     }
 
@@ -188,9 +199,11 @@ final class ProcessRanks: RankGroup {
         letter.add(polling[group.process])
         // Before the first step, all processes have the same windows.
         if !isLast && local.schedule != nil { fabric.addWindows(to: &letter) }
-        let hasModel = !isLast && plan.home == WorkersHome.self
+        letter.add(plan.ownWork)
+        letter.add(all: local.schedule == nil || isLast ? [] : plan.run.capabilities.host?.exportState() ?? [])
         let own = workers[fabric.localRanks]
         for worker in own {
+            let hasModel = !isLast && plan.home == (worker.isServer ? ActiveServerHome.self : WorkersHome.self)
             report(of: worker, hasModel: hasModel, isLast: isLast).add(to: &letter)
             worker.addCounts(to: &letter, isLast: isLast)
         }
@@ -203,8 +216,14 @@ final class ProcessRanks: RankGroup {
         if letter.take(Bool.self) { local.stop.request() }
         polling[process] = letter.take()
         if !isLast && local.schedule != nil { fabric.takeWindows(of: ranks, from: &letter) }
+        plan.workElsewhere.withLock { $0[process] = letter.take(RankPlan.Work.self) }
+        if case let state = letter.takeAll(UInt8.self), !state.isEmpty {
+            plan.run.capabilities.host?.importState(state)
+        }
         for worker in workers[ranks] {
-            reports[worker.rank] = RankReport(from: &letter)
+            let report = RankReport(from: &letter)
+            reports[worker.rank] = report
+            if worker.isServer { _ = unsafe worker.x.floats.update(fromContentsOf: report.model) }
             worker.takeCounts(from: &letter, isLast: isLast)
         }
         if isLast, case let residuals = letter.takeAll(Double.self), !ranks.isEmpty {

@@ -10,7 +10,7 @@ struct RankReport {
     let coding: CodingTotals?
     /// See `RankActivity.seconds`.
     let seconds: (real: Double, onCore: Double)
-    /// x, if the mean of all models is evaluated.
+    /// x, if it is evaluated.
     let model: [Float]
     /// Only the last report has these two.
     let computeSeconds: [Double]
@@ -22,7 +22,7 @@ struct RankReport {
         self.traffic = traffic
         coding = CodingTotals(of: worker)
         seconds = activity.seconds
-        model = hasModel && !worker.isServer ? worker.pauses.model.elements : []
+        model = hasModel ? worker.pauses.model.elements : []
         computeSeconds = isLast ? worker.minibatches.seconds : []
         events = isLast ? activity.events : []
     }

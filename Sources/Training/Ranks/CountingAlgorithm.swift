@@ -14,8 +14,8 @@ protocol CountingAlgorithm: MessageAlgorithm {
 final class WorkCount: @unchecked Sendable {
     // Sendable: only one rank runs at a time, and the coordinator only in pauses.
 
-    /// The minibatch gradients of all workers.
-    var computed = 0
+    /// The minibatch gradients that workers have begun, and those whose time has passed.
+    var (begun, computed) = (0, 0)
     /// Those of them that were computed before the model that is evaluated now.
     var evaluated = 0
     /// The bytes of messages that do not grow with the model.

@@ -42,6 +42,8 @@ final class RankSchedule: Sendable {
     let serverEnds: Bool
     /// N.
     let workers: Int
+    /// The number of each worker's rows.
+    let workerRows: [Int]
     /// Nil unless the run is a replay.
     let replay: ReplayTimetable?
     /// Steps made so far, as rank 0 sees them; for display.
@@ -54,7 +56,8 @@ final class RankSchedule: Sendable {
     private let serverHasEnded = Atomic(false)
     private let seconds = Locked((reached: 0.0, modelled: 0.0))
 
-    init(_ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest) {
+    init(_ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest, workerRows: [Int]) {
+        self.workerRows = workerRows
         let (algorithm, options) = (plan.algorithm, plan.run.options)
         (self.segments, self.computeSeconds, self.stop) = (segments, computeSeconds, stop)
         (run, stepSize, pauses, workers) = (plan.run, plan.stepSize, plan.pauses, plan.run.workers)

@@ -171,7 +171,11 @@ public final class TrainingRun {
     }
 
     /// Takes part in the run that process 0 makes with `run`. Only for the other processes.
-    package func follow() throws { try runner.follow() }
+    package func follow() throws {
+        plan.run.capabilities.host?.announce(plan.beginning)
+        plan.run.capabilities.host?.beginRun()
+        try runner.follow()
+    }
 
     private func saveCheckpoint(_ state: TrainingState) {
         guard let checkpoint, let soFar = runner.checkpoint(state) else { return }

@@ -1,4 +1,5 @@
 import CommandOptions
+import MPILink
 import Platform
 import Testing
 
@@ -61,10 +62,9 @@ import Testing
         #expect(outcome.code == 0 && outcome.errors.hasPrefix("warning: without --clock mpi, each of the 4 processes"))
     }
 
-    #if !MPI
-        @Test func `a build without MPI says how to get it`() throws {
-            let outcome = try Workspace().relaxed("train --clock mpi")
-            #expect(outcome.code == 2 && outcome.errorLines.count == 1 && outcome.errors.contains("--traits MPI"))
-        }
-    #endif
+    @Test(arguments: [("missing.so", "cannot be loaded"), ("libz.so.1", "another kind")])
+    func `a library that is no MPI is refused`(library: String, text: String) throws {
+        let outcome = try Workspace().shell("export RELAXED_MPI_LIBRARY=\(library); relaxed train --clock mpi")
+        #expect(outcome.code == 2 && outcome.errorLines.count == 1 && outcome.errors.contains(text))
+    }
 }

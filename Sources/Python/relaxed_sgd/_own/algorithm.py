@@ -9,14 +9,15 @@ from collections.abc import Callable, Coroutine
 from typing import Any, Literal
 
 from .. import _library as c
-from .. import _randomness
+from .. import _randomness, _wire
 from .._arrays import Floats
 from .._computer import Computer
 from .._options import text_of
 from .._problem import Problem
-from .part import Answer, Part, bytes_of
+from .part import Answer, Part, bytes_of, ranks_of
 from .rank import Team
-from .worker import Worker
+from .travellers import Travellers
+from .worker import Worker, apply_push
 
 Loop = Callable[..., Coroutine[Any, Any, None]]
 
@@ -108,8 +109,10 @@ class Algorithm:
 
 
 class _Run(Team):
-    def __init__(self, home: int, has_graph: bool) -> None:
-        super().__init__(home, has_graph)
+    def __init__(
+        self, home: int, has_graph: bool, travellers: Travellers | None
+    ) -> None:
+        super().__init__(home, has_graph, travellers)
         self.loops: dict[int, Coroutine[Any, Any, None]] = {}
         # By rank: an operation that waits until the library knows all started collectives.
         self.held: dict[int, Answer] = {}
@@ -132,10 +135,19 @@ class OwnAlgorithm(Part):
         self._algorithm, self._problem = algorithm, problem
         self._has_graph = "topology" in algorithm._settings
 
+    def _new_run(self) -> _Run:
+        own = self._algorithm
+        travellers = (
+            Travellers([*own._loops, *own._values.values()])
+            if self.spans_processes
+            else None
+        )
+        return _Run(own._home, self._has_graph, travellers)
+
     def start(self, call: c.CCall, x: Floats, gradient: Floats) -> Answer:
         """Begins a rank, whose vectors are the run's own memory."""
         problem = self._problem
-        run = self._state(call, lambda: _Run(self._algorithm._home, self._has_graph))
+        run = self._state(call, self._new_run)
 
         def attach() -> tuple[Any, Computer]:
             if problem is None:
@@ -145,14 +157,24 @@ class OwnAlgorithm(Part):
         shape = x.shape if problem is None else problem.x0.shape
         worker = Worker(run, call, (x.reshape(shape), gradient.reshape(shape)), attach)
         if not run.workers:
-            _randomness.seed_all(_randomness.seed_from(call.seed))
+            # Ranks that share a generator draw different numbers, so processes must, too.
+            labels = [call.rank] if self.spans_processes else []
+            _randomness.seed_all(_randomness.seed_from(call.seed, *labels))
         run.workers[call.rank] = worker
         run.loops[call.rank] = self._algorithm._begin(worker, bytes_of(call).decode())
-        return self._resume(run, worker, None)
+        return self._resume(run, worker, None) if run.rows else Answer(c.WORKER_ROWS)
 
     def answer(self, call: c.CCall) -> Answer:
-        run = self._states[call.instance]
+        run = self._state(call, self._new_run)
+        if call.kind == c.APPLY:
+            function, message = _wire.decoded(bytes_of(call))
+            shape = (-1,) if self._problem is None else self._problem.x0.shape
+            apply_push(run.travellers.find(*function), message, call, shape, run.state)
+            return Answer()
         worker: Worker = run.workers[call.rank]
+        if not run.rows:
+            run.rows = ranks_of(call)
+            return self._resume(run, worker, None)
         if call.first:
             return worker._advance(call.first, call)
         worker.seconds = call.seconds
@@ -167,7 +189,11 @@ class OwnAlgorithm(Part):
     def round(self) -> int | None:
         """The server's round in the latest run, if it has a server."""
         worker: Worker = next(iter(self._states[max(self._states)].workers.values()))
-        return worker.step if self._algorithm._home == c.SERVER else None
+        return (
+            worker.step
+            if self._algorithm._home == c.SERVER and not self.spans_processes
+            else None
+        )
 
     def waits(self) -> list[str]:
         """Where the ranks of the latest run wait."""

@@ -35,7 +35,7 @@ def _collective(method: Method) -> Method:
     @functools.wraps(method)
     def call(self: Member, *arguments: Any, **keywords: Any) -> Operation:
         begin = functools.partial(method, self, *arguments, **keywords)
-        operation: Any = self._run(begin, self.seconds)
+        operation: Any = self._run(begin, self.seconds, method.__name__)
         operation.__qualname__ = f"Worker.{method.__name__}"
         return cast(Operation, operation)
 
@@ -154,7 +154,9 @@ class Member(Messenger):
                 " with faults or leave, use send, and receive with a timeout"
             )
 
-    async def _run(self, begin: Callable[[], Operation], called: float) -> Any:
+    async def _run(
+        self, begin: Callable[[], Operation], called: float, name: str
+    ) -> Any:
         if self._task:
             return await begin()
         if self.seconds > called:
@@ -165,7 +167,12 @@ class Member(Messenger):
             )
         self._awaited += 1
         self._team.exchanges = max(self._team.exchanges, self._awaited)
-        if self._awaited >= self._team.first_apart:
+        # Across processes, only these two could take a message of the loop for their own.
+        if (
+            name in ("gather", "broadcast")
+            if self._team.travellers
+            else self._awaited >= self._team.first_apart
+        ):
             return await self._begin(begin())
         return await begin()
 
@@ -203,6 +210,8 @@ class Member(Messenger):
         """Raises unless all workers make the same call."""
         has_server = self._team.home in (c.WINDOW, c.SERVER)
         self._require(not has_server, call, "an algorithm without a server")
+        if self._team.travellers:
+            return
         call = f"started {call}" if self._task else call
         self._collectives += 1
         pending = self._team.collectives

@@ -9,28 +9,13 @@ from typing import Any
 import numpy as np
 
 from .._arrays import Floats, as_numbers
-
-# The arrays that make up a sparse tensor of PyTorch, by its layout.
-_BY_ROW, _BY_COLUMN = (
-    ("crow_indices", "col_indices", "values"),
-    ("ccol_indices", "row_indices", "values"),
-)
-_SPARSE = {
-    "torch.sparse_coo": ("_indices", "_values"),
-    **dict.fromkeys(("torch.sparse_csr", "torch.sparse_bsr"), _BY_ROW),
-    **dict.fromkeys(("torch.sparse_csc", "torch.sparse_bsc"), _BY_COLUMN),
-}
-
-
-def _is_tensor(value: Any) -> bool:
-    torch = sys.modules.get("torch")
-    return torch is not None and isinstance(value, torch.Tensor)
+from .._wire import SPARSE, is_tensor
 
 
 def like(array: Any, values: Floats) -> Any:
     """The values with the shape of `array`, and as a tensor if that is one."""
     shaped = values.reshape(np.shape(array))
-    return sys.modules["torch"].from_numpy(shaped) if _is_tensor(array) else shaped
+    return sys.modules["torch"].from_numpy(shaped) if is_tensor(array) else shaped
 
 
 def copied(message: Any) -> tuple[Any, int]:
@@ -41,8 +26,8 @@ def copied(message: Any) -> tuple[Any, int]:
     if isinstance(message, tuple):
         parts = [copied(part) for part in message]
         return tuple(part for part, _ in parts), sum(size for _, size in parts)
-    if _is_tensor(message):
-        stored = [getattr(message, n)() for n in _SPARSE.get(str(message.layout), ())]
+    if is_tensor(message):
+        stored = [getattr(message, n)() for n in SPARSE.get(str(message.layout), ())]
         size = sum(t.numel() * t.element_size() for t in stored or [message])
         return message.detach().clone(), size
     if hasattr(message, "tocoo"):

@@ -8,8 +8,10 @@ from collections.abc import Callable, Coroutine, Generator
 from typing import Any
 
 from .. import _library as c
+from .. import _wire
 from .._arrays import as_count
 from .content import copied
+from .part import bytes_of
 from .rank import Rank, amount, ask
 
 
@@ -69,6 +71,10 @@ class Messenger(Rank):
     async def _send(self, message: Any, to: int, grows: bool) -> bool:
         """Returns whether the message will arrive."""
         content, length = copied(message)
+        if self._team.travellers:
+            letter = _wire.encoded((content, self._step, self._step_size))
+            await ask(c.SEND, number=to, length=length, content=letter)
+            return True
         receiver = self._team.workers.get(to, self)
         order = 0 if self._task else self._exchanges
         if not self._task and self.rank < self.workers and receiver._exchanges > order:
@@ -116,10 +122,17 @@ class Messenger(Rank):
 
     async def _arrival(self, source: int, deadline: float = math.inf) -> Any:
         if deadline < math.inf:
-            sender = (await ask(c.RECEIVE_UNTIL, number=source, real=deadline)).number
+            found = await ask(c.RECEIVE_UNTIL, number=source, real=deadline)
         else:
-            sender = (await ask(c.RECEIVE, number=source)).number
-        return None if sender < 0 else (sender, self._take(sender))
+            found = await ask(c.RECEIVE, number=source)
+        if (sender := found.number) < 0:
+            return None
+        if not self._team.travellers:
+            return sender, self._take(sender)
+        content, *step = _wire.decoded(bytes_of(found))
+        if sender == self._leader:
+            self._step, self._step_size = step
+        return sender, content
 
     def _deadline(self, timeout: float | None) -> float:
         if timeout is None or timeout == math.inf:

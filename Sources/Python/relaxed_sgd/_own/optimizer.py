@@ -15,6 +15,7 @@ from .. import _randomness as randomness
 from .._arrays import Floats
 from .._computer import RunState
 from .._problem import Problem
+from .._processes import process
 from .._torch.replica import Replica
 from .part import Answer, Part, required_parameters, write
 
@@ -115,7 +116,8 @@ class OwnOptimizer(Part):
         return Answer()
 
     def begin(self, run: RunState) -> None:
-        self._run, self._labels = run, itertools.count(1)
+        first = 1 + (process() << 32 if self.spans_processes else 0)
+        self._run, self._labels = run, itertools.count(first)
         self._states.clear()
 
     def evaluated(self, x: Floats) -> Floats:
@@ -125,6 +127,10 @@ class OwnOptimizer(Part):
         )
         if not self._has_modes or is_of_clients:
             return x
+        if self.spans_processes and self._run.steps != c.SAME_STEPS:
+            raise ValueError(
+                f'{self._keyword}: one with eval() needs clock="virtual", unless all workers make the same steps'
+            )
         moves, counts = np.zeros(x.size), np.zeros(x.size)
         for own in (own for ranges in self._states.values() for own in ranges.values()):
             self._x[:] = x

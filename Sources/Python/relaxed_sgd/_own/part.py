@@ -22,6 +22,7 @@ class Answer(NamedTuple):
     length: int = 0
     real: float = 0
     values: Floats | None = None
+    content: bytes | None = None
     # For relaxed_reply_text, in the place of all else.
     text: str | None = None
 
@@ -33,6 +34,7 @@ class Part:
         self.name = name
         self.facts = {"kind": kind, **facts}
         self.details = c.CPartDetails()
+        self.spans_processes = False
         self._states: dict[int, Any] = {}
         self._oldest = 0
 

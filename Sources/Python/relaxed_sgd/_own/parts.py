@@ -21,8 +21,8 @@ from .schedule import OwnSchedule
 class Parts:
     """The own parts of one call of train or staleness."""
 
-    def __init__(self, problem: Problem | None) -> None:
-        self._problem = problem
+    def __init__(self, problem: Problem | None, *, spans_processes: bool) -> None:
+        self._problem, self.spans_processes = problem, spans_processes
         self.all: list[Part] = []
         # The user's object of each part.
         self.sources: list[Any] = []
@@ -42,6 +42,8 @@ class Parts:
                     "sweep: expected a dict, because outer_optimizer is a list"
                 )
             named["sweep"] = {**others, "outer": named.pop("outer_optimizer")}
+        for part in self.all:
+            part.spans_processes = self.spans_processes
         kinds = {part.facts["kind"] for part in self.all}
         if c.SCHEDULE in kinds and named.get("tune") is not None:
             raise ValueError("tune cannot be combined with a function as step_size")

@@ -12,6 +12,7 @@ from .. import _library as c
 from .._arrays import Floats, as_count, as_numpy
 from .._computer import Computer
 from .part import Answer
+from .travellers import Travellers
 
 # After this many steps per worker without any push, the loop is taken to be endless.
 _MOST_IDLE_STEPS = 1000
@@ -20,8 +21,13 @@ _MOST_IDLE_STEPS = 1000
 class Team:
     """What the ranks of one run share."""
 
-    def __init__(self, home: int, has_graph: bool) -> None:
+    def __init__(
+        self, home: int, has_graph: bool, travellers: Travellers | None
+    ) -> None:
         self.home, self.has_graph = home, has_graph
+        # None unless each rank has a process. The team then has only this process's rank.
+        self.travellers = travellers
+        self.rows: list[int] = []
         self.workers: dict[int, Any] = {}
         # The library orders and prices messages. Their content waits here, by receiver and
         # task, then by sender, with the number of exchanges that the sender had begun.
@@ -117,8 +123,8 @@ class Rank:
         return float(self._team.workers.get(self._leader, self)._step_size)
 
     def rows_of(self, rank: int) -> int:
-        """The number of rows of another worker, once that has begun."""
-        return int(self._team.workers[rank].rows)
+        """The number of rows of another worker."""
+        return self._team.rows[rank] if rank != self.workers else 0
 
     # Steps
 

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from .. import _library as c
+from .. import _wire
 from .._arrays import as_floats
 from .collectives import Member
 from .content import copied
@@ -63,13 +64,24 @@ class Worker(Member):
             check_size(values, self._x, "push")
             return int((await ask(c.PUSH, grows=grows, values=values)).number)
         content, length = copied(message)
+        if travellers := self._team.travellers:
+            letter = _wire.encoded((travellers.describe(apply, self), content))
+            return int((await ask(c.PUSH_OWN, length=length, content=letter)).number)
         arrival = await ask(c.PUSH_OWN, grows=grows, length=length)
         if arrival.number < 0:
             return -1
-        x = floats_at(arrival.values, arrival.count)
-        state = [self._team.state] if len(required_parameters(apply)) > 4 else []
-        apply(
-            x.reshape(self._x.shape), content, arrival.step_size, arrival.number, *state
-        )
-        write(x, arrival.values)
+        apply_push(apply, content, arrival, self._x.shape, self._team.state)
         return int((await ask(c.RETURN)).number)
+
+
+def apply_push(
+    apply: Callable[..., object],
+    message: Any,
+    arrival: c.CCall,
+    shape: tuple[int, ...],
+    state: dict[str, Any],
+) -> None:
+    x = floats_at(arrival.values, arrival.count)
+    more = [state] if len(required_parameters(apply)) > 4 else []
+    apply(x.reshape(shape), message, arrival.step_size, arrival.number, *more)
+    write(x, arrival.values)

@@ -94,21 +94,52 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
             if worker.schedule.stop.isRequested { continue }
             let bytes = try federation.uplink.encode(
                 y, residual: state.residual, seat: seat, round: state.uploads, over: communicator)
-            try federation.uplink.decodeOwn(y, seat: seat, over: communicator)
-            var part = 0
-            let (t, isStep) = try server.post(byteCount: bytes) { x, t in
-                let factor = 1 / Float(1 + t - read).squareRoot()
-                y.withSpan { federation.add($0, of: seat, rows: worker.rowCount, weight: 1, factor: factor) }
-                part = Int(buffered[0])
-                buffered[0] = Float((part + 1) % gradientsPerUpdate)
-                let isFull = buffered[0] == 0
-                if isFull { federation.step(x, round: t, by: worker) }
-                if readsAhead { y.copy(from: x) }
-                return isFull
+            var (t, part) = (UInt64(0), 0)
+            if communicator.spansProcesses {
+                (t, part, _) = try unsafe server.submit(
+                    federation.uplink.message(for: y, seat: seat), byteCount: bytes, read: read)
+            } else {
+                try federation.uplink.decodeOwn(y, seat: seat, over: communicator)
+                t = try server.post(byteCount: bytes) { x, t in
+                    y.withSpan { add($0, of: seat, rows: worker.rowCount, tau: t - read) }
+                    let outcome = stepIfFull(x, buffered, round: t, by: worker)
+                    if readsAhead {
+                        y.copy(from: x)
+                        downloaded = outcome.isUpdate ? t + 1 : t
+                    }
+                    part = outcome.part
+                    return outcome.isUpdate
+                }.t
             }
-            if readsAhead { downloaded = isStep ? t + 1 : t }
             worker.recordUpdate(read: read, t: t, part: part)
             state.uploads += 1
+        }
+    }
+
+    private func add(_ change: Span<Float>, of client: Int, rows: Int, tau: UInt64) {
+        federation.add(change, of: client, rows: rows, weight: 1, factor: 1 / Float(1 + tau).squareRoot())
+    }
+
+    private func stepIfFull(_ x: Vector, _ buffered: Vector, round: UInt64, by worker: RankWorker) -> Submission.Outcome
+    {
+        var outcome = Submission.Outcome()
+        outcome.part = Int(buffered[0])
+        buffered[0] = Float((outcome.part + 1) % gradientsPerUpdate)
+        outcome.isUpdate = buffered[0] == 0
+        if outcome.isUpdate { federation.step(x, round: round, by: worker) }
+        return outcome
+    }
+}
+
+extension FedBuff: SubmittingAlgorithm {
+    func handler(on server: RankWorker, _ schedule: RankSchedule) -> Submission.Handler {
+        { message in
+            do {
+                try unsafe federation.uplink.open(message.bytes) {
+                    add($0, of: message.sender, rows: schedule.workerRows[message.sender], tau: message.tau)
+                }
+            } catch { server.sawNonFinite = true }
+            return stepIfFull(message.x, message.serverState, round: message.t, by: server)
         }
     }
 }

@@ -76,7 +76,7 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, OvershootingAlgor
     }
 
     private func serve(_ server: RankWorker, _ state: State, over communicator: Communicator) throws {
-        let (c, rows, all) = (state.control, rounds.rows, Float(federation.plan.rowCount))
+        let (c, rows, all) = (state.control, server.schedule.workerRows, Float(federation.plan.rowCount))
         try rounds.serve(server, sending: [c], over: communicator) { client, change in
             guard let inspected = state.inspected else { return c.add(Float(rows[client]) / all, times: change) }
             inspected.controls[client].add(times: change)

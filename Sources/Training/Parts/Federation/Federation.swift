@@ -45,7 +45,6 @@ public final class Federation: @unchecked Sendable {
         _ settings: inout NamedSettings, for run: RunPlan, clientsPerRound: Int, seats: Int, parts: Int = 1,
         takesProx: Bool = true, damping: Float? = nil
     ) throws(InputError) {
-        try run.requireOneProcess()
         (self.clientsPerRound, plan) = (clientsPerRound, run)
         mean = try run.clientMean(of: clientsPerRound)
         local = try LocalTraining(&settings, for: run, seats: seats, takesProx: takesProx)

@@ -14,8 +14,7 @@ public import Platform
 @_documentation(visibility: internal)
 public final class Rounds: @unchecked Sendable {
     // Sendable: the server writes `step` and `seatOfClient` while all clients wait for it, and they read them after its
-    // message. A client stops using its seat before the server can have its whole answer. Only the coordinator writes
-    // `rows`, before the run.
+    // message. A client stops using its seat before the server can have its whole answer.
 
     /// The settings that `init` reads. With `takesProx`, they include `prox`.
     public static func settings(takesProx: Bool = false) -> [SettingFacts] {
@@ -34,8 +33,6 @@ public final class Rounds: @unchecked Sendable {
     public let federation: Federation
     private let draw: ClientDraw
     private let seats: [[Vector]]
-    /// The number of each client's rows.
-    private(set) var rows: [Int]
     private var seatOfClient: [Int]
     private var step = RankWorker.Step(t: 0, size: 0)
 
@@ -53,8 +50,7 @@ public final class Rounds: @unchecked Sendable {
         seats = try (0..<draw.count).map { _ throws(InputError) in
             try (0..<parts).map { _ throws(InputError) in try Vector(count: run.problem.parameterCount) }
         }
-        rows = Array(repeating: 0, count: run.workers)
-        seatOfClient = rows
+        seatOfClient = Array(repeating: 0, count: run.workers)
     }
 
     /// The figures of the server's step. Tables show a run with them as federated.
@@ -62,14 +58,13 @@ public final class Rounds: @unchecked Sendable {
 
     public var exchange: ExchangeShape {
         var shape = federation.exchange
-        (shape.pairs, shape.mostUnderWay) = (2 * rows.count, seats.count * seats[0].count)
+        (shape.pairs, shape.mostUnderWay) = (2 * seatOfClient.count, seats.count * seats[0].count)
         return shape
     }
 
     /// Call this for each rank before the run. Returns the residual that the rank keeps; nil if it needs none.
     public func join(_ worker: RankWorker) throws(InputError) -> Vector? {
-        if !worker.isServer { rows[worker.rank] = worker.rowCount }
-        return try federation.uplink.join(worker)
+        try federation.uplink.join(worker)
     }
 
     /// The server's loop. It sends x and `more`, and moves x along the mean of the first vectors that come back, weighted
@@ -78,7 +73,7 @@ public final class Rounds: @unchecked Sendable {
         _ server: RankWorker, sending more: [Vector] = [], over communicator: Communicator,
         take: (_ client: Int, _ vector: Span<Float>) -> Void = { _, _ in }, finish: (_ round: UInt64) -> Void = { _ in }
     ) throws {
-        let (uplink, vectors) = (federation.uplink, [server.x] + more)
+        let (uplink, vectors, rows) = (federation.uplink, [server.x] + more, server.schedule.workerRows)
         while let step = try server.nextStep() {
             let clients = draw.clients(inRound: step.t)
             self.step = step
@@ -106,8 +101,10 @@ public final class Rounds: @unchecked Sendable {
     /// A client's loop, which ends with the run. `work` is called in each round for which the client is drawn.
     public func answer(_ client: RankWorker, over communicator: Communicator, work: (Turn) throws -> Void) throws {
         try communicator.withoutPauses {
+            var next: UInt64 = 0
             while true {
-                let turn = try download(client, over: communicator)
+                let turn = try download(client, from: next, over: communicator)
+                next = turn.step.t + 1
                 try work(turn)
                 for (part, vector) in turn.vectors.enumerated() {
                     try federation.uplink.post(
@@ -131,15 +128,33 @@ public final class Rounds: @unchecked Sendable {
             turn.vectors[part], residual: residual, seat: turn.seat, part: part, round: turn.step.t, over: communicator)
     }
 
-    private func download(_ client: RankWorker, over communicator: Communicator) throws -> Turn {
+    private func download(_ client: RankWorker, from round: UInt64, over communicator: Communicator) throws -> Turn {
+        var turn: Turn!
         for part in seats[0].indices {
             try unsafe communicator.receive(byteCount: 4 * seats[0][0].count, from: client.server) { bytes in
                 // Only a client that has a message has a seat.
-                let vector = seats[seatOfClient[client.rank]][part]
-                unsafe UnsafeMutableRawBufferPointer(vector.floats).copyMemory(from: bytes)
+                if part == 0 {
+                    turn = communicator.spansProcesses ? drawnTurn(of: client, from: round) : announcedTurn(of: client)
+                }
+                unsafe UnsafeMutableRawBufferPointer(turn.vectors[part].floats).copyMemory(from: bytes)
             }
         }
-        let seat = seatOfClient[client.rank]
-        return Turn(step: step, seat: seat, vectors: seats[seat])
+        return turn
+    }
+
+    private func announcedTurn(of client: RankWorker) -> Turn {
+        Turn(step: step, seat: seatOfClient[client.rank], vectors: seats[seatOfClient[client.rank]])
+    }
+
+    /// A client in another process repeats the server's draws.
+    private func drawnTurn(of client: RankWorker, from round: UInt64) -> Turn {
+        var t = round
+        while true {
+            if let seat = draw.clients(inRound: t).firstIndex(of: client.rank) {
+                return Turn(
+                    step: RankWorker.Step(t: t, size: client.stepSize(ofUpdate: t)), seat: seat, vectors: seats[seat])
+            }
+            t += 1
+        }
     }
 }

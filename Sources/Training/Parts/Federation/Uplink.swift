@@ -19,6 +19,7 @@ final class Uplink: @unchecked Sendable {
     private let received: Vector
     private let elements: Int
     private let parts: Int
+    private let ranksPerProcess: Int?
 
     /// An uplink for `seats` clients at a time, each of which sends `parts` vectors.
     init(for run: RunPlan, seats: Int, parts: Int = 1) throws(InputError) {
@@ -28,6 +29,7 @@ final class Uplink: @unchecked Sendable {
         let codec = try named.flatMap(run.layered) ?? named
         let hasFeedback = try options.exchange.codec?.makeCodec(count: d).isUnbiased == false
         (self.codec, self.hasFeedback, self.parts, elements) = (codec, hasFeedback, parts, d)
+        ranksPerProcess = options.clock.processes?.ranksPerProcess
         func end(_ number: Int, slots: Int) throws(InputError) -> CompressedUpload? {
             guard let codec else { return nil }
             return try CompressedUpload(
@@ -49,6 +51,11 @@ final class Uplink: @unchecked Sendable {
     /// Lets the run count what is encoded, and returns the residual that `worker` keeps; nil if it needs none.
     func join(_ worker: RankWorker) throws(InputError) -> Vector? {
         worker.coded = worker.isServer ? serverEnd : worker.rank < seatEnds.count ? seatEnds[worker.rank] : nil
+        if let ranksPerProcess, !worker.isServer {
+            // Each process has all seats, and its first client counts for them.
+            worker.earlierCoded = worker.rank.isMultiple(of: ranksPerProcess) ? seatEnds : []
+            worker.coded = worker.earlierCoded.popLast()
+        }
         return hasFeedback && !worker.isServer ? try Vector(count: elements) : nil
     }
 
@@ -83,5 +90,19 @@ final class Uplink: @unchecked Sendable {
         }
         try serverEnd.receive(into: received, from: client, over: communicator)
         communicator.unpriced { received.withSpan(body) }
+    }
+
+    /// The message that was made for `vector`.
+    func message(for vector: Vector, seat: Int) -> UnsafeRawBufferPointer {
+        unsafe codec == nil ? UnsafeRawBufferPointer(vector.floats) : seatEnds[seat].message(of: 0)
+    }
+
+    /// Passes the vector in such a message to `body`.
+    func open(_ message: UnsafeRawBufferPointer, _ body: (Span<Float>) -> Void) throws {
+        guard let serverEnd else {
+            return unsafe body(Span(_unsafeElements: message.assumingMemoryBound(to: Float.self)))
+        }
+        try unsafe serverEnd.decode(message, into: received)
+        received.withSpan(body)
     }
 }

@@ -7,6 +7,7 @@ package struct CallFields: Sendable {
     /// In the order of `relaxed_call_kind`.
     package enum Kind: Int32, Sendable {
         case step, encode, decode, stepSizes, start, resume, point, shapes, plan, finished, begin, round, labels
+        case exportState, importState, apply
     }
 
     package var kind = Kind.resume
@@ -45,6 +46,11 @@ package struct CallFields: Sendable {
         case .begin(let key, let hasClients, let steps):
             (kind, seed, first, number) = (.begin, key, hasClients ? 1 : 0, steps.rawValue)
         case .round(let own, let round): (kind, rank, number) = (.round, own, Int(round))
+        case .exportState: kind = .exportState
+        case .importState(let state): (kind, ownBytes) = (.importState, state)
+        case .apply(let message, let sender, let window, let tau, let size):
+            (kind, rank, bytes, length) = (.apply, sender, message.address, message.count)
+            show(.arrival(window: window, tau: tau, stepSize: size))
         case .labels(let labels): (kind, values, count) = (.labels, labels.address, labels.count)
         }
     }
@@ -56,11 +62,12 @@ package struct CallFields: Sendable {
         case .step(let t, let size): (number, stepSize) = (Int(t), Double(size))
         case .vector(let vector): (values, count) = (vector.address, vector.count)
         case .neighbours(let targets, let sources, let weights):
-            show(.clients(targets + sources))
+            show(.numbers(targets + sources))
             (number, ownValues) = (targets.count, ownValues + weights.map { Float($0) })
-        case .clients(let ranks):
+        case .numbers(let ranks):
             (ownValues, ownBytes) = (ranks.map { Float($0) }, unsafe ranks.withUnsafeBytes { unsafe Array($0) })
-        case .sender(let value), .task(let value): number = value
+        case .message(let sender, let content): (number, ownBytes) = (sender, content)
+        case .task(let value): number = value
         case .version(let value), .pushed(let value): number = Int(value)
         case .arrival(let window, let tau, let size):
             (values, count, number, stepSize) = (window.address, window.count, Int(tau), Double(size))
@@ -86,17 +93,21 @@ package struct CallFields: Sendable {
 
 extension HostAnswer {
     /// From the fields of `relaxed_answer`.
-    package init(operation code: Int, number: Int, length: Int, real: Double, values: [Float]) throws(InputError) {
+    package init(operation code: Int, number: Int, length: Int, real: Double, values: [Float], content: [UInt8]?)
+        throws(InputError)
+    {
         self.init(text: nil)
+        self.content = content
         let peer = number < 0 ? nil : number
         // In the order of `relaxed_operation`.
         let all: [HostOperation] = [
             .end, .nextStep, .gradient, .descend(stepSize: Float(real)), .compute(seconds: real), .sum(values: values),
-            .mix(values: values), .neighbours, .barrier, .send(bytes: length, to: number),
+            .mix(values: values), .neighbours, .barrier, .send(bytes: length, content: content, to: number),
             .receive(from: peer, until: nil),
-            .tryReceive(from: number), .pull, .push(gradient: values), .pushOwn(bytes: length), .drawClients,
+            .tryReceive(from: number), .pull, .push(gradient: values), .pushOwn(bytes: length, content: content),
+            .drawClients,
             .recordStaleness(tau: number), .receive(from: peer, until: real), .startTask, .awaitTask(number: number),
-            .leave,
+            .leave, .workerRows,
         ]
         let fixedSize = 256
         guard all.indices.contains(code & ~fixedSize) else {

@@ -31,21 +31,24 @@ package enum HostCall {
     case begin(seed: UInt64, hasClients: Bool, steps: Steps)
     case round(rank: Int, number: UInt64)
     case labels(Memory)
+    case exportState
+    case importState([UInt8])
+    case apply(message: Memory, of: Int, window: Memory, tau: UInt64, stepSize: Float)
 }
 
 /// What a rank of a host's algorithm does next.
 package enum HostOperation: Sendable {
-    case end, nextStep, gradient, neighbours, barrier, pull, drawClients, startTask, leave
+    case end, nextStep, gradient, neighbours, barrier, pull, drawClients, startTask, leave, workerRows
     case descend(stepSize: Float)
     case compute(seconds: Double)
     case sum(values: [Float])
     case mix(values: [Float])
-    case send(bytes: Int, to: Int)
+    case send(bytes: Int, content: [UInt8]?, to: Int)
     /// Nil stands for any rank, and for no deadline.
     case receive(from: Int?, until: Double?)
     case tryReceive(from: Int)
     case push(gradient: [Float])
-    case pushOwn(bytes: Int)
+    case pushOwn(bytes: Int, content: [UInt8]?)
     case recordStaleness(tau: Int)
     case awaitTask(number: Int)
 }
@@ -58,8 +61,8 @@ package enum HostResult {
     case step(number: UInt64, size: Float)
     case vector(HostCall.Memory)
     case neighbours(targets: [Int], sources: [Int], weights: [Double])
-    case clients([Int])
-    case sender(Int)
+    case numbers([Int])
+    case message(sender: Int, content: [UInt8])
     case version(UInt64)
     /// A push has reached the window, which the host now changes.
     case arrival(window: HostCall.Memory, tau: UInt64, stepSize: Float)
@@ -76,6 +79,8 @@ package struct HostAnswer: Sendable {
     var messageBytes = 0
     /// For the calls that ask a question.
     var isYes = false
+    /// For `exportState`.
+    var content: [UInt8]?
     /// For `plan`.
     package var text: String?
 

@@ -90,6 +90,10 @@ package final class HostedProblem: MinibatchProblem {
         if followsRounds.load(ordering: .relaxed) { _ = queue.ask(.round(rank: rank, number: number), serial: serial) }
     }
 
+    /// What the host's workers in this process have besides their parameters.
+    func exportState() -> [UInt8]? { facts.followsRuns ? queue.ask(.exportState, serial: serial)?.content : nil }
+    func importState(_ state: [UInt8]) { _ = queue.ask(.importState(state), serial: serial) }
+
     /// To find the labels, a host may have to read every row, so it is asked only when they are needed.
     private var labels: [Float]? {
         guard facts.labels == nil, facts.followsRuns else { return facts.labels }

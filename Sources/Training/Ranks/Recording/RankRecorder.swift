@@ -37,7 +37,7 @@ final class RankRecorder {
         return RunnerResult(
             parameters: kept, placement: (policy.description, Array(repeating: nil, count: plan.rankCount)),
             workers: plan.run.workers, batchSize: batchSize,
-            samples: plan.counting.map { UInt64($0.count.computed * batchSize) } ?? UInt64(
+            samples: plan.counting.map { _ in UInt64(plan.work.begun) } ?? UInt64(
                 plan.visitedRows(after: state.updates)) - skipped, variesBy: variesBy,
             hasExactTime: hasExactTime, staleness: staleness.summary(updates: state.updates, isMean: own != nil),
             exchange: figures, updateLog: [])

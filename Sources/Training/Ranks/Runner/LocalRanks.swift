@@ -24,6 +24,8 @@ final class LocalRanks: RankGroup {
     private(set) var threads: WorkerTeam?
     private(set) var compute: ComputeTime
     private(set) var schedule: RankSchedule?
+    /// The number of each worker's rows. At first it has only the workers of this process.
+    lazy var workerRows = workers[plan.localRanks].filter { !$0.isServer }.map(\.rowCount)
     private var run: PausableRun<Void>?
     private let evaluator: any ProblemEvaluator
 
@@ -69,7 +71,8 @@ final class LocalRanks: RankGroup {
             compute = ComputeTime(seconds: try measuredComputeSeconds(), wasMeasured: true)
             try plan.checkWait(computeSeconds: compute.seconds)
         }
-        let schedule = RankSchedule(plan, segments: segments, computeSeconds: compute.seconds, stop: stop)
+        let schedule = RankSchedule(
+            plan, segments: segments, computeSeconds: compute.seconds, stop: stop, workerRows: workerRows)
         try prepare(schedule)
         run = try PausableRun(fabric, on: threads) { [algorithm = plan.algorithm, workers] communicator in
             let worker = workers[communicator.rank]
@@ -132,7 +135,9 @@ final class LocalRanks: RankGroup {
             return try run.advance(whileWaiting: whileWaiting) && !schedule.hasServerEnded ? .paused : .ended
         } catch CodecError.notFinite, CodecError.tooLarge {
             return .overflowed
-        } catch FabricError.rankEnded where mayStrandPeers, FabricError.deadlock where mayStrandPeers {
+        } catch FabricError.rankEnded where mayStrandPeers, FabricError.deadlock where mayStrandPeers, FabricError
+            .cancelled where mayStrandPeers
+        {
             return .ended
         }
     }

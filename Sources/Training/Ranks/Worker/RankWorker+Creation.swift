@@ -15,7 +15,10 @@ extension RankWorker {
         for rank in 0..<plan.rankCount {
             let partitions = algorithm.partitions(rank: rank, of: plan.rankCount, workers: run.workers)
             guard local.contains(rank) else {
-                made.append(try RankWorker(rank: rank, isServer: partitions.isEmpty, samplers: [], floats: 0, plan))
+                // A server that leads rounds reports its model.
+                let floats = plan.hasRounds && partitions.isEmpty ? run.problem.parameterCount : 0
+                made.append(
+                    try RankWorker(rank: rank, isServer: partitions.isEmpty, samplers: [], floats: floats, plan))
                 continue
             }
             let node = placement?.workers[rank - local.lowerBound].memoryNode

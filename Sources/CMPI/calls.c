@@ -1,0 +1,124 @@
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "CMPI.h"
+#include "constants.h"
+
+typedef uintptr_t Handle;
+
+#define FUNCTIONS(X)                                            \
+    X(Initialized, int *)                                       \
+    X(Finalized, int *)                                         \
+    X(Init_thread, void *, void *, int, int *)                  \
+    X(Query_thread, int *)                                      \
+    X(Comm_dup, Handle, Handle *)                               \
+    X(Comm_rank, Handle, int *)                                 \
+    X(Comm_size, Handle, int *)                                 \
+    X(Comm_split_type, Handle, int, int, Handle, Handle *)      \
+    X(Comm_free, Handle *)                                      \
+    X(Bcast, void *, int, Handle, int, Handle)                  \
+    X(Allgather, void *, int, Handle, void *, int, Handle, Handle) \
+    X(Allreduce, Handle, void *, int, Handle, Handle, Handle)   \
+    X(Isend, const void *, int, Handle, int, int, Handle, Handle *) \
+    X(Irecv, void *, int, Handle, int, int, Handle, Handle *)   \
+    X(Test, Handle *, int *, Handle)                            \
+    X(Cancel, Handle *)                                         \
+    X(Wait, Handle *, Handle)                                   \
+    X(Abort, Handle, int)                                       \
+    X(Finalize, void)
+
+#define FUNCTION(name, ...) static int (*name)(__VA_ARGS__);
+#define CONSTANT(name, ...) static Handle name;
+FUNCTIONS(FUNCTION)
+HANDLES(CONSTANT)
+NUMBERS(CONSTANT)
+
+// Our own communicator, so that the program's other messages cannot match ours.
+static Handle group;
+static int was_running;
+
+static void check(int code, const char *name) {
+    if (code == 0) return;
+    fprintf(stderr, "error: MPI_%s failed with the code %d\n", name, code);
+    cmpi_abort(1);
+}
+#define CALL(name, ...) check(name(__VA_ARGS__), #name)
+
+enum cmpi_kind cmpi_adopt(void *library) {
+    // Libraries with the standard ABI of MPI 5 have neither symbol, and other constants.
+    bool is_open = dlsym(library, "ompi_mpi_comm_world") != NULL;
+    if (!is_open && dlsym(library, "MPIR_Dup_fn") == NULL) return CMPI_OTHER;
+#define FIND(name, ...) \
+    if ((name = dlsym(library, "MPI_" #name)) == NULL) return CMPI_OTHER;
+#define SET_HANDLE(name, open, mpich) \
+    if ((name = is_open ? (Handle)dlsym(library, open) : mpich) == 0) return CMPI_OTHER;
+#define SET_NUMBER(name, open, mpich) name = (Handle)(is_open ? open : mpich);
+    FUNCTIONS(FIND)
+    HANDLES(SET_HANDLE)
+    NUMBERS(SET_NUMBER)
+    return is_open ? CMPI_OPEN_MPI : CMPI_MPICH;
+}
+
+const char *cmpi_own_path(void) {
+    Dl_info found;
+    return dladdr(&group, &found) != 0 && found.dli_fname != NULL ? found.dli_fname : "";
+}
+
+bool cmpi_start(bool is_shared, int *process, int *count) {
+    int level = 0, has_ended = 0;
+    CALL(Finalized, &has_ended);
+    if (has_ended) return false;
+    CALL(Initialized, &was_running);
+    int needed = (int)(is_shared || was_running ? THREAD_MULTIPLE : THREAD_FUNNELED);
+    if (!was_running) CALL(Init_thread, NULL, NULL, needed, &level);
+    CALL(Query_thread, &level);
+    if (level < needed) return false;
+    CALL(Comm_dup, COMM_WORLD, &group);
+    CALL(Comm_rank, group, process);
+    CALL(Comm_size, group, count);
+    return true;
+}
+
+void cmpi_machines(int process, int *machines) {
+    Handle machine = 0;
+    CALL(Comm_split_type, group, (int)COMM_TYPE_SHARED, process, INFO_NULL, &machine);
+    CALL(Bcast, &process, 1, INT, 0, machine);
+    CALL(Comm_free, &machine);
+    CALL(Allgather, &process, 1, INT, machines, 1, INT, group);
+}
+
+Handle cmpi_send(const void *bytes, int count, int process, int tag) {
+    Handle request = 0;
+    CALL(Isend, bytes, count, BYTE, process, tag, group, &request);
+    return request;
+}
+
+Handle cmpi_receive(void *bytes, int count, int process, int tag) {
+    Handle request = 0;
+    CALL(Irecv, bytes, count, BYTE, process < 0 ? (int)ANY_SOURCE : process, tag, group, &request);
+    return request;
+}
+
+bool cmpi_test(Handle request) {
+    int is_complete = 0;
+    CALL(Test, &request, &is_complete, STATUS_IGNORE);
+    return is_complete;
+}
+
+void cmpi_sum(float *floats, int count) { CALL(Allreduce, IN_PLACE, floats, count, FLOAT, SUM, group); }
+
+void cmpi_end(Handle last_receive) {
+    CALL(Cancel, &last_receive);
+    CALL(Wait, &last_receive, STATUS_IGNORE);
+    CALL(Comm_free, &group);
+    if (!was_running) check(Finalize(), "Finalize");
+}
+
+void cmpi_abort(int code) {
+    // The launcher drops output that it has not passed on yet.
+    usleep(200000);
+    if (group != 0) Abort(COMM_WORLD, code);
+    _exit(code);
+}

@@ -1,0 +1,50 @@
+// Starts and ends MPI, which a process can do only once. Any thread may use it.
+
+import CMPI
+import Glibc
+package import Messaging
+package import Platform
+
+/// The processes that a launcher has started, or this one alone.
+package enum MPIWorld {
+    private static let started = Locked<(group: ProcessGroup, owner: pid_t)?>(nil)
+
+    /// Nil unless this very process has started MPI, and has not ended it.
+    package static var group: ProcessGroup? { started.withLock { $0?.owner == getpid() ? $0?.group : nil } }
+
+    /// Returns the group, and starts it at the first call. With `isShared`, the program may also call MPI itself.
+    @discardableResult package static func start(isShared: Bool) throws(InputError) -> ProcessGroup {
+        let group = try started.withLock { state throws(InputError) in
+            let known = if let state { state } else { (try connect(isShared: isShared), getpid()) }
+            guard known.1 == getpid() else { throw InputError(at: "MPI", "belongs to the parent of this process") }
+            state = known
+            return known.0
+        }
+        // Under the launcher of another MPI, each process would think that it is alone, and all would write the same files.
+        if case let size = Launcher.processCount(), size > 1, group.count == 1 {
+            throw InputError(
+                at: "--clock mpi", found: "\(size) processes that cannot reach each other",
+                expected: "the launcher's library in RELAXED_MPI_LIBRARY, or srun --mpi=pmix")
+        }
+        return group
+    }
+
+    private static func connect(isShared: Bool) throws(InputError) -> ProcessGroup {
+        // The libraries take SIGHUP for themselves, which would undo `nohup`.
+        var before = sigaction()
+        unsafe sigaction(SIGHUP, nil, &before)
+        defer { unsafe sigaction(SIGHUP, &before, nil) }
+        try MPILibrary.load()
+        return try ProcessGroup { () throws(InputError) in try MPILink(isShared: isShared) }
+    }
+
+    /// Waits until all processes have ended. `error` is the line that process 0 prints for this process.
+    package static func end(error: String? = nil) {
+        guard let group else { return }
+        group.close(error: error)
+        started.withLock { $0 = nil }
+    }
+
+    /// Ends all processes at once.
+    package static func abort(code: Int32) -> Never { cmpi_abort(code) }
+}

@@ -1,0 +1,67 @@
+// Sends a message of any form to a window, whose owner applies it. The sender's thread and the owner's service thread use it.
+
+/// A message that has reached a window.
+@safe package struct Submission {
+    /// It runs under the window's lock.
+    package typealias Handler = (Submission) -> Outcome
+
+    package struct Outcome {
+        package var isUpdate = true
+        /// The message's index within its update, if an update takes several.
+        package var part = 0
+        /// A number for the sender.
+        package var progress: UInt64 = 0
+        package var closesWindow = false
+
+        package init() {}
+    }
+
+    package let bytes: UnsafeRawBufferPointer
+    package let sender: Int
+    /// Numbers that the sender has added.
+    package let kind, stamp: Int
+    package let x, serverState: Vector
+    /// The window's updates so far, and those since the sender's read.
+    package let t, tau: UInt64
+}
+
+extension WindowMemory {
+    func handle(_ request: Packet, answer: inout PacketHeader) {
+        guard let handler else { preconditionFailure("a message for a window without a handler") }
+        let asked = request.header
+        let outcome = handler(
+            unsafe Submission(
+                bytes: UnsafeRawBufferPointer(request.payload), sender: Int(asked.from), kind: Int(asked.detail),
+                stamp: Int(asked.bound),
+                x: vector, serverState: serverState, t: version, tau: version - asked.version))
+        (answer.isUpdate, answer.detail, answer.bound) = (outcome.isUpdate, Int32(outcome.part), outcome.progress)
+        if outcome.isUpdate { note(updateBy: Int(asked.from)) }
+        if outcome.closesWindow { close() }
+    }
+}
+
+extension Fabric {
+    /// Lets ranks use `Window.submit` with a window of this process. Call this before the run.
+    package func setHandler(of name: WindowName, on owner: Int, _ handler: @escaping Submission.Handler) {
+        windowMemory(name, on: owner).handler = handler
+    }
+}
+
+extension Window {
+    /// Waits until the owner has applied `bytes`, which count as `byteCount`. Only for fabrics that span processes.
+    package func submit(_ bytes: UnsafeRawBufferPointer, byteCount: Int, read: UInt64, kind: Int = 0, stamp: Int = 0)
+        throws(FabricError) -> (t: UInt64, part: Int, progress: UInt64)
+    {
+        guard let transport = communicator.processes else { preconditionFailure("the fabric has only one process") }
+        var header = transport.request(.submit, memory, detail: Int32(kind))
+        (header.version, header.bound) = (read, UInt64(stamp))
+        let (packet, start) = (Packet(header, byteCount: bytes.count), transport.activity.eventTime)
+        unsafe packet.payload.copyMemory(from: bytes)
+        communicator.countPushed(byteCount)
+        let answer = try transport.answer(to: transport.ask(packet)).header
+        transport.activity.note(.pushed, peer: owner, byteCount: byteCount, since: start)
+        communicator.note(version: answer.version + (answer.isUpdate ? 1 : 0), of: memory)
+        if answer.isClosed { throw .windowClosed }
+        return (answer.version, Int(answer.detail), answer.bound)
+    }
+}

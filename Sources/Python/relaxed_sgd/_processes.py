@@ -1,0 +1,138 @@
+"""Joins the processes of clock="mpi", and ends all of them if one fails."""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import ctypes
+import json
+import os
+import signal
+import sys
+import time
+import traceback
+from collections.abc import Iterator
+from pathlib import Path
+from typing import NoReturn
+
+from . import _library as c
+
+# The count is 0 until MPI has started.
+_process, _count = ctypes.c_int64(), ctypes.c_int64()
+
+
+def process() -> int:
+    """The number of this process among those of mpiexec, from 0. This starts MPI.
+
+    From then on, `print` shows nothing in the other processes, unless it writes to `sys.stderr`.
+    """
+    if not _count:
+        c.check(c.library().relaxed_mpi_start(_process, _count))
+        if is_follower():
+            sys.stdout.flush()
+            sys.stdout = open(os.devnull, "w")  # noqa: SIM115
+    return _process.value
+
+
+def is_follower() -> bool:
+    return _process.value > 0
+
+
+def broadcast(data: bytes, root: int = 0) -> bytes:
+    """The data of process `root`."""
+    call, length = c.library().relaxed_mpi_broadcast, ctypes.c_int64(len(data))
+    c.check(call(root, ctypes.byref(length), 8))
+    buffer = ctypes.create_string_buffer(data[: length.value], length.value)
+    c.check(call(root, buffer, length.value))
+    return buffer.raw
+
+
+def require_same(names: list[str], fingerprints: list[str]) -> None:
+    expected = json.loads(broadcast(json.dumps(fingerprints).encode()))
+    for name, own, other in zip(names, fingerprints, expected):
+        if own != other and not (own.startswith("call-") and other.startswith("call-")):
+            raise ValueError(
+                f"process {process()}: {name} differs from that of process 0; all need the same code, data"
+                " and first parameters, so seed the generators before you make the model"
+            )
+
+
+@contextlib.contextmanager
+def together() -> Iterator[None]:
+    """Runs one call on this process's own cores. An exception ends all processes."""
+    process()
+    allowed, torch = os.sched_getaffinity(0), sys.modules.get("torch")
+    try:
+        with contextlib.ExitStack() as stack:
+            cores = _own_cores(allowed)
+            stack.callback(_pin, allowed)
+            _pin({cpu for core in cores for cpu in core})
+            if torch is not None:
+                stack.callback(torch.set_num_threads, torch.get_num_threads())
+                torch.set_num_threads(min(len(cores), torch.get_num_threads()))
+            yield
+    except BaseException as error:
+        if _count.value > 1:
+            # Most errors happen in all processes, and then process 0 alone reports them.
+            time.sleep(1.5 * is_follower())
+            abort(error)
+        raise
+
+
+def _own_cores(allowed: set[int]) -> list[list[int]]:
+    """Divides the cores among the processes of this machine that the launcher has bound alike."""
+    own = f"{os.uname().nodename} {sorted(allowed)}".encode()
+    rivals = [k for k in range(_count.value) if broadcast(own, k) == own]
+    cores: dict[object, list[int]] = {}
+    for cpu in sorted(allowed):
+        siblings = Path(
+            f"/sys/devices/system/cpu/cpu{cpu}/topology/thread_siblings_list"
+        )
+        cores.setdefault(siblings.read_text() if siblings.exists() else cpu, []).append(
+            cpu
+        )
+    units = (
+        list(cores.values())
+        if len(cores) >= len(rivals)
+        else [[cpu] for cpu in sorted(allowed)]
+    )
+    each, place = len(units) // len(rivals), rivals.index(process())
+    return units[place * each : (place + 1) * each] or [sorted(allowed)]
+
+
+def _pin(cpus: set[int]) -> None:
+    for thread in os.listdir("/proc/self/task"):
+        with contextlib.suppress(OSError):
+            os.sched_setaffinity(int(thread), cpus)
+
+
+def abort(error: BaseException) -> None:
+    """Prints the traceback and ends all processes, unless this is the only one."""
+    if _count.value > 1:
+        lines = traceback.format_exception(type(error), error, error.__traceback__)
+        print(f"process {process()} failed:\n" + "".join(lines), file=sys.stderr)
+        _end_all(130 if isinstance(error, KeyboardInterrupt) else 1)
+
+
+def _end_all(code: int) -> NoReturn:
+    with contextlib.suppress(OSError, ValueError):
+        sys.stdout.flush()
+    if _count:
+        c.library().relaxed_mpi_end(code)
+    # MPICH leaves the others waiting for a process that has not joined them, unless a signal ends it.
+    time.sleep(0.2)
+    os.kill(os.getpid(), signal.SIGKILL)
+    sys.exit(code)
+
+
+def _at_exit(owner: int) -> None:
+    if os.getpid() != owner:
+        return
+    has_others = _count.value > 1 or os.environ.get("PMI_SIZE", "1") != "1"
+    if has_others and hasattr(sys, "last_value"):
+        _end_all(1)
+    if _count:
+        c.library().relaxed_mpi_end(0)
+
+
+atexit.register(_at_exit, os.getpid())

@@ -1,0 +1,113 @@
+// Places a rank of a host's algorithm in a process of its own. The rank's thread uses it.
+
+internal import Messaging
+internal import Platform
+
+/// Counts of gradients travel with messages here, because the ranks share no memory.
+final class ProcessSeat: HostedSeat {
+    fileprivate enum Kind: Int { case gradient, own }
+
+    private let algorithm: HostedAlgorithm
+    private let worker: RankWorker
+    private let rank: ProcessRank
+    /// The step of the schedule that this rank knows of.
+    private var progress: UInt64 = 0
+    /// Its gradients, and its steps without one; and the mean of that for each step, as all workers have agreed.
+    private var (work, rate) = (0, 1.0)
+    var link: any RankLink { rank }
+
+    init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ communicator: Communicator) {
+        (self.algorithm, self.worker, rank) = (
+            algorithm, worker, ProcessRank(communicator, origin: worker.run.beginSeconds)!
+        )
+        rank.readNotes(of: worker.server) { worker.recordStaleness(UInt64($0)) }
+    }
+
+    func run(_ program: () throws -> Void) throws {
+        do { try program() } catch  where error as? FabricError != .windowClosed {
+            worker.mayStrandPeers = error as? FabricError == .cancelled
+            rank.communicator.withdraw(because: error)
+            rank.finish()
+            throw error
+        }
+    }
+
+    func note(gradients: Int) { rank.stamp = gradients }
+
+    func progress(at step: UInt64, gradients: Int) throws -> UInt64 {
+        if algorithm.home.hasWindow { return progress }
+        if algorithm.home.hasLeader {
+            algorithm.count.computed = rank.stamps.values.reduce(0, +)
+            return algorithm.progress.begin(step, of: worker.rank, gradients: gradients)
+        }
+        work += max(step == 0 ? 0 : 1, gradients - algorithm.count.evaluated)
+        algorithm.count.evaluated = gradients
+        if algorithm.countsSteps { return step }
+        // All must pause and end at the same steps. To agree, they wait for each other, so they do that rarely.
+        if step.nonzeroBitCount == 1 {
+            rate = Double(try rank.share(work).reduce(0, +)) / Double(worker.workers) / Double(step)
+        }
+        progress = max(progress, UInt64((Double(step) * rate).rounded()))
+        return progress
+    }
+
+    func attend(_ step: UInt64, _ exchange: HostedExchange) -> Bool { true }
+    func leave(_ exchange: HostedExchange) throws { try exchange.require(false, "leave", "the virtual clock") }
+
+    func startTask(beside exchange: HostedExchange) throws -> Int {
+        try rank.start { number, lane in
+            let own = HostedExchange(algorithm, lane, HostedExchange.Rank(algorithm, rank: worker.rank), task: number)
+            own.shared.round = exchange.shared.round
+            // The host cannot answer while it computes, so the first operation is fetched now.
+            let first = own.resume(with: .done)
+            if case .mix = first?.operation { exchange.shared.round += 1 }
+            return { _ = try own.serve(from: first, own.perform) }
+        }
+    }
+
+    func push(_ message: HostedPush, to window: Window, read: UInt64, gradients: Int, _ exchange: HostedExchange) throws
+        -> UInt64?
+    {
+        func submit(_ bytes: UnsafeRawBufferPointer, _ kind: Kind) throws -> UInt64 {
+            let receipt = try unsafe window.submit(
+                bytes, byteCount: message.bytes, read: read, kind: kind.rawValue, stamp: gradients)
+            progress = receipt.progress
+            worker.countedStepSize = worker.stepSize(ofUpdate: progress - UInt64(receipt.part))
+            return receipt.t
+        }
+        switch message {
+        case .gradient(let gradient): return try unsafe submit(UnsafeRawBufferPointer(gradient.floats), .gradient)
+        case .own(_, let content):
+            return try unsafe exchange.required(content, "push", "its content").withUnsafeBytes {
+                try unsafe submit($0, .own)
+            }
+        }
+    }
+
+    func record(staleness: Int, of client: Int) { rank.send(note: staleness, to: client) }
+}
+
+extension HostedAlgorithm: SubmittingAlgorithm {
+    /// The outcome's `part` is the number of steps of the schedule that a push makes.
+    func handler(on server: RankWorker, _ schedule: RankSchedule) throws -> Submission.Handler {
+        let gradient = try Vector(count: plan.problem.parameterCount)
+        return { push in
+            count.computed = max(count.computed, push.stamp)
+            let steps = progress.push(of: push.sender, gradients: push.stamp)
+            let size = schedule.stepSize(ofUpdate: steps.lowerBound)
+            if ProcessSeat.Kind(rawValue: push.kind) == .gradient {
+                unsafe UnsafeMutableRawBufferPointer(gradient.floats).copyMemory(from: push.bytes)
+                serverOptimizer!.descend(push.x, along: gradient, size)
+            } else {
+                _ = unsafe host.ask(
+                    .apply(
+                        message: .init(bytes: push.bytes), of: push.sender, window: push.x.memory(), tau: push.tau,
+                        stepSize: size))
+            }
+            var outcome = Submission.Outcome()
+            (outcome.progress, outcome.part) = (steps.upperBound, steps.count)
+            outcome.closesWindow = steps.upperBound >= schedule.stepCount
+            return outcome
+        }
+    }
+}

@@ -1,0 +1,87 @@
+// Places a rank of a host's algorithm on the virtual clock. The thread of all ranks uses it.
+
+internal import Messaging
+
+final class VirtualSeat: HostedSeat {
+    private let algorithm: HostedAlgorithm
+    private let worker: RankWorker
+    private let rank: VirtualRank
+    private var team: HostedTeam { algorithm.team }
+    var link: any RankLink { rank }
+
+    init(algorithm: HostedAlgorithm, worker: RankWorker, rank: VirtualRank) {
+        (self.algorithm, self.worker, self.rank) = (algorithm, worker, rank)
+    }
+
+    func run(_ program: () throws -> Void) throws {
+        team.members[worker.rank] = worker
+        defer { team.end(on: rank) }
+        try program()
+    }
+
+    func note(gradients: Int) { algorithm.count.computed += 1 }
+
+    func progress(at step: UInt64, gradients: Int) -> UInt64 {
+        algorithm.progress.begin(step, of: worker.rank, gradients: gradients)
+    }
+
+    func attend(_ step: UInt64, _ exchange: HostedExchange) throws -> Bool {
+        guard worker.isStopped || team.leavers[worker.rank] != nil else {
+            team.begin(step, on: rank)
+            return true
+        }
+        try exchange.require(
+            worker.rank > 0 || algorithm.home != .rankZero, "nextStep", "a model other than that of an absent worker")
+        if !worker.isStopped { worker.noteAbsence(at: step) }
+        try team.skip(step, on: rank)
+        return false
+    }
+
+    func leave(_ exchange: HostedExchange) throws {
+        team.leavers[worker.rank] = exchange.step
+        // The end of a client would end the run.
+        while algorithm.home.hasLeader { try rank.suspend() }
+        if algorithm.home.hasWindow { return }
+        try exchange.require(team.leavers.count < worker.workers, "leave", "another worker that stays")
+        worker.pauses.absence.add(step: exchange.step)
+    }
+
+    func startTask(beside exchange: HostedExchange) throws -> Int {
+        let number = rank.start { [algorithm, worker, shared = exchange.shared, step = exchange.step] number, lane in
+            let own = HostedExchange(algorithm, lane, shared, task: number, step: step)
+            if try !own.serve(from: own.resume(with: .done), own.perform) { worker.mayStrandPeers = true }
+        }
+        return try exchange.required(number, "startTask", "at most 12,000 workers")
+    }
+
+    func push(_ message: HostedPush, to window: Window, read: UInt64, gradients: Int, _ exchange: HostedExchange) throws
+        -> UInt64?
+    {
+        guard team.passage(from: worker.rank, to: worker.server, at: exchange.step) == .arrives else {
+            try rank.losePush(byteCount: message.bytes, to: worker.server)
+            _ = algorithm.progress.push(of: worker.rank, gradients: gradients)
+            return nil
+        }
+        var steps: Range<UInt64> = 0..<0
+        let t = try window.push(byteCount: message.bytes) { (x: Vector, t: UInt64) in
+            steps = algorithm.progress.push(of: worker.rank, gradients: gradients)
+            let size = worker.stepSize(ofUpdate: steps.lowerBound)
+            worker.countedStepSize = size
+            switch message {
+            case .gradient(let gradient): algorithm.serverOptimizer!.descend(x, along: gradient, size)
+            case .own(_, nil): _ = exchange.resume(with: .arrival(window: x.memory(), tau: t - read, stepSize: size))
+            case .own(_, let content?):
+                _ = unsafe content.withUnsafeBytes {
+                    unsafe algorithm.host.ask(
+                        .apply(
+                            message: .init(bytes: $0), of: worker.rank, window: x.memory(), tau: t - read,
+                            stepSize: size))
+                }
+            }
+        }
+        if steps.upperBound >= worker.schedule.stepCount { rank.closeWindows() }
+        return t
+    }
+
+    func record(staleness: Int, of client: Int) { team.members[client]?.recordStaleness(UInt64(staleness)) }
+}
