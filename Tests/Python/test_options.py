@@ -92,7 +92,6 @@ def test_tuning_finds_the_step_size_of_a_quadratic():
         ({"nesterov": "no"}, "^nesterov: found 'no', expected True or False"),
         ({"algorithm": "dilocko"}, "^algorithm: .*did you mean diloco"),
         ({"clock": None}, '^compute needs clock="virtual"'),
-        ({"clock": "mpi", "compute": None}, "^clock"),
         ({"hidden": 4}, "^hidden"),
         ({"test": "file"}, "^test"),
         ({"nesterov": True}, "^nesterov=True needs momentum"),

@@ -95,17 +95,6 @@ def test_the_command_reads_the_data_in_the_wheel():
     assert str(PACKAGE) in record
 
 
-def test_the_command_has_no_mpi():
-    result = subprocess.run(
-        [COMMAND, "train", "--algorithm=gradient-aggregation", "--clock=mpi"],
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert result.returncode == 2
-    assert "needs a build with MPI" in result.stderr
-
-
 def test_loading_the_library_starts_no_thread_and_catches_no_signal():
     program = """
 import ctypes, re, sys

@@ -8,8 +8,8 @@ final class MailTransport: ProcessTransport {
 
     private let mail: RankMail
     private let task: Int
-    /// The letter that `peek` has shown.
-    private var opened: Packet?
+    /// The letters that `peek` has shown and that are not released, by sender.
+    private var opened: [Int: [Packet]] = [:]
 
     init(fabric: Fabric, rank: Int, post: RankPost, mail: RankMail, task: Int) {
         (self.mail, self.task) = (mail, task)
@@ -82,10 +82,11 @@ final class MailTransport: ProcessTransport {
     }
 
     override func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
-        opened = try receive(.collectives, from: [peer])
-        return unsafe UnsafeRawBufferPointer(opened!.payload)
+        let letter = try receive(.collectives, from: [peer])!
+        opened[peer, default: []].append(letter)
+        return unsafe UnsafeRawBufferPointer(letter.payload)
     }
 
-    override func finish(from peer: Int, releasing: Bool) { opened = nil }
-    override func release(from peer: Int) {}
+    override func finish(from peer: Int, releasing: Bool) { if releasing { release(from: peer) } }
+    override func release(from peer: Int) { opened[peer] = nil }
 }

@@ -4,7 +4,7 @@
 /// An algorithm whose step is a round: the server combines what some clients have learnt, and moves its model.
 ///
 /// The clients' `RankWorker`s have rows, but no x and no gradient. The algorithm lends them buffers while they train, so
-/// that memory follows the participants. All ranks are therefore in one process.
+/// that memory follows the participants.
 ///
 /// If the model is not in a window, the server alone calls `nextStep`, and clients only answer it.
 public protocol FederatedAlgorithm: MessageAlgorithm {

@@ -1,0 +1,109 @@
+"""Own methods across the processes of MPI, and how they fail."""
+
+import json
+import signal
+
+import numpy as np
+import pytest
+import scipy.sparse
+import torch
+from launchers import both, finish, start
+from relaxed_sgd import _wire
+from support import ROOT
+
+LOOPS = ["synchronous", "federated", "asynchronous"]
+
+
+@pytest.mark.parametrize(
+    ("launcher", "count", "checks"),
+    [("mpich", 3, [*LOOPS, "pytorch"]), ("openmpi", 5, LOOPS)],
+)
+def test_only_the_clock_changes(launcher, count, checks):
+    code, output, errors = finish(
+        start(
+            launcher, count, ROOT / "Tests/Python/across_processes.py", count, *checks
+        )
+    )
+    assert (code, output.split()) == (0, checks), errors
+
+
+HEAD = """
+import os, sys
+import relaxed_sgd as rs
+from support import Logistic
+LAST = "2" in (os.environ.get("PMI_RANK"), os.environ.get("OMPI_COMM_WORLD_RANK"))
+async def loop(worker):
+    async for step in worker.steps():
+        if (worker.seed, worker.rank, step) == (2, 2, 1):
+            raise KeyError("broken loop")
+        worker.x -= 0.1 * await worker.mean(await worker.backward())
+def train(data=Logistic().problem(), **options):
+    return rs.train(data, algorithm=loop, batch_size=4, clock="mpi", **options)
+"""
+
+
+@both
+@pytest.mark.parametrize(
+    ("code", "text"),
+    [
+        ("train(seeds=2, json='r.json')", "broken loop"),
+        ("LAST and 1 / 0; train()", "ZeroDivisionError"),
+        ("train(); LAST and 1 / 0; train()", "ZeroDivisionError"),
+        ("train(); LAST and sys.exit(); train()", "has ended early"),
+        ("train('missing' if LAST else 'rows')", "missing"),
+        ("train(epochs=1 + LAST)", "process 2: found"),
+        ("train(Logistic(seed=1 + LAST).problem())", "the problem differs"),
+        ("train(tune='step-size')", "tune on the virtual clock"),
+        ("train(jobs=2)", "on the virtual clock"),
+    ],
+)
+def test_a_failure_ends_all_processes(launcher, code, text, tmp_path):
+    (tmp_path / "rows").write_text("1 1:1\n-1 2:1\n" * 20)
+    (tmp_path / "script.py").write_text(HEAD + code)
+    status, _, errors = finish(start(launcher, 3, "script.py", cwd=tmp_path))
+    assert status != 0 and text in errors and "Traceback" in errors, errors
+    if "json" in code:
+        assert (
+            json.loads((tmp_path / "r.json").read_text())["runs"][0]["status"]
+            == "completed"
+        )
+
+
+@both
+def test_ctrl_c_ends_all_processes(launcher, tmp_path):
+    endless = "train(epochs=10**6, callback=lambda point: print('running', flush=True)); print('done')"
+    (tmp_path / "script.py").write_text(HEAD + endless)
+    process = start(launcher, 3, "script.py", cwd=tmp_path)
+    assert process.stdout.readline() == "running\n"
+    process.send_signal(signal.SIGINT)
+    assert "done" not in finish(process)[1]
+
+
+SPARSE = torch.eye(3)
+MESSAGE = (
+    1,
+    0.5,
+    b"ab",
+    np.float16(2),
+    np.arange(6).reshape(2, 3).T,
+    np.zeros((0, 2)),
+    (torch.tensor(3), torch.empty(0), torch.ones(2, 2).bfloat16()[:, 1]),
+)
+
+
+def test_a_message_keeps_its_types_and_shapes():
+    whole = (MESSAGE, {1: None}, SPARSE.to_sparse(), scipy.sparse.csr_array(SPARSE))
+    assert repr(_wire.decoded(_wire.encoded(whole))) == repr(whole)
+
+
+@pytest.mark.filterwarnings("ignore")
+def test_damaged_messages_are_data_or_refused():
+    rng, data, refused = np.random.default_rng(1), _wire.encoded(MESSAGE), 0
+    for _ in range(3000):
+        damaged = bytearray(data)
+        damaged[rng.integers(len(data))] = rng.choice(list(b'019[],"O-e'))
+        try:
+            _wire.decoded(bytes(damaged))
+        except ValueError:
+            refused += 1
+    assert 1000 < refused < 3000
