@@ -228,7 +228,7 @@ import Training
             client.reply(loss.id, ["loss": 1, "accuracy": 97]), relaxed_reply_figures(job, loss.id, 1, nil, nil),
             relaxed_next_request(job, -3, 0, &request), relaxed_next_request(job, 0, .nan, &request),
             relaxed_next_request(job, 0, 0, nil), relaxed_job_wait(job, -1), relaxed_job_progress(job, nil),
-            relaxed_job_text(job, 4, nil, 0, &length), relaxed_job_text(job, 0, nil, 9, &length),
+            relaxed_job_text(job, 5, nil, 0, &length), relaxed_job_text(job, 0, nil, 9, &length),
             relaxed_run_parameters(job, 0, &floats, 4), relaxed_job_start(1, nil, nil, &hold),
         ]
         #expect(results == Array(repeating: invalid, count: results.count))

@@ -42,7 +42,7 @@ import Testing
                 (try? TrainingRun.check(
                     problem: own, workers: 4, evaluators: 1, options: TrainingOptions(Algorithm(type)))) != nil
             let marks = [
-                facts.canUse(.clock), facts.canUse(.clock) && !(type is any FederatedAlgorithm.Type), trainsOwn,
+                facts.canUse(.clock), facts.canUse(.clock), trainsOwn,
                 facts.canUse(.codec), facts.canUse(.faults), facts.canUse(.collective), facts.canUse(.overlap),
                 facts.canUse(.optimizer),
             ]

@@ -76,6 +76,7 @@ import Training
         let (whole, first, second) = try (experiment("dsgd", "asgd"), experiment("dsgd"), experiment("dsgd", "asgd"))
         try whole.run()
         #expect(try first.resume(from: path) == 0)
+        first.mostAtOnce = 1
         try first.run(savingTo: path, stop: stop) { _, _ in stop.request() }
         #expect(try second.resume(from: path) == 1)
         var made = 0

@@ -17,7 +17,7 @@ func propertiesWithoutValue(_ value: Any) -> [String] {
             epoch: 1.5, updates: 3, seconds: 0.25, loss: 0.5, accuracy: 0.75, auc: 0.875, r2: 0.125, trainLoss: 0.375,
             objective: 0.625, gradientNormSquared: 2, consensusDistance: 4)
         (point.bytesSent, point.rmse, point.figures) = (1_000, 8, ["perplexity": 16])
-        point.sampledRows = 32
+        (point.sampledRows, point.pricedBytesSent) = (32, 64)
         #expect(propertiesWithoutValue(point) == [])
         let json = try JSONEncoder().encode(point)
         #expect(try JSONDecoder().decode(TrainingPoint.self, from: json) == point)

@@ -14,7 +14,7 @@ import Testing
         #expect(
             named(ComparisonTable(.shared, first: run), run) == [
                 "algorithm: asgd", "workers: 2", "batch: 16", "updates/s: 300", "rows/s: 4.80 k", "epochs: 4.50",
-                "seconds: 7.500", "epochs to target: 1.50", "seconds to target: 2.250", "test loss: 0.32000",
+                "seconds: 7.500", "epochs to target: 1.50", "seconds to target: < 2.250", "test loss: 0.32000",
                 "train loss: 0.18000", "accuracy: 0.76000", "AUC: 0.86000", "mean tau: 4.62 ± 0.37",
                 "interrupted: 1.21 ± 0.35", "p50: 3", "p90: 8", "p99: 21", "max: 55", "lost: 4.2%", "merge delay: -",
                 "ended: stopped early",
@@ -28,7 +28,7 @@ import Testing
                 "algorithm: asgd", "collective: server", "codec: sign + feedback", "workers: 2", "batch: 16",
                 "iterations: 2,250", "s/iteration: 3.30 ms", "predicted: 2.90 ms", "bytes/iteration: 2.00 KiB",
                 "ratio: 28.4", "epochs: 4.50", "seconds: 7.500", "iterations to target: 750",
-                "seconds to target: 2.250", "test loss: 0.32000", "accuracy: 0.76000", "varsigma^2: 0.340",
+                "seconds to target: < 2.250", "test loss: 0.32000", "accuracy: 0.76000", "varsigma^2: 0.340",
                 "ended: stopped early",
             ])
     }
@@ -86,7 +86,7 @@ import Testing
                 "algorithm: asgd sign", "N: 2", "seeds: 3", "test loss: 0.36 ± 0.03", "accuracy: 0.768 ± 0.005",
                 "s/iteration: 3.30 ms", "bytes/iteration: 2.00 KiB", "updates/s: 340", "seconds: 10 ± 1",
                 "mean tau: 5.0 ± 0.3", "max tau: 55",
-                "modelled time to target: 4.83 s ± 75.0 ms (2 of 3)", "MB sent to target: 3.072 (2 of 3)",
+                "modelled time to target: &lt; 4.83 s (2 of 3)", "MB sent to target: &lt; 3.000e-05 (2 of 3)",
                 "ended: stopped early",
             ])
     }
@@ -96,7 +96,7 @@ import Testing
         let lines = cells(TrainingTables.summary(of: run))
         let expected = [
             "asgd, logistic, step size 0.125, order blocks, batch 16, seed 77",
-            "stopped early after 7.50 s: 300 updates/s, 4.80 k rows/s; target after 2.25 s, 1.50 epochs; evaluation took "
+            "stopped early after 7.50 s: 300 updates/s, 4.80 k rows/s; target after < 2.25 s, 1.50 epochs; evaluation took "
                 + "170 ms (every 7 epochs and at the end; ~ marks figures of 1,200 of 8,000 rows)",
             "kept the model of epoch 3.00: loss 0.32000, training loss 0.18000",
             "step size of theorem 4.2.2 for T = 4500: L 1.10, sigma 3.30, f(x_1) - f* 2.20, sigma' 4.40, varsigma 5.50, "

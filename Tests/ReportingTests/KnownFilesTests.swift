@@ -43,7 +43,7 @@ import Testing
         let figures = try figures([knownRun()])
         let expected: [(name: String, index: Int, point: Figure.Point)] = [
             ("loss-epochs", 2, .init(3, 0.32)), ("loss-virtual-seconds", 2, .init(4.75, 0.32)),
-            ("loss-bytes", 2, .init(3.072, 0.32)), ("consensus", 2, .init(3, 0.005)),
+            ("loss-bytes", 2, .init(30e-6, 0.32)), ("consensus", 2, .init(3, 0.005)),
             ("predictions", 0, .init(0.0029, 0.0033)), ("staleness", 2, .init(8, 0.95)),
             ("staleness-tail", 2, .init(8, 0.05)), ("staleness-per-server", 1, .init(6, 1)),
             ("staleness-over-time", 1, .init(2_250, 6.8)), ("staleness-workers", 0, .init(2, 4.62, error: 0.37)),

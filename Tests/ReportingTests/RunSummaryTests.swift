@@ -88,6 +88,6 @@ import Testing
         #expect(groups.count == 1 && abs(lost.mean - 0.04) < 1e-12)
         #expect(abs((lost.standardError ?? 0) - 0.02) < 1e-12)
         var table = StalenessTable(first: runs[0], workers: [2])
-        #expect(table.line(runs).hasSuffix(" 4.0%\n"))
+        #expect(table.line(runs).hasSuffix(" 4.0% (2 of 3)\n"))
     }
 }

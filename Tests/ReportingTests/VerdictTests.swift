@@ -9,7 +9,7 @@ import Testing
     private let known: RunRecord
 
     init() throws {
-        known = try knownRun { ($0.secondsToTarget, $0.settings.targetLoss, $0.status) = (nil, nil, .completed) }
+        known = try knownRun { ($0.secondsToTarget, $0.updatesToTarget, $0.status) = (nil, nil, .completed) }
     }
 
     private func verdict(_ losses: [[Double]], seconds: [[Double?]]? = nil) throws -> RunVerdict {

@@ -73,7 +73,7 @@ import Testing
             ).code == 0)
         #expect(try workspace.relaxed("report r --target-loss 0.693 --out t.csv").code == 0)
         let lines = try workspace.text("t.csv").split(separator: "\n").map {
-            $0.split(separator: ",", omittingEmptySubsequences: false).dropLast().last
+            $0.split(separator: ",", omittingEmptySubsequences: false).dropLast(3).last
         }
         #expect(lines[0] == "secondsToLoss")
         #expect(lines.dropFirst().map { $0.flatMap { Double($0) }.map { ($0 * 1e3).rounded() } } == [10, 30])

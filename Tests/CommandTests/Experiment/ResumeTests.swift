@@ -13,7 +13,7 @@ import Testing
 
     private func stored() throws -> [StoredRun] { try StoredRun.all(in: workspace.text("r.json")) }
 
-    @Test(arguments: ["", "--tune step-size"])
+    @Test(arguments: ["", "--tune step-size:trials=6"])
     func `more seeds, algorithms and values are missing runs, and finished ones are kept`(tune: String) throws {
         #expect(try workspace.relaxed("\(train) \(tune) --algorithm dsgd --latency 1ms --json r.json").code == 0)
         let first: Double? = try stored()[0]["evaluationSeconds"]

@@ -82,7 +82,7 @@ import Testing
         let runs = try StoredRun.all(in: workspace.text("a.json"))
         let loss = String(format: "%.5f", try #require(runs[2].lastPoint["loss"] as? Double))
         let lines = outcome.output.split(separator: "\n").map { $0.split(separator: " ").map(String.init) }
-        #expect(outcome.output.contains("lowest loss: \(loss) with sgd, step-size 0.1\n"))
+        #expect(outcome.output.contains("lowest loss: \(loss) with sgd, step-size 0.1; one seed"))
         #expect(lines.contains { $0.first == "1e30" && $0.contains("diverged") })
         #expect(lines.contains { $0.first == "0.1" && $0.contains(loss) })
         let csv = try workspace.text("a.csv").split(separator: "\n")

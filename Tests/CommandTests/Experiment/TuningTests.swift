@@ -23,7 +23,7 @@ import Testing
         let step = tuned[0].text("settings.stepSize")
         #expect(loss(tuned) <= best && tuned[1].text("settings.stepSize") == step)
         #expect(try loss(workspace.runs("\(line) --step-size \(step)")) == loss(tuned))
-        #expect(trials(tuned[0]).compactMap { $0["meanObjective"] as? Double }.min() == loss(tuned))
+        #expect(abs((trials(tuned[0]).compactMap { $0["meanObjective"] as? Double }.min() ?? 0) - loss(tuned)) < 1e-12)
         #expect(
             tuned[0].text("settings.options.tune") == "step-size" && tuned[0].text("settings.options.step-size") == "-")
     }

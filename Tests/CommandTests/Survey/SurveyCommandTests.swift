@@ -40,7 +40,7 @@ import Testing
         let outcome = try workspace.shell("PATH=/nowhere relaxed \(survey) --json 'my record.json'")
         #expect(outcome.code == 0 && outcome.errors.contains("relaxed report 'my record.json'"), "\(outcome.errors)")
         let page = try workspace.text("survey.html")
-        #expect(page.contains("Hogwild gradient misses") && page.contains("Median time of AllReduce"))
+        #expect(page.contains("on one shared model misses") && page.contains("Median time of AllReduce"))
         #expect(page.contains("relaxed report 'my record.json'") && !page.contains("<figure"))
     }
 

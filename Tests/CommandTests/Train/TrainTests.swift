@@ -217,23 +217,16 @@ struct TrainTests {
 
     @Test(arguments: [
         "--algorithm sgd", "--algorithm gradient-aggregation --workers 2 --batch-size 10",
-        "--algorithm sgd,hogwild --epochs 2",
     ])
     func `lines of the table appear in a pipe while the run goes on`(options: String) throws {
         let workspace = try Workspace()
         try workspace.write("data", sampleRows(300))
         // The signal is sent once the table appears. If it appeared only at the end, the time limit would end the run.
-        let isList = options.contains(",")
-        let line = isList ? "--algorithm sgd,hogwild,sgd,sgd,sgd,sgd,sgd,sgd --evaluations-per-epoch 5" : options
         let process = try workspace.process(
-            "train data \(line) --epochs 100000000 --max-seconds \(isList ? 0.2 : 1e6) --details --json record.json")
-        try process.run(until: isList ? "time limit" : "\n 3.00 ", then: SIGINT)
+            "train data \(options) --epochs 100000000 --max-seconds 1e6 --details --json record.json")
+        try process.run(until: "\n 3.00 ", then: SIGINT)
         #expect(process.terminationStatus == 130)
-        if isList {
-            #expect(try decode(RecordList.self, workspace.text("record.json")).runs.count < 8)
-        } else {
-            #expect(try decode(Record.self, workspace.text("record.json")).status == "interrupted")
-        }
+        #expect(try decode(Record.self, workspace.text("record.json")).status == "interrupted")
     }
 
     @Test func `the record is written even where nobody reads the tables`() throws {

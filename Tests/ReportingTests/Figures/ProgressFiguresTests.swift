@@ -10,7 +10,7 @@ import Testing
         let (report, point) = (try figures([run]), run.points[2])
         let expected: [(String, Double, Double?)] = [
             ("accuracy-iterations", Double(point.updates), point.accuracy), ("r2-epochs", 3, point.r2),
-            ("gradient-norm-virtual-seconds", 4.75, point.gradientNormSquared), ("auc-bytes", 3.072, point.auc),
+            ("gradient-norm-virtual-seconds", 4.75, point.gradientNormSquared), ("auc-bytes", 30e-6, point.auc),
             ("train-loss-epochs", 3, point.trainLoss),
         ]
         for (name, x, y) in expected {

@@ -20,6 +20,7 @@ import Testing
                 (run.settings.workers, run.settings.cpus) = (workers, Array(0..<workers))
                 run.speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: 1)
                 run.speedUp?.inTimeToLoss = gain(workers).map { workers == 1 ? 1 : $0 * (seed == 1 ? 0.9 : 1.1) }
+                if gain(workers) == nil { run.speedUp?.ownLoss = 1 }
                 return run
             }
         }
@@ -59,9 +60,9 @@ import Testing
         let findings = try report().findings
         #expect(
             findings.map(\.text) == [
-                "With 192 workers, a Hogwild gradient misses 125 updates on average (tau). Under asynchronous SGD with a lock it misses 166.",
-                "Use 64 workers for Hogwild: they reach the loss of one worker 12 times as fast.",
-                "Hogwild's tau has a median of 96, a 99th percentile of 672 and a maximum of 1,056.",
+                "With 192 workers, a gradient of hogwild on one shared model misses 125 updates on average (tau). Under asgd, which has a lock, it misses 166.",
+                "Use 64 workers for hogwild:layout=auto, the default of relaxed train: they reach the loss of one worker 12 times as fast.",
+                "The tau of hogwild has a median of 96, a 99th percentile of 672 and a maximum of 1,056.",
                 "The fastest AllReduce of 192 workers is direct for 64 B (3 us) and ring-allreduce for 4.00 MiB (2 ms).",
                 "A codec saves time on links slower than this, in Gbit/s: 20.0 for sign, 12.0 for bf16.",
                 "A cache line passes from core to core in 25.0 ns within an L3 and 200 ns between sockets.",
@@ -82,7 +83,8 @@ import Testing
                 "at best, 64 workers take 2.0 times as long to reach its loss."))
         #expect(
             try report(gains: [1: 1]).findings[1].text
-                == "Use 1 worker for Hogwild on these data: more do not reach its loss.")
+                == "Use 1 worker for hogwild:layout=auto, the default of relaxed train, on these data: more do not reach its loss."
+        )
     }
 
     @Test func `a busy machine is named before the findings`() throws {

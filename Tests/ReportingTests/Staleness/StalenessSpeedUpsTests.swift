@@ -32,12 +32,15 @@ import Testing
             run(16, rate: 900, seconds: 1, [1, 5, .nan]) { $0.status = .diverged },
         ])
         let four = try #require(speedUps.runs[0].speedUp)
-        #expect(four.inUpdatesPerSecond == 3.5 && four.inTimeToLoss == 2.5 && four.secondsToLoss == 6)
+        // Both cross the loss 1.01 between two evaluations.
+        let (own, alone) = (4 + 2 * 0.19 / 0.191, 7.5 + 7.5 * 0.39 / 0.395)
+        #expect(four.inUpdatesPerSecond == 3.5 && abs((four.inTimeToLoss ?? 0) - alone / own) < 1e-9)
+        #expect(abs((four.secondsToLoss ?? 0) - own) < 1e-9)
         #expect(four.loss == 1.01 && speedUps.runs[1].speedUp?.inTimeToLoss == 1)
         #expect(
             cells(speedUps.table) == [
                 "speed-up over N = 1 at N|4|8*|16", "asgd: updates/s|3.50|0.40|9.00",
-                "time to loss 1.01000|2.50|never|never",
+                "time to loss 1.01000|2.49|4.96!|-", StalenessSpeedUps.missNote,
             ])
     }
 
@@ -78,8 +81,8 @@ import Testing
         #expect(speedUps.runs.map(\.speedUp?.inUpdatesPerSecond) == [1, 1, 1, 2, 1.5, 4, nil, nil])
         #expect(
             cells(speedUps.table).dropFirst() == [
-                "asgd, batch-size 1: updates/s|3.00", "time to loss 1.01000|2.00 (1 of 2)",
-                "asgd, batch-size 8: updates/s|1.50", "time to loss 1.01000|1.50",
+                "asgd, batch-size 1: updates/s|3.00", "time to loss 1.01000|2.50!",
+                "asgd, batch-size 8: updates/s|1.50", "time to loss 1.01000|1.50", StalenessSpeedUps.missNote,
             ])
         #expect(StalenessSpeedUps([other]).table.isEmpty)
     }

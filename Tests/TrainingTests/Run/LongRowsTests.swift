@@ -73,10 +73,12 @@ import Testing
     }
 
     @Test(arguments: [16, 50, 96]) func `dc-asgd limits its correction`(workers: Int) throws {
-        let (plain, corrected) = try (
-            record("asgd", workers: workers, hidden: []), record("dc-asgd", workers: workers, hidden: [])
-        )
-        #expect(learns(plain) && learns(corrected))
-        #expect(try !learns(record("dc-asgd:limit=no", workers: workers, hidden: [])))
+        // The default step size avoids the overshoot that the limit is for.
+        let rows = try #require(Self.problem(hidden: []).capabilities.linearRows)
+        let step = try 1 / (rows.largestCurvature() * Double(workers - 1))
+        let found = try ["asgd", "dc-asgd", "dc-asgd:limit=no"].map {
+            try record($0, workers: workers, hidden: [], step: step)
+        }
+        #expect(found.map(learns) == [true, true, false])
     }
 }

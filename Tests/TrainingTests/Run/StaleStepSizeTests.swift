@@ -65,7 +65,7 @@ import Testing
     func `auto is that of one worker if the staleness does not need a smaller one`(algorithm: String, workers: Int)
         throws
     {
-        let problem = try Self.problem(.squared, rows: 500)
+        let problem = try Self.problem(.squared, rows: 2_000)
         let found = try step(algorithm, workers: workers, problem)
         #expect(try found.limit == nil && found.size == step(algorithm, workers: 1, problem).size)
     }

@@ -83,7 +83,8 @@ import Testing
     }
 
     @Test(arguments: [
-        "fragments=0", "fragments=5", "period=2,fragments=3", "delay=8", "delay=-1", "mix=1.1", "mix=nan",
+        "fragments=0", "fragments=5", "period=2,fragments=3", "delay=9", "delay=8,mix=0", "delay=-1", "mix=1.1",
+        "mix=nan",
     ])
     func `settings that cannot work are refused`(settings: String) {
         #expect(throws: InputError.self) { try run("diloco:\(settings)", workers: 2, steps: 1) }

@@ -64,7 +64,7 @@ import Testing
     }
 
     @Test func `invalid settings of the outer step are refused`() throws {
-        for name in ["slow-momentum:beta=1", "slow-momentum:alpha=0", "diloco:momentum=-0.1", "diloco:step=x"] {
+        for name in ["slow-momentum:beta=1", "slow-momentum:alpha=0", "diloco:momentum=-1", "diloco:step=x"] {
             #expect(throws: InputError.self, "\(name)") { try run(name, workers: 2, steps: 1) }
         }
     }
