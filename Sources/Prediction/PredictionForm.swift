@@ -48,6 +48,11 @@ extension PredictionForm {
     /// The lines of predicted ratings.
     package static func lines(ratings: [Float]) -> String { ratings.map { "\($0)\n" }.joined() }
 
+    /// Lines of numbers as CSV.
+    package static func withCommas(_ lines: String) -> String {
+        String(decoding: lines.utf8.map { $0 == UInt8(ascii: " ") ? UInt8(ascii: ",") : $0 }, as: UTF8.self)
+    }
+
     private static func probabilities(_ scores: ArraySlice<Double>) -> String {
         let largest = scores.max() ?? 0
         let powers = scores.map { exp($0 - largest) }

@@ -8,9 +8,9 @@ import Platform
 extension DataPlan {
     /// The options that a table takes only as sparse rows, and only as dense rows.
     static let sparseOptions = [
-        Options.data.positive.facts, Options.model.intercept.facts, Options.model.noIntercept.facts,
+        Options.model.intercept.facts, Options.model.noIntercept.facts,
     ]
-    private static let denseOptions = [
+    static let denseOptions = [
         Options.model.hidden.facts, Options.model.activation.facts, Options.data.standardise.facts,
     ]
 
@@ -40,7 +40,7 @@ extension DataPlan {
                 let cause =
                     isSparse || encoding != nil
                     ? "is read as sparse rows"
-                    : "has a column with more than 1,000 categories, which `relaxed data info` names"
+                    : "has a column with more than 1,000 categories: \(table.encoding.wideColumns.joined(separator: ", ")); \(Options.data.ignore) leaves columns out"
                 throw InputError(at: option.description, "is for dense rows; \(input.path) \(cause)")
             }
             for note in notes { given.note("\(table.dataset.name): \(note)", isOwn: isOwn) }
@@ -66,6 +66,33 @@ extension DataPlan {
         guard let option = Self.sparseOptions.first(where: given.has) else { return }
         throw InputError(
             at: option.description,
-            "is for libsvm; \(input.path) is csv, which \(Options.data.sparse) trains as sparse rows")
+            input.format == .libsvm
+                ? "cannot be combined with a network"
+                : "is for libsvm; \(input.path) is csv, which \(Options.data.sparse) trains as sparse rows")
+    }
+
+    /// Reads sparse rows for a network. It has so many `columns`; default: as many as the rows have features.
+    func readAsDense(_ input: DataInput, labels: String? = nil, columns: Int?, fromZero: inout Bool, team: WorkerTeam)
+        throws(InputError) -> DenseReader.Loaded
+    {
+        try refuseSparseOptions(for: input)
+        let loaded = try file(input, labels: labels, fromZero: fromZero).load(team: team, from: input)
+        if columns != nil && loaded.dataset.countsFromZero && !fromZero {
+            throw InputError(at: input.path, found: "a feature 0", expected: "features from 1, as in the training data")
+        }
+        fromZero = loaded.dataset.countsFromZero
+        return try loaded.asDense(columns: columns, hasLabels: !input.isSparseMatrix || labels ?? given.label != nil)
+    }
+
+    /// --positive for sparse rows. `names` are the texts that their labels stand for, if they are texts.
+    func positiveRule(among names: [String]?) throws(InputError) -> PositiveRule? {
+        guard let text = given.positive else { return nil }
+        guard let names else { return try PositiveRule(parsing: text) }
+        guard names.count == 2, names.contains(text) else {
+            throw InputError(
+                at: "\(Options.data.positive)", found: "\"\(text)\" for the labels \(names.abridged)",
+                expected: "one of two texts, or numeric labels")
+        }
+        return text == names[1] ? .model(positive: 1, negative: 0) : .model(positive: 0, negative: 1)
     }
 }

@@ -13,7 +13,8 @@ struct DataPlan {
     let given: GivenOptions
     /// The DATA argument as the user typed it; nil for the bundled flights.
     let path: String?
-    let positive: PositiveRule?
+    /// The labels of --positive.
+    let positive: [String]?
     /// Widths of the hidden layers; nil without --hidden.
     private let hidden: [Int]?
     /// The training rows to hold out for testing.
@@ -28,7 +29,7 @@ struct DataPlan {
     init(_ given: GivenOptions, path: String?) throws(InputError) {
         self.given = given
         self.path = path
-        positive = try given.positive.map { text throws(InputError) in try PositiveRule(parsing: text) }
+        positive = given.positive?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
         partition = try given.partition.map { text throws(InputError) in try PartitionRule(parsing: text) }
         hidden = try given.hidden.map { text throws(InputError) in try Self.widths(text) }
         holdOut = try given.holdOut.map { text throws(InputError) in
@@ -113,7 +114,8 @@ struct DataPlan {
         let own = input.isSparseMatrix ? [Options.data.label, Options.data.testLabel].map(\.facts.name) : []
         // Only its rows show whether a table is sparse.
         let later = input.format == .csv ? Self.sparseOptions.map(\.name) : []
-        try check(input.format, of: input.path, except: own + later)
+        let network = input.format == .libsvm && hidden != nil ? Self.denseOptions.map(\.name) : []
+        try check(input.format, of: input.path, except: own + later + network)
         return input
     }
 
@@ -151,7 +153,7 @@ struct DataPlan {
             (data.zeroBased.facts, [.libsvm]), (data.columns.facts, [.ratings]), (data.testLabel.facts, dense),
             (data.testArray.facts, dense), (data.sparse.facts, [.csv]), (data.hash.facts, [.csv]),
             (data.standardise.facts, dense),
-            (data.positive.facts, [.libsvm]), (data.cache.facts, [.libsvm]), (data.cacheFile.facts, [.libsvm]),
+            (data.positive.facts, [.libsvm] + dense), (data.cache.facts, [.libsvm]), (data.cacheFile.facts, [.libsvm]),
             (model.hidden.facts, dense), (model.activation.facts, dense), (model.noIntercept.facts, [.libsvm]),
             (model.intercept.facts, [.libsvm]), (model.factors.facts, [.ratings]),
         ]
@@ -225,9 +227,12 @@ struct DataPlan {
     /// The loss for dense rows; nil to choose it from the labels.
     func denseLoss() throws(InputError) -> OutputLoss? {
         try given.objective.map { text throws(InputError) in
+            // A softmax of two classes is logistic regression.
+            if text == "logistic" { return .softmax }
             if let loss = OutputLoss(rawValue: text) { return loss }
             throw InputError(
-                at: "\(Options.model.objective)", unknown: text, expected: ["softmax", "squared"], as: "for dense rows "
+                at: "\(Options.model.objective)", unknown: text, expected: ["logistic", "softmax", "squared"],
+                as: "for dense rows "
             )
         }
     }
@@ -283,6 +288,15 @@ struct DataPlan {
             return try SparseTrainingData(input, table, self, like: start, team: team, output: output, since: begin)
         }
         if input.format == .ratings { return try RatingsTrainingData(input, self, like: start?.ratings, team: team) }
+        if input.format == .libsvm, hidden != nil || start?.dense != nil {
+            if hasOwnFile {
+                throw InputError(at: "\(Options.model.hidden)", "cannot be combined with %d in the name of sparse data")
+            }
+            var fromZero = start?.dense?.countsFromZero ?? false
+            let rows = try readAsDense(input, columns: start?.dense?.network.inputs, fromZero: &fromZero, team: team)
+            return try DenseTrainingData.make(
+                rows, .npy, self, like: start?.dense, countsFromZero: fromZero, team: team)
+        }
         var table: SparseTable?
         if input.format.isDense {
             switch try readTable(

@@ -78,7 +78,7 @@ extension PredictCommand {
 
     func predict(_ input: DataInput, by model: LinearModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction {
         let own = PositiveRule.model(positive: model.positiveLabel, negative: model.negativeLabel)
-        let rule = try given.positive.map { text throws(InputError) in try PositiveRule(parsing: text) } ?? own
+        let rule = try plan.positiveRule(among: model.table?.classNames) ?? own
         let (raw, isLabelled) = try sparseRows(input, plan, team, fromZero: model.countsFromZero, model.table)
         let (rows, hasTargets) =
             isLabelled
@@ -92,6 +92,9 @@ extension PredictCommand {
             rows: rows.rowCount, lossName: "\(model.loss.rawValue) loss", evaluation: hasTargets ? evaluation : nil,
             // The loss is half the squared error.
             meanSquaredError: hasTargets && model.loss == .squared ? 2 * evaluation.loss : nil,
+            positiveClass: model.loss.isClassification
+                ? model.table?.classNames?.enumerated().first { "\($0.0)" == model.positiveLabel.text }?.1
+                    ?? model.positiveLabel.text : nil,
             lines: given.out == nil ? "" : named(form.lines(evaluator.predictions, of: model), model.table))
     }
 
@@ -123,7 +126,7 @@ extension PredictCommand {
 
     /// Scores dense rows. They get the columns and the standardisation of the training data.
     func predict(_ input: DataInput, by model: DenseModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction {
-        guard input.format.isDense else {
+        guard input.format.isDense || input.format == .libsvm && model.countsFromZero != nil else {
             throw InputError(
                 at: data, found: "data in the format \(input.format.rawValue)",
                 expected: "dense rows, like the training data (columns: \(model.network.inputs))")
@@ -132,14 +135,20 @@ extension PredictCommand {
         var options = tableOptions(plan)
         options.like = model.columns
         options.usualLabel = model.labelName
-        let raw = try DenseReader(team: team, options: options).read(input).noted(given)
+        var fromZero = model.countsFromZero ?? false
+        let positive = try model.positive(given: plan.positive)
+        let raw = try
+            (input.format.isDense
+            ? DenseReader(team: team, options: options).read(input)
+            : plan.readAsDense(input, columns: model.network.inputs, fromZero: &fromZero, team: team)).noted(given)
+        if let note = raw.missingNote { given.note(note) }
         if raw.labelName == nil { try requireOut(for: raw.name) }
         let (isSoftmax, outputs) = (model.network.loss == .softmax, model.network.outputs)
         let (labelled, hasTargets) =
             raw.labelName == nil
             ? (raw, false)
             : try targets(of: raw, for: isSoftmax ? "accuracy" : "R2") { rows throws(InputError) in
-                if isSoftmax { return try rows.classified(as: model.classNames) }
+                if isSoftmax { return try rows.classified(as: model.classNames, positive: positive) }
                 if outputs == 1 { return try rows.measured() }
                 throw InputError(
                     at: rows.name, found: "one label per row",

@@ -38,6 +38,8 @@ struct PredictCommand: VerbCommand {
         var meanSquaredError: Double?
         /// The classes of a softmax, in the order of its scores.
         var classes: [String]?
+        /// The class that the scores of a binary model are for.
+        var positiveClass: String?
         /// For ratings: how many users and items the model does not have.
         var unknown: RatingsDataset.Unknown?
         /// A line for each row; empty without `--out`.
@@ -46,9 +48,11 @@ struct PredictCommand: VerbCommand {
 
     var form: PredictionForm { given.write.flatMap(PredictionForm.init) ?? .labels }
 
+    private var writesCSV: Bool { given.out?.lowercased().hasSuffix(".csv") == true }
+
     /// A name as `--out` gets it. In a CSV file it stays one field, and a spreadsheet does not calculate it.
     func field(_ name: String) -> String {
-        given.out?.lowercased().hasSuffix(".csv") == true ? name.asCellText.quotedField : name
+        writesCSV ? name.asCellText.quotedField : name
     }
 
     func run() throws {
@@ -77,7 +81,7 @@ struct PredictCommand: VerbCommand {
             found = try predict(input, by: model, plan, team)
         }
         if let out = given.out {
-            try AtomicFile.write(found.lines, to: console.file(out), option: "\(Options.output.out)")
+            try AtomicFile.write(text(of: found), to: console.file(out), option: "\(Options.output.out)")
         }
         output.show(table(found).rendered())
         let record: JSONObject = [
@@ -85,6 +89,14 @@ struct PredictCommand: VerbCommand {
             "meanSquaredError": found.meanSquaredError, "classes": found.classes, "unknown": found.unknown,
         ]
         try output.writeJSON(record)
+    }
+
+    /// In a CSV file, scores and probabilities stand below the names of their classes.
+    private func text(of found: Prediction) -> String {
+        guard writesCSV, form != .labels, let names = found.classes ?? found.positiveClass.map({ [$0] }) else {
+            return found.lines
+        }
+        return names.map { field($0.printable) }.joined(separator: ",") + "\n" + PredictionForm.withCommas(found.lines)
     }
 
     private func table(_ found: Prediction) -> TextTable {

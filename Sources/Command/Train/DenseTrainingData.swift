@@ -29,14 +29,17 @@ struct DenseTrainingData: TrainingRows {
     private let method: Standardisation.Method
     let format: DataFormat
     private let testTitle: String
+    /// What a model needs to read other rows like these.
+    private let reading: [String: String]
 
     /// Prepares the training rows, and reads the test rows if the plan has any.
     ///
     /// The plan or `model` sets the loss. If neither does, the labels decide: softmax if `DenseDataset.hasClassLabels`,
-    /// otherwise squared. If there is a `model`, the rows get its columns and scales.
+    /// otherwise squared. If there is a `model`, the rows get its columns and scales. `countsFromZero` is nil unless
+    /// the file had sparse rows.
     static func make(
         _ loaded: DenseReader.Loaded, _ format: DataFormat, _ plan: DataPlan, like model: DenseModel? = nil,
-        team: WorkerTeam
+        countsFromZero: Bool? = nil, team: WorkerTeam
     ) throws(InputError) -> DenseTrainingData {
         let objective = try plan.denseLoss() ?? model?.network.loss
         let layers = try plan.layers(like: model?.network)
@@ -45,13 +48,22 @@ struct DenseTrainingData: TrainingRows {
             ?? plan.standardisation
         let start = monotonicNanoseconds()
         var train = loaded.noted(plan.given, isOwn: plan.hasOwnFile)
-        let loss = objective ?? (train.hasClassLabels ? .softmax : .squared)
-        train = loss == .softmax ? try train.classified(as: model?.classNames) : try train.measured()
+        let loss = objective ?? (train.hasClassLabels || plan.positive != nil ? .softmax : .squared)
+        let positive = model == nil ? plan.positive : try model?.positive(given: plan.positive)
+        train =
+            loss == .softmax ? try train.classified(as: model?.classNames, positive: positive) : try train.measured()
+        if plan.sparseLoss == .logistic, let count = train.classNames?.count, count > 2 {
+            throw InputError(
+                at: train.name, found: "\(count) classes",
+                expected: "two for logistic; use \(Options.data.positive), or \(Options.model.objective) softmax")
+        }
+        if let note = train.missingNote { plan.given.note(note, isOwn: plan.hasOwnFile) }
         var test: DenseDataset?
         var testTitle = plan.heldOutTitle ?? ""
         if let testPath = try plan.testPath() {
-            let raw = try readTest(testPath, like: train, plan, team)
-            test = loss == .softmax ? try raw.classified(as: train.classNames) : try raw.measured()
+            let raw = try readTest(testPath, like: train, countsFromZero, plan, team)
+            if let note = raw.missingNote { plan.given.note(note) }
+            test = loss == .softmax ? try raw.classified(as: train.classNames, positive: positive) : try raw.measured()
             testTitle = baseName(raw.name)
         } else if let holdOut = plan.holdOut {
             switch holdOut {
@@ -82,13 +94,22 @@ struct DenseTrainingData: TrainingRows {
             problem: try DenseProblem(network: network, train: train, test: test), train: train, test: test,
             network: network, inputs: inputs, targets: targets, classNames: names,
             readSeconds: loaded.seconds + Double(monotonicNanoseconds() - start) / 1e9, method: method, format: format,
-            testTitle: testTitle)
+            testTitle: testTitle,
+            reading: [
+                "positive": positive?.joined(separator: ","), "first-feature": countsFromZero.map { $0 ? "0" : "1" },
+            ].compactMapValues(\.self))
     }
 
     private static func readTest(
-        _ path: String, like train: DenseDataset, _ plan: DataPlan, _ team: WorkerTeam
+        _ path: String, like train: DenseDataset, _ countsFromZero: Bool?, _ plan: DataPlan, _ team: WorkerTeam
     ) throws(InputError) -> DenseDataset {
         let input = try plan.openUnchecked(path)
+        if var fromZero = countsFromZero, input.format == .libsvm, !input.isSparseMatrix || plan.given.testLabel != nil
+        {
+            return try plan.readAsDense(
+                input, labels: plan.given.testLabel, columns: train.columnCount, fromZero: &fromZero, team: team
+            ).noted(plan.given)
+        }
         guard input.format.isDense else {
             throw InputError(
                 at: path, found: "data in the format \(input.format.rawValue)",
@@ -124,7 +145,7 @@ struct DenseTrainingData: TrainingRows {
         return DenseModel(
             network: network, parameters: parameters, standardisation: inputs, targetStandardisation: targets,
             classNames: classNames, columns: isTable ? train.columns : nil, labelName: isTable ? train.labelName : nil,
-            notes: ["data": baseName(train.name), "standardise": method.rawValue])
+            notes: ["data": baseName(train.name), "standardise": method.rawValue].merging(reading) { $1 })
     }
 
     func write(_ parameters: [Float], to path: String, option: String) throws {
@@ -152,5 +173,27 @@ struct DenseTrainingData: TrainingRows {
         text += "model  \(widths), \(activation)\(network.loss.rawValue): "
         text += "\(Quantity.grouped(network.parameterCount)) parameters; columns standardised: \(method.rawValue)\n"
         return text
+    }
+}
+
+extension DenseModel {
+    /// Nil unless it was trained on a file of sparse rows.
+    var countsFromZero: Bool? { notes["first-feature"].map { $0 == "0" } }
+
+    /// The labels that --positive has joined into its second class. Throws if the user now names others.
+    func positive(given: [String]?) throws(InputError) -> [String]? {
+        let own = notes["positive"]?.split(separator: ",").map(String.init)
+        if given == nil || given == own { return own }
+        throw InputError(at: "\(Options.data.positive)", "cannot change the classes of a trained network")
+    }
+}
+
+extension DenseDataset {
+    func classified(as names: [String]?, positive: [String]?) throws(InputError) -> DenseDataset {
+        // Two classes have kept their names, so other labels can be refused.
+        guard let positive, names == nil || positive.count > 1 || names?.first?.hasPrefix("not ") == true else {
+            return try classified(as: names)
+        }
+        return try binary(positive: positive, as: names)
     }
 }

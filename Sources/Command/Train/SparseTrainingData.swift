@@ -54,7 +54,9 @@ struct SparseTrainingData: TrainingRows {
         output: OutputPlan, since begin: UInt64
     ) throws {
         var rule: PositiveRule =
-            plan.positive ?? start?.linear.map { .model(positive: $0.positiveLabel, negative: $0.negativeLabel) }
+            try plan.positiveRule(among: table?.encoding.classNames) ?? start?.linear.map {
+                .model(positive: $0.positiveLabel, negative: $0.negativeLabel)
+            }
             ?? .conventional
         var fromZero = start?.linear?.countsFromZero ?? start?.softmax?.countsFromZero ?? false
         func rows(_ input: DataInput, labels option: DeclaredOption<String>, _ labels: String?) throws -> SparseDataset
@@ -85,10 +87,10 @@ struct SparseTrainingData: TrainingRows {
         }
         var usual: SparseLoss { table.map { SparseLoss(for: labelled, $0.encoding) } ?? SparseLoss(for: labelled) }
         let loss = plan.sparseLoss ?? start?.sparseLoss ?? (plan.positive == nil ? usual : .logistic)
-        if let text = table?.encoding.classNames?.first, loss == .squared || plan.positive != nil {
+        if let text = table?.encoding.classNames?.first, loss == .squared {
             throw InputError(
                 at: train.name, found: "labels that are texts, such as \"\(text)\"",
-                expected: "numeric labels for " + (loss == .squared ? "a squared loss" : "\(Options.data.positive)"))
+                expected: "numeric labels for a squared loss")
         }
         self.loss = loss
         switch loss {

@@ -19,7 +19,9 @@ struct StartingModel {
         model = try SavedModel(contentsOf: path)
         let own = ratings != nil ? "ratings" : dense != nil ? "dense rows" : "sparse rows"
         let wanted = input.format == .ratings ? "ratings" : input.format.isDense ? "dense rows" : "sparse rows"
-        if own != wanted && !(table != nil && input.format == .csv) {
+        if own != wanted && !(table != nil && input.format == .csv)
+            && !(dense?.countsFromZero != nil && input.format == .libsvm)
+        {
             throw InputError(
                 at: place, found: "a model for \(own)",
                 expected: "a model for \(wanted), because the data have the format \(input.format.rawValue)")

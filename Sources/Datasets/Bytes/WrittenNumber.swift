@@ -64,6 +64,12 @@ struct WrittenNumber {
         guard unsafe rest.takeMantissa(decimal, into: &plain, &count) else { return nil }
         unsafe rest.takeExponent(into: &plain, &count)
         unsafe rest.skipBlanks()
+        // Accounting programs put the minus last.
+        if unsafe !isSigned && !isInBrackets && rest.take("-") {
+            for k in (0..<count).reversed() { plain[k + 1] = plain[k] }
+            (plain[0], count) = (UInt8(ascii: "-"), count + 1)
+            unsafe rest.skipBlanks()
+        }
         if unsafe unit == .none && rest.take("%") { unit = .percent }
         if unit == .none, let currency = unsafe rest.takeCurrency() { unit = currency }
         unsafe rest.skipBlanks()

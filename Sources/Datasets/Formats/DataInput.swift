@@ -60,6 +60,10 @@ public final class DataInput {
         self.decoder = head
         self.isPlainFile = isPlainFile && !isConverted
         let mark = try ByteOrderMark.length(in: head.head, name: file.name)
+        if format == nil, let other = ForeignFormat.name(head: head.head.dropFirst(mark)) {
+            throw InputError(
+                at: file.name, found: other, expected: "CSV, LIBSVM or NumPy data; \(ForeignFormat.remedy)")
+        }
         let usual = isSparseMatrix ? .libsvm : DataFormat(head: Array(head.head.dropFirst(mark)), name: name)
         self.format = format ?? usual
     }

@@ -17,7 +17,7 @@ extension DenseDataset {
         }
         let own = counts.map { count in classNames.map { $0[Int(count.label.value)] } ?? count.label.text }
         let names = names ?? own
-        let numbers = Dictionary(names.enumerated().map { ($1, $0) }, uniquingKeysWith: { first, _ in first })
+        let numbers = Spellings(names)
         var classes: [Label: Float] = [:]
         for (count, text) in zip(counts, own) {
             guard let number = numbers[text] else {
@@ -31,6 +31,25 @@ extension DenseDataset {
         let indices = try PageBuffer<Float>(count: rowCount)
         for row in 0..<rowCount { unsafe indices.pointer[row] = classes[labels[row]]! }
         return with(labels: LabelPages(indices), classNames: names)
+    }
+
+    /// The same rows in two classes, of which the second has the labels `positive`. Without the classes' `names`, each of
+    /// these labels must occur.
+    package func binary(positive: [String], as names: [String]? = nil) throws(InputError) -> DenseDataset {
+        let all = try classified()
+        let (own, places) = (all.classNames ?? [], Spellings(all.classNames ?? []))
+        let chosen = positive.map { places[$0] ?? Label(parsing: $0[...]).flatMap { places[$0.text] } }
+        if names == nil, let missing = chosen.firstIndex(of: nil) {
+            throw InputError(
+                at: "\(Setting.positive)", unknown: positive[missing], expected: Array(own.prefix(20)), as: "a label: ")
+        }
+        let indices = try PageBuffer<Float>(count: rowCount)
+        for row in 0..<rowCount { unsafe indices.pointer[row] = chosen.contains(Int(all.label(ofRow: row))) ? 1 : 0 }
+        let sides = [false, true].map { side in own.indices.filter { chosen.contains($0) == side }.map { own[$0] } }
+        let second = sides[1].joined(separator: " or ")
+        return with(
+            labels: LabelPages(indices),
+            classNames: names ?? [sides[0].count == 1 ? sides[0][0] : "not \(second)", second])
     }
 
     /// Throws if all rows have the same class, since nothing can be learned from them.

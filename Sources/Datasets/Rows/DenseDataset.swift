@@ -255,4 +255,12 @@ public final class DenseDataset: Sendable {
     package func release(rows: Range<Int>) {
         values.release(rows.lowerBound * storedWidth..<rows.upperBound * storedWidth)
     }
+
+    /// Says how many values are missing, before standardising fills them in; nil if none is.
+    package var missingNote: String? {
+        if case .bytes = values { return nil }
+        let count = (0..<values.count).count { values[$0].isNaN }
+        return count == 0
+            ? nil : "\(name): \(count) missing value\(count == 1 ? " is" : "s are") filled in from the training rows"
+    }
 }

@@ -14,6 +14,10 @@
     var count: Int { counts.count }
     var strings: [String] { unsafe fields.map { unsafe $0.string } }
 
+    var hasOtherSpellings: Bool { unsafe fields.contains { unsafe Spellings.mayVary($0.text) } }
+    /// `names` with one spelling of each text.
+    var codes: NameTable { hasOtherSpellings ? NameTable(Spellings.distinct((0..<count).map { names[$0] })) : names }
+
     /// Counts a text that is not empty. Returns its number, and whether it is new.
     @inline(__always) mutating func number(of field: CSVField, times: Int = 1) -> (number: Int, isNew: Bool) {
         let (number, isNew) = unsafe names.number(NameTable.key(field.text.baseAddress!, field.text.count), field.text)

@@ -79,6 +79,29 @@ internal import Platform
         return (chunks, room)
     }
 
+    /// The later lines that equal the line of names, as in files that were joined.
+    var repeatedHeaders: [Range<Int>] {
+        func content(_ line: Range<Int>) -> Slice<UnsafeBufferPointer<UInt8>> {
+            var bytes = unsafe text[line]
+            if unsafe bytes.starts(with: [0xEF, 0xBB, 0xBF]) { unsafe bytes = unsafe bytes.dropFirst(3) }
+            while let last = unsafe bytes.last, last == 10 || last == 13 { unsafe bytes = unsafe bytes.dropLast() }
+            return unsafe bytes
+        }
+        guard head.names != nil, head.dataStart < text.count,
+            let line = form.sample.lines.last(where: { !$0.isBare && $0.range.lowerBound < head.dataStart })
+        else { return [] }
+        let names = unsafe content(line.range)
+        var (found, start, isQuoted) = ([Range<Int>](), head.dataStart, false)
+        for k in start...text.count {
+            let byte = unsafe k < text.count ? text[k] : 10
+            if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
+            guard byte == 10, !isQuoted else { continue }
+            if unsafe !names.isEmpty && content(start..<k).elementsEqual(names) { found.append(start..<k) }
+            start = k + 1
+        }
+        return found
+    }
+
     /// The decimal mark that the first numbers of one column show; see `TableForm.decimal`.
     func decimal(ofColumn column: Int) -> (mark: DecimalMark?, isDoubtful: Bool) {
         let found = unsafe TableForm.decimal(

@@ -42,6 +42,22 @@ struct CSVReader {
         var target = unsafe CSVTarget(slots: layout.slots, width: width, values: values.pointer, labels: labels.pointer)
 
         unsafe try parse(table.text, &chunks, layout, target)
+        // A second header makes texts of all named columns. Other tables are spared the search.
+        let named = layout.features.filter { Double(layout.names[$0]) == nil }
+        if named.allSatisfy({ column in chunks.contains { $0.textColumns[column] } }),
+            case let again = table.repeatedHeaders, !again.isEmpty
+        {
+            let edited = unsafe try EditedText(table.text, blanking: again)
+            defer { withExtendedLifetime(edited) {} }
+            let found = unsafe try read(edited.text, decimal: decimal, make)
+            return (
+                found.rows,
+                [
+                    "left out: "
+                        + (unsafe EditedText.describe(again, lacking: "values, only the column names", in: table.text))
+                ] + found.notes
+            )
+        }
         let unlabelled = chunks.flatMap(\.unlabelled)
         let rest = unsafe try handle(
             unlabelled, in: table.text, rowCount: chunks.map(\.rows.count).reduce(0, +), &layout, &notes)
@@ -83,6 +99,7 @@ struct CSVReader {
         )
         chunks = []
         fields.removeRowNumbers(leftOut: rest == nil ? 0 : unlabelled.count)
+        fields.convertDates()
         return (try make(fields), notes + fields.notes)
     }
 
@@ -172,7 +189,7 @@ struct CSVReader {
 
     /// The decimal mark of each text column whose fields are all numbers in some notation, such as `1,036` or `$5`; nil for other columns.
     ///
-    /// If a column of numbers has fields that are not numbers, throws an error for the earliest of them.
+    /// If a column of numbers has fields that are not numbers, throws an error with the earliest of each column.
     private func decimalMarks(
         of chunks: inout [CSVChunk], in text: UnsafeBufferPointer<UInt8>, _ layout: CSVLayout,
         _ texts: [Int: TextColumn],
@@ -183,7 +200,7 @@ struct CSVReader {
         // Any text is allowed in a column with known categories, and in labels that are matched to a model's classes.
         let given = Set(givenCategories(layout).keys).union(layout.named)
         let judged = (layout.features + [layout.label].compactMap(\.self)).filter { column in
-            guard let own = texts[column], !given.contains(column) else { return false }
+            guard let own = texts[column], !given.contains(column), own.dates == nil else { return false }
             return !own.areHexCodes || options.like != nil && column != layout.label
         }
         unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
@@ -210,9 +227,13 @@ struct CSVReader {
         guard let fault = faults.min(by: { $0.position < $1.position }) else { return marks }
         let first = unsafe InputError(fault, in: text, of: name)
         let isInFirstLine = unsafe fault.position < endOfLine(in: text, from: layout.dataStart)
+        let others = faults.filter { $0.position > fault.position }.prefix(20).map {
+            unsafe InputError($0, in: text, of: name)
+        }
         throw InputError(
             at: first.place, found: first.found,
-            expected: first.expected + (isInFirstLine ? layout.headerHint ?? "" : ""))
+            expected: first.expected + (isInFirstLine ? layout.headerHint ?? "" : "")
+                + others.map { "; also \($0.place): \($0.found)" }.joined())
     }
 
     // MARK: After the passes

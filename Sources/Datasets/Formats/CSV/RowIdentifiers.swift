@@ -16,10 +16,12 @@ extension TableFields {
         remove(feature: k, because: "only \(verb) the rows and is left out; rename it to use it as a feature")
     }
 
-    /// Leaves out the columns with a different text in each row, if these are too many for dense rows.
+    /// Leaves out the columns with a different text in each row that has one. Most rows must have one.
     func removeUniqueTexts() {
-        for k in (0..<width).reversed() where width > 1 && rowCount > CategoryTable.limit {
-            guard texts(ofFeature: k)?.table.count == rowCount, !layout.named.contains(layout.features[k]) else {
+        for k in (0..<width).reversed() where width > 1 && rowCount >= Self.leastRowsToCount {
+            guard let counts = texts(ofFeature: k)?.table.counts, 2 * counts.count > rowCount, counts.max() == 1,
+                !layout.named.contains(layout.features[k])
+            else {
                 continue
             }
             remove(

@@ -34,7 +34,7 @@ extension TableFields {
         noteIntegerCodes(profiles)
         let columns = NumberProfile.scales(profiles, of: self).enumerated().map { k, scale in
             // A column without any value has no codes. Later files may then have anything in it.
-            let codes = profiles[k].isEmpty ? TableEncoding.Codes(texts(ofFeature: k)?.table.names ?? NameTable()) : nil
+            let codes = profiles[k].isEmpty ? TableEncoding.Codes(texts(ofFeature: k)?.table.codes ?? NameTable()) : nil
             return TableEncoding.Column(
                 name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil)
         }
@@ -82,7 +82,7 @@ extension TableFields {
     /// The labels as indices into the classes of the training data, if those are texts.
     private func labels(as known: [String]?) throws(InputError) -> LabelPages {
         if known == classNames { return labels }
-        let numbers = Dictionary(uniqueKeysWithValues: zip(known ?? [], 0...))
+        let numbers = Spellings(known ?? [])
         let indices = try PageBuffer<Float>(count: rowCount)
         for row in 0..<rowCount {
             let text = classNames?[Int(labels[row].value)] ?? labels[row].text
@@ -103,6 +103,13 @@ extension TableFields {
         team.share(&columns) { k, column in
             let (codes, hashed) = (encoding.columns[k].codes?.table, UInt64(encoding.hashedFeatures ?? 1))
             guard let table = column.table else { return }
+            if let codes, table.hasOtherSpellings {
+                let places = Spellings((0..<codes.count).map { codes[$0] })
+                column.features = (0..<table.count).map {
+                    places[table.names[$0]].map { Double(firsts[k] + $0) } ?? .nan
+                }
+                return
+            }
             column.features = unsafe table.fields.map { field in
                 guard let codes else {
                     return unsafe Double(firsts.last! + Int(TableEncoding.hash(field.text, column: k) % hashed))

@@ -54,6 +54,9 @@ package struct TableEncoding: Codable, Sendable, Equatable {
 
     package var featureCount: Int { columns.reduce(hashedFeatures ?? 0) { $0 + $1.featureCount } }
 
+    /// The columns with too many codes for dense rows.
+    package var wideColumns: [String] { columns.filter { $0.featureCount > CategoryTable.limit }.map(\.name) }
+
     /// The hash of a code in column k of `columns`: FNV-1a, with the high half folded in. Saved models depend on it.
     static func hash(_ code: UnsafeBufferPointer<UInt8>, column k: Int) -> UInt64 {
         let prime: UInt64 = 0x0000_0100_0000_01B3

@@ -17,7 +17,8 @@ final class TableFields {
     var notes: [String] = []
     /// `width` numbers for each row.
     private(set) var values: PageBuffer<Double>
-    private let texts: [Int: TextColumn]
+    private var texts: [Int: TextColumn]
+    private var dateColumns: Set<Int> = []
 
     var rowCount: Int { labels.count }
     var width: Int { layout.features.count }
@@ -55,6 +56,20 @@ final class TableFields {
             unsafe (to + k).update(from: from + k + 1, count: width - k - 1)
         }
         layout.remove(feature: k)
+    }
+
+    /// Makes numbers of dates and times, unless the user or the training data have the column as categories.
+    func convertDates() {
+        let dates = (0..<width).map {
+            layout.categories[$0] == nil && !layout.named.contains(layout.features[$0])
+                ? texts(ofFeature: $0)?.dates : nil
+        }
+        renumber(dates.map { $0?.days })
+        for case (let k, let own?) in dates.enumerated() {
+            notes.append("column \"\(name(ofFeature: k))\" \(own.remark)")
+            dateColumns.insert(layout.features[k])
+            texts[layout.features[k]] = nil
+        }
     }
 
     /// Replaces each text with its entry in `places`, which has an array for each feature with texts.
@@ -126,7 +141,8 @@ final class TableFields {
 
     /// Adds a note on the columns whose numbers may be codes.
     func noteIntegerCodes(_ profiles: [NumberProfile]) {
-        let names = (0..<width).filter { profiles[$0].mayBeCodes }.map(name(ofFeature:))
+        let names = (0..<width).filter { profiles[$0].mayBeCodes && !dateColumns.contains(layout.features[$0]) }.map(
+            name(ofFeature:))
         if names.isEmpty { return }
         notes.append(
             "some columns have whole numbers, which are read as quantities; if they are codes, add "

@@ -8,6 +8,7 @@ struct TextColumn {
     /// For each chunk, the number in `table` of each text in the chunk's own table.
     private(set) var numbers: [[UInt32]] = []
     private(set) var areHexCodes = false
+    private(set) var dates: DateColumn?
 
     /// The texts of `columns`, by the number of the column.
     static func merging(_ chunks: [CSVChunk], columns: [Int], team: WorkerTeam) -> [Int: TextColumn] {
@@ -18,7 +19,7 @@ struct TextColumn {
             for table in unsafe chunks.map({ $0.tables[columns[k]] }) {
                 column.numbers.append(column.table.merge(table))
             }
-            column.areHexCodes = column.table.areHexCodes
+            (column.areHexCodes, column.dates) = (column.table.areHexCodes, DateColumn(column.table))
         }
         return Dictionary(uniqueKeysWithValues: zip(columns, merged))
     }
@@ -31,12 +32,12 @@ struct TextColumn {
                 at: file, found: "more than \(limit) different texts in column \"\(column)\"",
                 expected: "numbers, or at most \(limit) categories; \(Setting.ignore) leaves a column out")
         }
-        return Set(table.strings).sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
+        return Spellings.distinct(table.strings).sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
     }
 
     /// The index of each text in `categories`, or -1.
     func places(in categories: [String]) -> [Double] {
-        let places = Dictionary(uniqueKeysWithValues: categories.enumerated().map { ($1, Double($0)) })
-        return table.strings.map { places[$0] ?? -1 }
+        let places = Spellings(categories)
+        return table.strings.map { Double(places[$0] ?? -1) }
     }
 }

@@ -1,0 +1,111 @@
+// Parses dates and times of day, as ISO 8601 and spreadsheets write them. Any thread may use it.
+
+/// Such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `29.02.2024`, `2/29/24 1:05 PM` or `13:05`.
+struct WrittenDate {
+    /// Days since 1970 began, or since midnight. A time without a zone counts as UTC.
+    private(set) var days = 0.0
+    private(set) var hasDate = false
+    private var rest: ArraySlice<UInt8>
+
+    /// `isDayFirst` decides dates such as `1/2/2024`.
+    init?(_ text: [UInt8], isDayFirst: Bool) {
+        rest = text[...]
+        if !text.prefix(3).contains(UInt8(ascii: ":")) {
+            guard let date = takeDate(isDayFirst: isDayFirst) else { return nil }
+            (days, hasDate) = (Double(date), true)
+            if rest.isEmpty { return }
+            guard take("T") || take(" ") else { return nil }
+        }
+        guard let seconds = takeTime(), let zone = hasDate ? takeZone() : 0, rest.isEmpty else { return nil }
+        days += (seconds - Double(zone)) / 86_400
+    }
+
+    private mutating func take(_ mark: String) -> Bool {
+        guard rest.starts(with: mark.utf8) else { return false }
+        rest = rest.dropFirst(mark.utf8.count)
+        return true
+    }
+
+    private mutating func take(digits: ClosedRange<Int>, upTo most: Int = .max) -> Int? {
+        let own = rest.prefix(digits.upperBound).prefix { $0 &- 48 < 10 }
+        let value = own.reduce(0) { 10 * $0 + Int($1 - 48) }
+        guard digits.contains(own.count), value <= most else { return nil }
+        rest = rest.dropFirst(own.count)
+        return value
+    }
+
+    private mutating func takeDate(isDayFirst: Bool) -> Int? {
+        let year = take(digits: 4...4)
+        guard let first = year ?? take(digits: 1...2), let mark = ["-", "/", "."].first(where: { take($0) }),
+            let second = take(digits: 1...2), take(mark)
+        else { return nil }
+        if let year { return take(digits: 1...2).flatMap { Self.day(year, second, $0) } }
+        // With other marks, a short year would make dates of versions and codes.
+        guard let written = take(digits: 4...4) ?? (mark == "/" ? take(digits: 2...2) : nil) else { return nil }
+        let last = written + (written < 69 ? 2000 : written < 100 ? 1900 : 0)
+        return isDayFirst || mark == "." ? Self.day(last, second, first) : Self.day(last, first, second)
+    }
+
+    private static func day(_ year: Int, _ month: Int, _ day: Int) -> Int? {
+        // In years that begin with March, the leap day comes last.
+        func start(_ month: Int) -> Int {
+            let (y, m) = month > 2 ? (year, month - 3) : (year - 1, month + 9)
+            let leapDays = y / 4 - y / 100 + y / 400
+            return 365 * y + leapDays + (153 * m + 2) / 5 - 719_468
+        }
+        guard year > 0, (1...12).contains(month), day >= 1, start(month) + day <= start(month + 1) else { return nil }
+        return start(month) + day - 1
+    }
+
+    private mutating func takeTime() -> Double? {
+        guard var hour = take(digits: 1...2, upTo: 24), take(":"), let minute = take(digits: 2...2, upTo: 59),
+            let second = take(":") ? take(digits: 2...2, upTo: 60) : 0
+        else { return nil }
+        var (fraction, unit) = (0.0, 0.1)
+        if take(".") {
+            while let digit = take(digits: 1...1) { (fraction, unit) = (fraction + unit * Double(digit), unit / 10) }
+        }
+        _ = take(" ") || take("\u{202F}")
+        if take("AM") || take("am") { hour %= 12 } else if take("PM") || take("pm") { hour = hour % 12 + 12 }
+        return Double(3_600 * hour + 60 * minute + second) + fraction
+    }
+
+    /// In seconds.
+    private mutating func takeZone() -> Int? {
+        if rest.isEmpty || take("Z") || take("UTC") { return 0 }
+        guard let sign = take("+") ? 1 : take("-") ? -1 : nil, let hours = take(digits: 2...2, upTo: 14) else {
+            return nil
+        }
+        _ = take(":")
+        return sign * (3_600 * hours + 60 * (take(digits: 2...2, upTo: 59) ?? 0))
+    }
+}
+
+/// The texts of a column, if all are dates or all are times of day.
+struct DateColumn {
+    /// For each text.
+    let days: [Double]
+    /// Follows the column's name in a note.
+    let remark: String
+
+    init?(_ table: CategoryTable) {
+        func read(isDayFirst: Bool) -> (days: [Double], hasDate: Bool)? {
+            var (days, hasDate) = ([Double](), false)
+            for k in 0..<table.count {
+                guard let own = unsafe WrittenDate(Array(table.fields[k].text), isDayFirst: isDayFirst),
+                    k == 0 || own.hasDate == hasDate
+                else { return nil }
+                days.append(own.days)
+                hasDate = own.hasDate
+            }
+            return (days, hasDate)
+        }
+        let readings = [false, true].compactMap(read)
+        guard table.count > 0, let first = readings.first else { return nil }
+        days = first.days
+        remark =
+            (first.hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day")
+            + (readings.last?.days == days
+                ? "" : "; the month is taken to come first, and 2024-12-31 would leave no doubt")
+    }
+}
