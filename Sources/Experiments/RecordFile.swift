@@ -11,6 +11,8 @@ package final class RecordFile {
     private let arrange: (_ series: [[RunRecord]]) -> RunRecords
     private let started = monotonicNanoseconds()
     private var savingNanoseconds: UInt64 = 0
+    /// Gets the first error of `saveIfCheap`. Later writes are still tried.
+    package var onFailure: ((any Error) -> Void)?
 
     /// `arrange` orders the series of seeds as the file has them.
     package init(_ path: String, _ environment: RunEnvironment, arrange: @escaping ([[RunRecord]]) -> RunRecords) {
@@ -24,8 +26,7 @@ package final class RecordFile {
     func saveIfCheap(_ series: @autoclosure () -> [[RunRecord]]) -> Bool {
         let now = monotonicNanoseconds()
         guard savingNanoseconds <= 500_000_000 + (now - started) / 10 else { return false }
-        // If this fails, so does the last write, which reports the error.
-        try? save(series())
+        do { try save(series()) } catch { onFailure.take()?(error) }
         savingNanoseconds += monotonicNanoseconds() - now
         return true
     }

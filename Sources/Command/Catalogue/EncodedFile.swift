@@ -85,13 +85,15 @@ struct EncodedFile: JSONRecord {
             hasShards
             ? Self.shards(of: parts, layout, stem: out.dropLast(suffix.count))
             : [Target(path: out, metadata: layout.mergedMetadata, parts: parts)]
-        try OutputTargets.requireDistinct(targets.map { (option, $0.path) }, from: [path])
+        try OutputTargets.requireDistinct(
+            targets.map { (option, $0.path) } + [("\(Options.output.json)", given.json)],
+            from: [path] + given.inputFiles)
         let largest = entries.filter { $0.codec != nil }.max { $0.count < $1.count }
         if let largest { try Self.requireMemory(for: largest.shape, at: container.place(of: largest)) }
         let buffer = try PageBuffer<Float>(count: largest?.count ?? 0, hugePages: true)
         var line = ProgressLine(isQuiet: given.quiet != nil)
         let tensors = targets.flatMap(\.tensors)
-        var done = 0
+        var (done, files) = (0, FileSet())
         for target in targets {
             let header = try format.header(of: target.tensors, metadata: target.metadata, at: option)
             var written = try Self.create(target.path)
@@ -110,12 +112,16 @@ struct EncodedFile: JSONRecord {
                 done += 1
             }
             try file.checkUnchanged()
-            try written.commit()
+            try files.add(written)
         }
         line.clear()
-        guard hasShards else { return }
-        let index = try layout.index(of: targets.map { (baseName($0.path), $0.tensors) })
-        try AtomicFile.write(String(decoding: index, as: UTF8.self), to: console.file(out), option: option)
+        if hasShards {
+            var written = try Self.create(out)
+            try written.write(
+                String(decoding: layout.index(of: targets.map { (baseName($0.path), $0.tensors) }), as: UTF8.self))
+            try files.add(written)
+        }
+        try files.commit()
     }
 
     private typealias Part = (entry: TensorContainer.Entry, tensor: StoredTensor)

@@ -31,7 +31,7 @@ struct DataConvertCommand: VerbCommand {
         let plan = try DataPlan(given, path: data)
         try OutputTargets.requireDistinct(
             [("FILE", out)],
-            from: [given.like] + DenseReader.labelFiles(named: [given.label], images: [data]))
+            from: given.inputFiles + [given.like, data] + DenseReader.labelFiles(named: [given.label], images: [data]))
         let input = try plan.open()
         if input.format == .ratings {
             throw InputError(at: data, found: "ratings", expected: "sparse or dense rows")

@@ -15,7 +15,8 @@ struct DataGenerateCommand: ParsableCommand {
 
 extension VerbCommand {
     fileprivate func rowWriter() throws -> RowWriter {
-        try RowWriter(AtomicFile(replacing: console.file(given.out ?? "-"), option: "\(Options.output.out)"))
+        _ = try OutputPlan(given)
+        return try RowWriter(AtomicFile(replacing: console.file(given.out ?? "-"), option: "\(Options.output.out)"))
     }
 }
 

@@ -25,6 +25,7 @@ final class ExperimentRun {
     /// The runs that this command has made, and those that it took from the record.
     private var made = 0
     private let kept: Int
+    private let claim: FileClaim?
 
     /// Throws if there are too many runs, or if the record cannot be resumed. All series have equally many seeds.
     init(
@@ -40,6 +41,7 @@ final class ExperimentRun {
                 at: "\(Options.run.jobs)",
                 "needs \(Options.clock.clock) virtual: runs on real clocks would disturb each other's times")
         }
+        claim = try plan.output.recordFile.map { try FileClaim($0, isExclusive: given.resume != nil) }
         var kept = try host?.plan(experiment, seeds: plan.seeds.count) ?? 0
         if given.resume != nil {
             guard let path = plan.output.recordFile else {
@@ -104,6 +106,10 @@ final class ExperimentRun {
         }
         if kept == 1, let evaluated { records.first?.points.forEach(evaluated) }
         let saved = output.recordFile.map { RecordFile($0, environment, arrange: file) }
+        saved?.onFailure = { [self] error in
+            line.clear()
+            Relaxed.say("warning: \(Relaxed.line(of: error)); the runs go on, and are saved once that is possible")
+        }
         do { try experiment.run(savingTo: saved, stop: stop, observer) } catch {
             line.clear()
             if let result = (error as? AbandonedRun)?.result, let running, host?.keepsAbandonedRun == true {

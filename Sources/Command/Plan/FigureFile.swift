@@ -58,6 +58,15 @@ struct FigureFile {
         try unsafe file.write(bytes.span.bytes)
         try file.commit()
     }
+
+    /// Throws if `path` promises a well-known format that no page has.
+    static func refuseOtherFormats(_ path: String) throws(InputError) {
+        let endings = "doc docx xls xlsx ppt pptx odt ods odp rtf md json tsv jpg jpeg gif webp tif tiff eps ps".split(
+            separator: " ")
+        guard let ending = endings.first(where: { path.lowercased().hasSuffix("." + $0) }) else { return }
+        throw InputError(
+            at: "\(Options.output.out) \(path)", found: "the format .\(ending)", expected: "a name such as page.html")
+    }
 }
 
 extension GivenOptions {

@@ -14,7 +14,7 @@ struct OutputPlan {
     let given: GivenOptions
 
     /// Options that name an output file.
-    private static let outputs: [DeclaredOption<String>] = {
+    fileprivate static let outputs: [DeclaredOption<String>] = {
         let (files, output) = (Options.files, Options.output)
         return [
             output.json, output.csv, output.out, files.svg, files.trace, files.modelOut, files.gradientOut,
@@ -39,8 +39,10 @@ struct OutputPlan {
         }
         if let format = given.svg.flatMap(FigureFile.init(converting:))?.format { try SVGConverter.check(format) }
         let labels = DenseReader.labelFiles(named: [given.label, given.testLabel], images: inputs)
-        let arguments: [String?] = console.commandLine.filter { $0.hasPrefix("@") }.map { String($0.dropFirst()) }
-        try OutputTargets.requireDistinct(named, from: inputs + labels + arguments + [given.replay, given.network])
+        try OutputTargets.requireDistinct(named, from: inputs + labels + given.inputFiles)
+        if given.out == nil, let figure = given.figure {
+            try OutputTargets.requireOwn(figure + ".svg", mark: "Produced by GNUPLOT", option: "\(Options.output.out)")
+        }
         let others = named.filter { $0.option != Options.files.modelOut.description }
         if given.modelIn != "-" {
             try OutputTargets.requireDistinct([(Options.files.modelIn.description, given.modelIn)] + others)
@@ -48,10 +50,12 @@ struct OutputPlan {
     }
 
     /// The file of --json, if it can be replaced again and again; nil for standard output, a pipe or a device.
-    var recordFile: String? {
-        guard let json = given.json, !OutputTargets.isStandardOutput(json) else { return nil }
+    var recordFile: String? { given.json.flatMap { Self.isReplaceable($0) ? $0 : nil } }
+
+    static func isReplaceable(_ path: String) -> Bool {
         var file = stat()
-        return unsafe stat(json, &file) != 0 || file.st_mode & S_IFMT == S_IFREG ? json : nil
+        return unsafe !OutputTargets.isStandardOutput(path)
+            && (stat(path, &file) != 0 || file.st_mode & S_IFMT == S_IFREG)
     }
 
     var isQuiet: Bool { given.quiet != nil || Processes.isFollower }
@@ -176,5 +180,17 @@ extension RatingsReader.Loaded {
     func noted(_ given: GivenOptions, isOwn: Bool = false) -> RatingsDataset {
         for note in notes { given.note("\(dataset.name): \(note)", isOwn: isOwn) }
         return dataset
+    }
+}
+
+extension GivenOptions {
+    /// The files that the options read, and the files of options. --model-in is left out, because --model-out may replace it.
+    var inputFiles: [String?] {
+        let others = (OutputPlan.outputs + [Options.files.modelIn]).map(\.facts.name)
+        let named: [String] = all.filter { !others.contains($0.option.name) }.flatMap { option, text in
+            option.valueName == "file" ? [text] : SettingValue(parsing: text).paths + SettingTree(parsing: text).paths
+        }
+        let arguments = console.commandLine.filter { $0.hasPrefix("@") }.map { String($0.dropFirst()) }
+        return [self.network] + named + tracePaths + arguments
     }
 }

@@ -15,7 +15,7 @@ struct ReportCommand: VerbCommand {
         more: """
             The page opens without a network connection. The name of the --out file selects the format of a single \
             figure: .svg, .pdf, .png or .csv. Drawing needs gnuplot, and a timeline as PDF or PNG needs rsvg-convert. \
-            Without --figure, a .csv file gets the table of runs.
+            Without --figure, a .csv or .tex file gets the table of runs.
 
             Names of figures: MEASURE-AXIS, with loss, accuracy or gradient-norm, and epochs, iterations, seconds, \
             virtual-seconds or bytes. If runs differ in a setting: loss-by-NAME, and the heat map \
@@ -48,9 +48,12 @@ struct ReportCommand: VerbCommand {
         if given.legend != nil, file?.format == nil || figure?.hasPrefix("timeline") == true {
             throw InputError(at: "\(Options.tools.legend)", "needs a drawing with curves, not a CSV file or a timeline")
         }
-        if let same = records.first(where: { $0 != "-" && $0 == out }) {
-            throw InputError(at: place, found: "the record \(same)", expected: "another file")
+        try OutputTargets.requireDistinct([("\(Options.output.out)", out)], from: records + given.inputFiles)
+        if given.out == nil {
+            try OutputTargets.requireOwn(out, mark: ReportFigures.originTitle, option: "\(Options.output.out)")
         }
+        try FigureFile.refuseOtherFormats(out)
+        let isLaTeX = out.lowercased().hasSuffix(".tex")
         let figures = try ReportFigures(
             try records.map { path throws(InputError) in
                 try StoredRecord(readingFrom: path).mappingIdentities(\.reparsed)
@@ -66,8 +69,12 @@ struct ReportCommand: VerbCommand {
             let headings = [given.pageTitle, drawn.heading].compactMap(\.self)
             drawn.heading = headings.isEmpty ? nil : headings.joined(separator: ": ")
             try file.write(drawn, theme: theme ?? .light)
-        } else if named != nil {
-            guard let table = figures.runsCSV(targetLoss: given.targetLoss) else {
+        } else if named != nil || isLaTeX {
+            guard
+                let table = isLaTeX
+                    ? figures.runsLaTeX(given.targetLoss, title: given.pageTitle)
+                    : figures.runsCSV(targetLoss: given.targetLoss)
+            else {
                 throw InputError(
                     at: place, found: "records without training runs",
                     expected: "such runs, or \(Options.tools.figure) to write the numbers of a figure")

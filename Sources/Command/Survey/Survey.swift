@@ -65,11 +65,20 @@ struct Survey {
     }
 
     /// Runs all parts. A part that fails is named in the warnings. Throws only if the data or the options are unusable.
-    mutating func measure(_ output: OutputPlan) throws -> SurveyRecord {
+    /// `save` gets the record so far after each part.
+    mutating func measure(_ output: OutputPlan, save: (SurveyRecord) -> Void) throws -> SurveyRecord {
         let start = monotonicNanoseconds()
         func elapsed() -> Double { Double(monotonicNanoseconds() - start) / 1e9 }
         var notes = Notes(output)
         var loads: [Double] = []
+        func completed(_ soFar: SurveyRecord, warnings: [String] = []) -> SurveyRecord {
+            var whole = soFar
+            (whole.facts.seconds, whole.facts.loadOfOthers) = (
+                elapsed(), loads.reduce(0, +) / Double(max(1, loads.count))
+            )
+            whole.warnings += warnings
+            return whole
+        }
         for (index, part) in parts.enumerated() {
             if stop.isRequested {
                 record.warnings.append("the part \(part.name) is missing: the survey was interrupted")
@@ -85,6 +94,7 @@ struct Survey {
                     let command = ShellCommand(["relaxed"] + words, [:]).description
                     try record.add(
                         result.json, of: .init(name: part.name, command: command, seconds: elapsed() - before))
+                    save(completed(record, warnings: ["the survey got no further than the part \(part.name)"]))
                     notes.add(result.notes)
                     notes.show()
                 } catch let error as InputError where index == 0 && round == 0 {
@@ -97,8 +107,6 @@ struct Survey {
                 if stop.isRequested || 2 * elapsed() - before > begin + seconds { break }
             }
         }
-        record.facts.seconds = elapsed()
-        record.facts.loadOfOthers = loads.reduce(0, +) / Double(max(1, loads.count))
-        return record
+        return completed(record)
     }
 }

@@ -27,7 +27,16 @@ struct SurveyCommand: VerbCommand {
         let environment = console.environment(seed: nil)
         let stop = console.stopRequest()
         var survey = try Survey(given, data: data, stop: stop)
-        let record = HeadedRecord(environment: environment, body: try survey.measure(output))
+        let measured = try survey.measure(output) { soFar in
+            guard OutputPlan.isReplaceable(file) else { return }
+            // If this fails, so does the last write, which reports it.
+            try? AtomicFile.write(JSONOutput.text(of: HeadedRecord(environment: environment, body: soFar)), to: file)
+        }
+        if measured.isEmpty && !stop.isRequested {
+            for reason in measured.warnings { Relaxed.say("error: \(reason)") }
+            throw ExitCode(1)
+        }
+        let record = HeadedRecord(environment: environment, body: measured)
         let text = try JSONOutput.text(of: record)
         try AtomicFile.write(text, to: console.file(file), option: "\(Options.output.json)")
         // After an early Ctrl-C there may be nothing to show.
@@ -46,18 +55,16 @@ struct SurveyCommand: VerbCommand {
     private func files() throws(InputError) -> (page: String, record: String) {
         let (out, json) = ("\(Options.output.out)", "\(Options.output.json)")
         let page = given.out ?? "survey.html"
-        if page != "-", FigureFile(named: page) != nil || page.hasSuffix(".json") {
+        if page != "-", FigureFile(named: page) != nil || [".json", ".tex"].contains(where: page.hasSuffix) {
             throw InputError(at: out, found: page, expected: "the name of a page, such as survey.html")
         }
         let stem = page == "-" ? "survey" : page.hasSuffix(".html") ? String(page.dropLast(5)) : page
         let record = given.json ?? stem + ".json"
-        if record == page { throw InputError(at: json, found: "the page \(page)", expected: "another file") }
-        for (option, path) in [(out, page), (json, record)] {
-            if path != "-", path == data || path == given.test {
-                throw InputError(at: option, found: "the data \(path)", expected: "another file")
-            }
-            try AtomicFile.check(path, option: option)
-        }
+        try FigureFile.refuseOtherFormats(page)
+        try OutputTargets.requireDistinct([(out, page), (json, record)], from: [data] + given.inputFiles)
+        for (option, path) in [(out, page), (json, record)] { try AtomicFile.check(path, option: option) }
+        if given.out == nil { try OutputTargets.requireOwn(page, mark: "class=\"findings\"", option: out) }
+        if given.json == nil { try OutputTargets.requireOwn(record, mark: "\"loadOfOthers\"", option: json) }
         return (page, record)
     }
 }

@@ -29,7 +29,7 @@ package final class Checkpoint {
         (name, paths) = (bytes.name, [path])
         if let index = Self.index(in: bytes) {
             try list(
-                index, folder: String(path[..<(path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex)]))
+                index, folder: folderName(path))
         } else {
             let file = try TensorFile(bytes, path: path)
             (open, tensors, otherMembers) = ((path, file), file.tensors, file.otherMembers)
@@ -73,15 +73,14 @@ package final class Checkpoint {
         return try? JSONDecoder().decode(ShardIndex.self, from: unsafe Data(file.buffer))
     }
 
-    /// `folder` is empty or ends with a slash.
     private func list(_ index: ShardIndex, folder: String) throws(InputError) {
         (layout.shards, layout.index) = ([], index.metadata)
         for shard in Set(index.weightMap.values).sorted() {
-            guard !shard.contains("/") else {
+            guard !shard.utf8.contains(where: "/\0".utf8.contains) else {
                 throw InputError(
                     at: name, found: "the shard \"\(shard)\"", expected: "a file in the folder of the index")
             }
-            let path = (folder.isEmpty ? "./" : folder) + shard
+            let path = folder + "/" + shard
             let file = try TensorFile(path)
             for tensor in file.tensors {
                 guard let other = pathOfTensor.updateValue(path, forKey: tensor.name) else { continue }

@@ -62,6 +62,16 @@ public struct AtomicFile: ~Copyable {
 
     /// Writes the content to disk and replaces the target with the new file.
     public consuming func commit() throws(FileWriteError) {
+        try seal()
+        if let temporary, unsafe rename(temporary, target) != 0 {
+            throw FileWriteError(path: path, reason: Self.reason(errno))
+        }
+        temporary = nil
+    }
+
+    /// Does all of `commit` that needs room on the disk, and closes the file.
+    mutating func seal() throws(FileWriteError) {
+        if descriptor < 0 { return }
         // Devices and pipes are left out, because fsync fails for them.
         if replacesTarget, fsync(descriptor) != 0 { throw FileWriteError(path: path, reason: Self.reason(errno)) }
         if replacesTarget, temporary == nil {
@@ -76,10 +86,6 @@ public struct AtomicFile: ~Copyable {
         let closed = close(descriptor)
         descriptor = -1
         if closed != 0 { throw FileWriteError(path: path, reason: Self.reason(errno)) }
-        if let temporary, unsafe rename(temporary, target) != 0 {
-            throw FileWriteError(path: path, reason: Self.reason(errno))
-        }
-        temporary = nil
     }
 
     /// Writes `text` as the whole content of `path`.
@@ -99,7 +105,7 @@ public struct AtomicFile: ~Copyable {
 
     private static func create(beside target: String, mode: mode_t?) -> (descriptor: Int32, temporary: String?) {
         let unnamed = O_DIRECTORY | 0o20_000_000  // O_TMPFILE, which Swift does not import
-        var descriptor = unsafe open(Destination.folder(of: target), O_WRONLY | O_CLOEXEC | unnamed, mode_t(0o666))
+        var descriptor = unsafe open(folderName(target), O_WRONLY | O_CLOEXEC | unnamed, mode_t(0o666))
         var temporary: String?
         // Without /proc, the file could not get a name later.
         if descriptor >= 0, unsafe access(link(to: descriptor), F_OK) != 0 {
@@ -123,8 +129,8 @@ public struct AtomicFile: ~Copyable {
     private static func atFreeName(beside target: String, _ make: (String) -> Int32) -> (made: Int32, path: String)? {
         // The name does not contain the target's name, because the result could exceed the file system's limit for
         // names.
-        for attempt in 0..<1000 {
-            let path = Destination.folder(of: target) + "/.relaxed-\(getpid())-\(attempt).partial"
+        for attempt in 0..<100_000 {
+            let path = folderName(target) + "/.relaxed-\(getpid())-\(attempt).partial"
             let made = make(path)
             if made >= 0 { return (made, path) }
             if errno != EEXIST { break }
@@ -161,7 +167,7 @@ private enum Destination {
             throw refusal(found: path.isEmpty ? "an empty path" : "no file name", expected: "the path of a file")
         }
 
-        let folder = Self.folder(of: path)
+        let folder = folderName(path)
         var info = stat()
         guard unsafe stat(folder, &info) == 0 else {
             throw refusal(found: "no folder \"\(folder)\"", expected: "a folder that exists")
@@ -191,15 +197,16 @@ private enum Destination {
             self = .file(path, mode: nil)
         }
         if case .file(let target, _) = self {
-            let folder = Self.folder(of: target)
+            let folder = folderName(target)
             guard unsafe access(folder, W_OK | X_OK) == 0 else {
                 throw refusal(found: "folder \"\(folder)\" without write permission", expected: "a writable folder")
             }
         }
     }
+}
 
-    static func folder(of path: String) -> String {
-        guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
-        return slash == path.startIndex ? "/" : String(path[..<slash])
-    }
+/// The folder that has the file at `path`.
+package func folderName(_ path: String) -> String {
+    guard let slash = path.utf8.lastIndex(of: UInt8(ascii: "/")) else { return "." }
+    return slash == path.startIndex ? "/" : String(decoding: path.utf8[..<slash], as: UTF8.self)
 }

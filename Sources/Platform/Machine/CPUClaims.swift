@@ -45,20 +45,17 @@ final class CPUClaims: Sendable, Equatable {
         state.withLock { file in
             // A forked process would share the locks of its parent, so it opens the file again.
             if file.process != getpid() { file.open(path, owner: owner) }
-            file.beginChoice(milliseconds: patienceMilliseconds)
-            defer { file.endChoice() }
-            let cpus = choose(file.claimsOfOthers())
-            file.change(cpus, by: 1)
-            return Claim(cpus, in: self)
+            return file.locks.alone(waitingMilliseconds: patienceMilliseconds) {
+                let cpus = choose(file.claimsOfOthers())
+                file.change(cpus, by: 1)
+                return Claim(cpus, in: self)
+            }
         }
     }
 }
 
 /// The file with the locks, as one process has opened it.
 private struct OpenFile: Sendable {
-    /// `F_OFD_GETLK` and `F_OFD_SETLK`. Their locks belong to the open file, so other code may open and close the path.
-    private static let (getLock, setLock): (Int32, Int32) = (36, 37)
-
     private(set) var process: pid_t = 0
     private var descriptor: Int32 = -1
     private var owner = 0
@@ -77,21 +74,13 @@ private struct OpenFile: Sendable {
         self = OpenFile()
     }
 
-    /// Waits while another process chooses its CPUs. Gives up after `milliseconds`, or at once if the file is not open.
-    func beginChoice(milliseconds: Int) {
-        for _ in 0..<milliseconds {
-            if flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK { return }
-            usleep(1_000)
-        }
-    }
-
-    func endChoice() { if descriptor >= 0 { _ = flock(descriptor, LOCK_UN) } }
+    var locks: ByteLocks { ByteLocks(descriptor: descriptor) }
 
     mutating func change(_ cpus: Set<Int>, by step: Int) {
         for cpu in cpus {
             counts[cpu, default: 0] += step
             let byte = cpu << 32 | owner
-            _ = control(Self.setLock, counts[cpu] == 0 ? F_UNLCK : F_RDLCK, byte..<byte + 1)
+            locks.set(byte..<byte + 1, isLocked: counts[cpu] != 0)
         }
     }
 
@@ -100,20 +89,10 @@ private struct OpenFile: Sendable {
         // The kernel names one lock in a range, so the search continues on both sides of it.
         var ranges = [0..<(CPUList.largest + 1) << 32]
         while let range = ranges.popLast() {
-            guard !range.isEmpty, let found = control(Self.getLock, F_WRLCK, range), found.l_type != F_UNLCK,
-                found.l_len == 1
-            else { continue }
-            let byte = Int(found.l_start)
+            guard !range.isEmpty, case (let byte, 1)? = locks.other(in: range) else { continue }
             claimed[byte >> 32, default: 0] += 1
             ranges += [range.lowerBound..<byte, byte + 1..<range.upperBound]
         }
         return claimed
-    }
-
-    /// The kernel's answer to a request about a lock on `bytes`; nil if it refuses.
-    private func control(_ command: Int32, _ type: Int32, _ bytes: Range<Int>) -> flock? {
-        var lock = flock(
-            l_type: Int16(type), l_whence: Int16(SEEK_SET), l_start: bytes.lowerBound, l_len: bytes.count, l_pid: 0)
-        return unsafe descriptor >= 0 && fcntl(descriptor, command, &lock) == 0 ? lock : nil
     }
 }

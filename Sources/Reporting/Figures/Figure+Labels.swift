@@ -9,14 +9,14 @@ extension Figure {
     ///
     /// Reference curves keep their labels. The figure's CSV keeps the whole labels, because it has no caption.
     var withShortLabels: (figure: Figure, shared: String?) {
-        let lists = curves.filter { !$0.isDashed && !$0.isRenamed && $0.points.contains(where: isDrawn) }
+        let lists = curves.filter { !$0.isDashed && $0.points.contains(where: isDrawn) }
             .map(\.label).distinct.map { $0.split(separator: Self.separator) }
-        guard lists.count > 1, !hasSeparatePanels else { return (self, nil) }
+        // What the other labels share need not be true of a renamed curve.
+        guard lists.count > 1, !hasSeparatePanels, !curves.contains(where: \.isRenamed) else { return (self, nil) }
         var shared = lists[0].filter { part in lists.allSatisfy { $0.contains(part) } }
         if lists.contains(where: { $0.allSatisfy(shared.contains) }) { shared = Array(shared.dropFirst()) }
         if shared.isEmpty { return (self, nil) }
         let short = withCurves { curve in
-            guard !curve.isRenamed else { return }
             let own = curve.label.split(separator: Self.separator).filter { !shared.contains($0) }
             if !own.isEmpty { curve.label = own.joined(separator: Self.separator) }
         }

@@ -70,8 +70,10 @@ public enum Gnuplot {
     }
 
     /// The text as a gnuplot string in single quotes. The only special characters in such a string are single quotes,
-    /// which are doubled.
-    static func text(_ text: String) -> String { "'" + text.printable.replacing(scalar: "'", with: "''") + "'" }
+    /// which are joined in by their code: gnuplot misreads doubled ones next to each other.
+    static func text(_ text: String) -> String {
+        "'" + text.printable.replacing(scalar: "'", with: #"'."\047".'"#) + "'"
+    }
 }
 
 extension Figure {

@@ -15,8 +15,9 @@ public enum OutputTargets {
         _ outputs: [(option: String, path: String?)], from inputs: [String?] = []
     ) throws(InputError) {
         var owners: [Target: String] = [:]
-        for case let input? in inputs where input != "-" {
-            if let target = Target(of: input) { owners[target] = "an input" }
+        for case let input? in inputs {
+            guard let target = Target(of: input == "-" ? "/dev/stdin" : input) else { continue }
+            if input != "-" || target.isFile { owners[target] = "an input" }
         }
         for case (let option, let path?) in outputs {
             guard let target = Target(of: path) else { continue }
@@ -24,6 +25,14 @@ public enum OutputTargets {
                 throw InputError(at: "\(option) \(path)", found: "the file of \(other)", expected: "another file")
             }
         }
+    }
+
+    /// Throws if a file that the user has not named exists, unless it has the `mark` of the verb that would replace it.
+    package static func requireOwn(_ path: String, mark: String, option: String) throws(InputError) {
+        guard Target(of: path)?.isFile == true, unsafe access(path, F_OK) == 0 else { return }
+        let bytes = (try? TextLines.contents(of: path, expected: "", atMost: 1 << 28))?.bytes
+        if bytes?.firstRange(of: Array(mark.utf8)) != nil { return }
+        throw InputError(at: path, "exists, and this verb did not write it; name a file with \(option)")
     }
 
     /// Whether output to `path` goes to standard output. The command must then print nothing else there.
@@ -39,6 +48,8 @@ private enum Target: Hashable {
     case file(String)
     /// A pipe or socket. Several paths can lead to it.
     case stream(device: UInt, inode: UInt)
+
+    var isFile: Bool { if case .file = self { true } else { false } }
 
     /// Returns nil for a device, which has no content to overwrite.
     init?(of path: String) {
@@ -66,8 +77,7 @@ private enum Target: Hashable {
     /// The absolute path of a file that may not exist yet. Its folder must exist; otherwise returns `path`.
     private static func resolved(_ path: String) -> String {
         if let whole = absolute(path) { return whole }
-        let name = path.split(separator: "/").last.map(String.init) ?? ""
-        let folder = path.utf8.contains(UInt8(ascii: "/")) ? String(path.dropLast(name.count)) : "."
+        let (name, folder) = (baseName(path), folderName(path))
         return absolute(folder).map { $0 + "/" + name } ?? path
     }
 

@@ -71,7 +71,10 @@ extension ReportFigures {
     /// The verb that wrote the first record with runs.
     var verb: String? { records.first { !$0.runs.isEmpty }?.content.commandLine?.dropFirst().first }
 
-    var origin: String { "<section><h2>Where the figures come from</h2>\n" + environments + "</section>\n" }
+    /// Every page has this heading.
+    package static let originTitle = "Where the figures come from"
+
+    var origin: String { "<section><h2>\(Self.originTitle)</h2>\n" + environments + "</section>\n" }
 
     /// Why the figures of the page could mislead. Groups with the same warning share a line.
     var warnings: [String] {
@@ -113,71 +116,6 @@ extension ReportFigures {
             text += "<div class=\"curve-\(index)\">" + (try element(figure)) + "</div>\n"
         }
         return text + "</section>\n"
-    }
-
-    /// A table with one line per group of runs.
-    func runsTable(_ targetLoss: Double?) -> String {
-        let target =
-            targetLoss ?? groups.compactMap { $0.runs[0].settings.targetLoss }.max()
-            ?? groups.filter { $0.summary.loss.mean < $0.runs[0].points[0].loss }.map(\.summary.loss.mean).max()
-        let axes = [ProgressAxis.seconds, .virtualSeconds, .bytes].filter { axis in
-            target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false
-        }
-        let first = groups[0].runs[0]
-        // The page has its own target.
-        let columns = RunColumn.all(for: first).filter { column in
-            column.key != RunColumn.secondsToTarget.key && groups.contains { $0.summary[column] != nil }
-        }
-        let ordered = columns.filter { $0.pooling == .result } + columns.filter { $0.pooling != .result }
-        let showsSteps = groups.contains { $0.runs[0].settings.stepSize != first.settings.stepSize }
-        let isComplete = groups.allSatisfy { $0.summary.ending == TrainingTables.ending(.completed) }
-        let head =
-            ["algorithm", "N", "seeds"] + (showsSteps ? ["step size"] : []) + ordered.map { $0.header(for: first) }
-            + axes.map { "\($0.names.column) to target" } + (isComplete ? [] : ["ended"])
-        let rows = groups.map { group -> [String] in
-            var row =
-                [group.algorithm, "\(group.workers)", "\(group.runs.count)"]
-                + (showsSteps ? [group.runs[0].settings.stepSize] : [])
-                + ordered.map { group.summary.text(of: $0) }
-            for axis in axes { row.append(target.flatMap { group.text(untilLoss: $0, axis) } ?? "-") }
-            return isComplete ? row : row + [group.summary.ending]
-        }
-        let note =
-            target.map { " The target is a loss of \(Quantity.number($0)). < marks a bound from rare evaluations." }
-            ?? ""
-        return HTML.table(head, rows) + "<p>Means over seeds ± their standard errors.\(HTML.escaped(note))</p>\n"
-    }
-
-    /// The table of runs as CSV, with the mean and the standard error of each column. Nil if there are no runs.
-    ///
-    /// With `targetLoss`, the last columns have the time to that loss, on the clock of the runs.
-    package func runsCSV(targetLoss: Double? = nil) -> String? {
-        if groups.isEmpty { return nil }
-        let columns = RunColumn.all.filter { column in groups.contains { $0.summary[column] != nil } }
-        let hasOwnTarget = groups.contains { $0.runs[0].hasTarget }
-        let head =
-            ["series", "workers", "runs", "diverged", "interrupted"]
-            + (columns.map(\.key) + (targetLoss == nil ? [] : ["secondsToLoss"])).flatMap {
-                [$0, $0 + "StandardError"]
-            } + (targetLoss == nil ? [] : ["secondsToLossRuns", "secondsToLossIsBound"])
-            + (hasOwnTarget ? ["secondsToTargetRuns", "secondsToTargetIsBound"] : [])
-        let lines = groups.map { group in
-            let summary = group.summary
-            let counts = [summary.workers, summary.runs.count, summary.divergedRuns, summary.interruptedRuns ?? 0]
-            var numbers = columns.flatMap { [summary[$0]?.mean, summary[$0]?.standardError] }
-            var reached: [(runs: Int, isBound: Bool)] = []
-            if let targetLoss {
-                let time = group.untilLoss(targetLoss, .virtualSeconds) ?? group.untilLoss(targetLoss, .seconds)
-                numbers += [time?.estimate.mean, time?.estimate.standardError]
-                reached.append((time?.runs ?? 0, time?.isBound ?? false))
-            }
-            let own = group.runs.compactMap(\.targetCrossing)
-            if hasOwnTarget { reached.append((own.count, own.contains(where: \.isBound))) }
-            let marks: [String] = reached.flatMap { ["\($0.runs)", "\($0.isBound)"] }
-            return [group.algorithm.asField] + counts.map { "\($0)" }
-                + numbers.map { $0.flatMap { $0.isFinite ? JSONOutput.number($0) : nil } ?? "" } + marks
-        }
-        return ([head] + lines).map { $0.joined(separator: ",") + "\n" }.joined()
     }
 
     private var environments: String {

@@ -8,4 +8,7 @@ extension [String] {
 }
 
 /// Returns the name of a file without its folders.
-package func baseName(_ path: String) -> String { path.split(separator: "/").last.map(String.init) ?? path }
+package func baseName(_ path: String) -> String {
+    // As bytes, because a slash and a combining accent are one character.
+    path.utf8.split(separator: UInt8(ascii: "/")).last.map { String(decoding: $0, as: UTF8.self) } ?? path
+}

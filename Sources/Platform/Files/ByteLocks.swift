@@ -1,0 +1,34 @@
+// Sets and finds advisory read locks on the bytes of an open file. One thread at a time uses a descriptor.
+
+import Glibc
+
+/// If the file is not open or cannot be locked, there are no locks.
+struct ByteLocks {
+    /// `F_OFD_GETLK` and `F_OFD_SETLK`. Their locks belong to the open file, so other code may open and close the path.
+    private static let (getLock, setLock): (Int32, Int32) = (36, 37)
+
+    let descriptor: Int32
+
+    /// Runs `body` while no other process does. It waits only so long for one, which may have been stopped.
+    func alone<Value>(waitingMilliseconds: Int, _ body: () -> Value) -> Value {
+        for _ in 0..<waitingMilliseconds {
+            if flock(descriptor, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK { break }
+            usleep(1_000)
+        }
+        defer { if descriptor >= 0 { _ = flock(descriptor, LOCK_UN) } }
+        return body()
+    }
+
+    func set(_ bytes: Range<Int>, isLocked: Bool) { _ = control(Self.setLock, isLocked ? F_RDLCK : F_UNLCK, bytes) }
+
+    /// One lock of another open file on these bytes.
+    func other(in bytes: Range<Int>) -> (start: Int, length: Int)? {
+        control(Self.getLock, F_WRLCK, bytes).flatMap { $0.l_type == F_UNLCK ? nil : (Int($0.l_start), Int($0.l_len)) }
+    }
+
+    private func control(_ command: Int32, _ type: Int32, _ bytes: Range<Int>) -> flock? {
+        var lock = flock(
+            l_type: Int16(type), l_whence: Int16(SEEK_SET), l_start: bytes.lowerBound, l_len: bytes.count, l_pid: 0)
+        return unsafe descriptor >= 0 && fcntl(descriptor, command, &lock) == 0 ? lock : nil
+    }
+}

@@ -1,0 +1,109 @@
+// Makes the table of runs for a page, for LaTeX and as CSV. Any thread may use it.
+
+import Measurement
+import Platform
+
+extension ReportFigures {
+    /// A table with one line per group of runs.
+    private func runsCells(_ targetLoss: Double?) -> (head: [String], rows: [[String]], note: String) {
+        let target =
+            targetLoss ?? groups.compactMap { $0.runs[0].settings.targetLoss }.max()
+            ?? groups.filter { $0.summary.loss.mean < $0.runs[0].points[0].loss }.map(\.summary.loss.mean).max()
+        let axes = [ProgressAxis.seconds, .virtualSeconds, .bytes].filter { axis in
+            target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false
+        }
+        let first = groups[0].runs[0]
+        // The page has its own target.
+        let columns = RunColumn.all(for: first).filter { column in
+            column.key != RunColumn.secondsToTarget.key && groups.contains { $0.summary[column] != nil }
+        }
+        let ordered = columns.filter { $0.pooling == .result } + columns.filter { $0.pooling != .result }
+        let showsSteps = groups.contains { $0.runs[0].settings.stepSize != first.settings.stepSize }
+        let isComplete = groups.allSatisfy { $0.summary.ending == TrainingTables.ending(.completed) }
+        let head =
+            ["algorithm", "N", "seeds"] + (showsSteps ? ["step size"] : []) + ordered.map { $0.header(for: first) }
+            + axes.map { "\($0.names.column) to target" } + (isComplete ? [] : ["ended"])
+        let rows = groups.map { group -> [String] in
+            var row =
+                [group.algorithm, "\(group.workers)", "\(group.runs.count)"]
+                + (showsSteps ? [group.runs[0].settings.stepSize] : [])
+                + ordered.map { group.summary.text(of: $0) }
+            for axis in axes { row.append(target.flatMap { group.text(untilLoss: $0, axis) } ?? "-") }
+            return isComplete ? row : row + [group.summary.ending]
+        }
+        let note =
+            target.map { " The target is a loss of \(Quantity.number($0)). < marks a bound from rare evaluations." }
+            ?? ""
+        return (head, rows, "Means over seeds ± their standard errors." + note)
+    }
+
+    func runsTable(_ targetLoss: Double?) -> String {
+        let (head, rows, note) = runsCells(targetLoss)
+        return HTML.table(head, rows) + "<p>\(HTML.escaped(note))</p>\n"
+    }
+
+    /// A table that needs no package. Nil if there are no runs.
+    package func runsLaTeX(_ targetLoss: Double?, title: String?) -> String? {
+        if groups.isEmpty { return nil }
+        let (head, rows, note) = runsCells(targetLoss)
+        func line(_ cells: [String]) -> String { cells.map(\.asLaTeX).joined(separator: " & ") + #" \\"# }
+        return #"""
+            \begin{table}
+            \caption{\#(((title.map { $0 + ". " } ?? "") + note).asLaTeX)}
+            \begin{tabular}{l\#(String(repeating: "r", count: head.count - 1))}
+            \#(line(head))
+            \hline
+            \#(rows.map(line).joined(separator: "\n"))
+            \end{tabular}
+            \end{table}
+
+            """#
+    }
+
+    /// The table of runs as CSV, with the mean and the standard error of each column. Nil if there are no runs.
+    ///
+    /// With `targetLoss`, the last columns have the time to that loss, on the clock of the runs.
+    package func runsCSV(targetLoss: Double? = nil) -> String? {
+        if groups.isEmpty { return nil }
+        let columns = RunColumn.all.filter { column in groups.contains { $0.summary[column] != nil } }
+        let hasOwnTarget = groups.contains { $0.runs[0].hasTarget }
+        let head =
+            ["series", "workers", "runs", "diverged", "interrupted"]
+            + (columns.map(\.key) + (targetLoss == nil ? [] : ["secondsToLoss"])).flatMap {
+                [$0, $0 + "StandardError"]
+            } + (targetLoss == nil ? [] : ["secondsToLossRuns", "secondsToLossIsBound"])
+            + (hasOwnTarget ? ["secondsToTargetRuns", "secondsToTargetIsBound"] : [])
+        let lines = groups.map { group in
+            let summary = group.summary
+            let counts = [summary.workers, summary.runs.count, summary.divergedRuns, summary.interruptedRuns ?? 0]
+            var numbers = columns.flatMap { [summary[$0]?.mean, summary[$0]?.standardError] }
+            var reached: [(runs: Int, isBound: Bool)] = []
+            if let targetLoss {
+                let time = group.untilLoss(targetLoss, .virtualSeconds) ?? group.untilLoss(targetLoss, .seconds)
+                numbers += [time?.estimate.mean, time?.estimate.standardError]
+                reached.append((time?.runs ?? 0, time?.isBound ?? false))
+            }
+            let own = group.runs.compactMap(\.targetCrossing)
+            if hasOwnTarget { reached.append((own.count, own.contains(where: \.isBound))) }
+            let marks: [String] = reached.flatMap { ["\($0.runs)", "\($0.isBound)"] }
+            return [group.algorithm.asField] + counts.map { "\($0)" }
+                + numbers.map { $0.flatMap { $0.isFinite ? JSONOutput.number($0) : nil } ?? "" } + marks
+        }
+        return ([head] + lines).map { $0.joined(separator: ",") + "\n" }.joined()
+    }
+}
+
+extension String {
+    fileprivate var asLaTeX: String {
+        let names: [Unicode.Scalar: String] = [
+            "\\": "backslash", "~": "asciitilde", "^": "asciicircum", "<": "less", ">": "greater", "|": "bar",
+            "±": "pm",
+        ]
+        return printable.unicodeScalars.map { letter in
+            if let name = names[letter] { return "\\text\(name){}" }
+            // At the start of a row, a bracket or a star would belong to the end of the row before.
+            return "#$%&_{}".unicodeScalars.contains(letter)
+                ? "\\\(letter)" : "[*".unicodeScalars.contains(letter) ? "{\(letter)}" : "\(letter)"
+        }.joined()
+    }
+}
