@@ -76,7 +76,10 @@ public struct PreparedRun: Sendable {
                 for: request.problem, options: request.options(seed: first), cores: request.workers, place: place) : nil
         let workers = choice?.workers ?? request.workers
         let given = workers == request.workers ? request.team : nil
-        let team = try given ?? place(request.options.clock.kind.isVirtual ? nil : workers)
+        var team = try given ?? place(request.options.clock.kind.isVirtual ? nil : workers)
+        if request.options.algorithm.facts.isSerial && !request.options.clock.kind.isModel {
+            team = try team.startingAtFreeCPU(on: machine)
+        }
         let identity = request.identity(hasChosenWorkers: choice != nil)
         var runs: [PreparedRun] = []
         for seed in request.seeds {

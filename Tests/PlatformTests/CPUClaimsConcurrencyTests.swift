@@ -58,4 +58,11 @@ import Testing
         let placement = try Placement(.physicalFirst, workers: 1, on: process(1, file: "missing", busy: [0: 1]))
         #expect(placement.workers[0].cpu == 1)
     }
+
+    @Test func `serial runs that evaluate on all CPUs begin at different ones`() throws {
+        let all = try (1...3).map { process($0) }.map {
+            try Placement(.physicalFirst, on: $0).startingAtFreeCPU(on: $0)
+        }
+        #expect(all.map(\.workers[0].cpu) == [0, 1, 2] && all.allSatisfy { Set($0.workers.map(\.cpu)).count == 8 })
+    }
 }

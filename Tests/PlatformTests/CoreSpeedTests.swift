@@ -36,5 +36,7 @@ import Testing
         #expect(try machine.topology().cpusBySpeed == nil)
         try machine.write("sys/devices/cpu_atom/cpus", "0-3")
         #expect(try machine.topology().cpusBySpeed == [[4, 5, 6, 7], [0, 1, 2, 3]])
+        try machine.write("sys/devices/cpu_lowpower/cpus", "6-7")
+        #expect(try machine.topology().cpusBySpeed == [[4, 5], [0, 1, 2, 3], [6, 7]])
     }
 }

@@ -65,6 +65,16 @@ public struct Placement: Sendable, Equatable, Encodable {
         try self.init(policy, workers: workers, after: nil, on: topology)
     }
 
+    /// The same CPUs for work that the first worker does alone. If these are all CPUs, it gets one that others have left free.
+    package func startingAtFreeCPU(on topology: Topology) throws(InputError) -> Placement {
+        guard claim == nil else { return self }
+        let one = try Placement(policy, workers: 1, on: topology)
+        let first = workers.firstIndex { $0.cpu == one.workers[0].cpu } ?? 0
+        var moved = first == 0 ? self : try Placement(policy, workers: workers.count, after: first, on: topology)
+        moved.claim = one.claim
+        return moved
+    }
+
     /// Places the workers after the `earlier` workers of other processes. These would see other programs on other CPUs,
     /// so busy CPUs are avoided only if `earlier` is nil.
     package init(_ policy: PlacementPolicy, workers: Int?, after earlier: Int?, on topology: Topology)
@@ -120,7 +130,9 @@ public struct Placement: Sendable, Equatable, Encodable {
         }
         let isListed = if case .explicit = policy { true } else { false }
         let usable = topology.usableCoreCount
-        if workers == nil, !isListed, count < usable, let quota = topology.cpuQuota {
+        if workers == nil, !isListed, count < usable, count == topology.grantedCPUs {
+            notices.append("SLURM_CPUS_PER_TASK sets the default number of workers to \(count)")
+        } else if workers == nil, !isListed, count < usable, let quota = topology.cpuQuota {
             notices.append(
                 "the control group limits CPU time to \(quota) CPUs: \(count) worker\(count == 1 ? "" : "s") by default, "
                     + "although \(usable) cores are usable")

@@ -133,9 +133,9 @@ struct SysfsReader {
     func cpusBySpeed(online: Set<Int>) -> [[Int]]? {
         let cpus = online.sorted()
         // Intel's hybrid processors list their efficiency cores, whose frequency can be near that of the others.
-        let efficient = files.list("/sys/devices/cpu_atom/cpus") ?? []
-        let kinds = [cpus.filter { !efficient.contains($0) }, cpus.filter { efficient.contains($0) }]
-        if !kinds.contains([]) { return kinds }
+        let slower = ["atom", "lowpower"].map { files.list("/sys/devices/cpu_\($0)/cpus") ?? [] }
+        let kinds = Dictionary(grouping: cpus) { cpu in slower.lastIndex { $0.contains(cpu) } ?? -1 }
+        if kinds.count > 1 { return kinds.sorted { $0.key < $1.key }.map(\.value) }
         return groups(of: cpus, by: "cpu_capacity") ?? groups(of: cpus, by: "cpufreq/cpuinfo_max_freq")
     }
 

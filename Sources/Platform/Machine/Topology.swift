@@ -1,5 +1,7 @@
 // Describes the structure of a machine and the part of it that this process may use. Any thread may ask for it.
 
+import Glibc
+
 /// Memory nodes, cores, SMT siblings and caches of a machine, and the part of it that this process may use.
 public struct Topology: Sendable, Equatable, Codable {
     /// A NUMA node: CPUs and memory that are near each other. Either may be missing.
@@ -80,6 +82,8 @@ public struct Topology: Sendable, Equatable, Codable {
     public let cgroupMemoryNodes: [Int]?
     /// The CPU time that its control group allows, in CPUs; nil if there is no quota.
     public let cpuQuota: Double?
+    /// The CPUs that Slurm has granted, which it need not enforce.
+    var grantedCPUs: Int?
     /// Whether memory can be placed on nodes. For a machine that is described by copies of its files: whether it has
     /// more than one node.
     public let numaAvailable: Bool
@@ -101,6 +105,7 @@ public struct Topology: Sendable, Equatable, Codable {
         var topology = try Topology(files: MachineFiles(root: "/"), isThisMachine: true, place: "/sys")
         topology.busyCPUs = BusyCPUs.now()
         topology.claims = .ofThisMachine
+        topology.grantedCPUs = unsafe getenv("SLURM_CPUS_PER_TASK").flatMap { Int(unsafe String(cString: $0)) }
         return topology
     }
 
@@ -175,9 +180,11 @@ public struct Topology: Sendable, Equatable, Codable {
         return cores.count { core in core.cpus.contains { usable.contains($0) } }
     }
 
-    /// The default number of workers: one per usable core, but at most the control group's CPU quota, rounded up.
+    /// The default number of workers: one per usable core, but at most the control group's CPU quota, rounded up,
+    /// and `SLURM_CPUS_PER_TASK`.
     public var defaultWorkerCount: Int {
-        guard let cpuQuota, cpuQuota < Double(usableCoreCount) else { return usableCoreCount }
+        let most = min(usableCoreCount, max(1, grantedCPUs ?? .max))
+        guard let cpuQuota, cpuQuota < Double(most) else { return most }
         return max(1, Int(cpuQuota.rounded(.up)))
     }
 

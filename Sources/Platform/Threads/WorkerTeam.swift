@@ -28,6 +28,11 @@ public final class WorkerTeam: Sendable {
     /// refuses to start more threads; the error names the number of threads that were started.
     public init(placement: Placement) throws(InputError) {
         precondition(!placement.workers.isEmpty, "a team of no workers")
+        if placement.workers.count > 1_000, placement.workers.count > Self.mostThreads {
+            throw InputError(
+                at: "the number of workers", found: "\(placement.workers.count)",
+                expected: "at most \(Self.mostThreads), the threads that this kernel allows")
+        }
         self.placement = placement
         let shared = Shared(count: placement.workers.count)
         self.shared = shared
@@ -66,6 +71,13 @@ public final class WorkerTeam: Sendable {
         if let (rank, refusal) = refusals.withLock({ $0 }).min(by: { $0.key < $1.key }) {
             throw InputError(at: "worker \(rank)", found: refusal, expected: "a CPU on which this process may run")
         }
+    }
+
+    /// A stack takes two mappings.
+    private static var mostThreads: Int {
+        let limits = [("vm/max_map_count", 2), ("kernel/threads-max", 1), ("kernel/pid_max", 1)]
+        return limits.compactMap { name, each in MachineFiles(root: "/").integer("/proc/sys/" + name).map { $0 / each }
+        }.min() ?? .max
     }
 
     deinit {

@@ -13,6 +13,12 @@ internal import Platform
 struct SampledAverage: Sendable {
     let draw: ClientDraw
     private let plan: RunPlan
+    private let latest = LatestDraw()
+
+    /// Shares a round's draw among all ranks. To repeat it on each would take time in proportion to N^2.
+    private final class LatestDraw: Sendable {
+        let drawn = Locked<(round: UInt64, ranks: [Int], members: Set<Int>)>((.max, [], []))
+    }
 
     /// Reads the setting `participants`. Nil if all workers always take part and nothing is lost.
     init?(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
@@ -41,16 +47,25 @@ struct SampledAverage: Sendable {
         private let rule: SampledAverage
         private var round: UInt64 = 0
         private var sample: [Int] = []
+        private var members: Set<Int> = []
         private var stopped: [Int] = []
 
         init(_ rule: SampledAverage) { self.rule = rule }
 
-        func beginRound(at x: Vector) { sample = rule.draw.clients(inRound: round) }
+        func beginRound(at x: Vector) {
+            (_, sample, members) = rule.latest.drawn.withLock { drawn in
+                if drawn.round != round, case let ranks = rule.draw.clients(inRound: round) {
+                    drawn = (round, ranks, Set(ranks))
+                }
+                return drawn
+            }
+        }
+
         func closingStep(of worker: RankWorker) -> UInt64? { nil }
 
         func beginStep(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws -> Int? {
             if !stopped.isEmpty { try rule.readmit(&stopped, worker, step: step.t, over: communicator) }
-            if sample.contains(worker.rank) { return sample.count }
+            if members.contains(worker.rank) { return sample.count }
             if !worker.isServer {
                 worker.skipGradient()
                 if !worker.isStopped { worker.noteAbsence(at: step.t) }
@@ -59,15 +74,17 @@ struct SampledAverage: Sendable {
         }
 
         func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
-            try rule.average(worker, of: sample, step: step.t, over: communicator)
+            try rule.average(
+                worker, of: sample, isDrawn: members.contains(worker.rank), step: step.t, over: communicator)
             stopped = rule.stoppedWorkers(for: worker, step: step.t)
             round += 1
         }
     }
 
     /// Replaces x by the mean of the models of `sample`, at the end of step `t`.
-    private func average(_ worker: RankWorker, of sample: [Int], step t: UInt64, over communicator: Communicator) throws
-    {
+    private func average(
+        _ worker: RankWorker, of sample: [Int], isDrawn: Bool, step t: UInt64, over communicator: Communicator
+    ) throws {
         func exchange(to targets: [Int], from sources: [Int], _ combine: (Int, Span<Float>) -> Void) throws {
             try communicator.exchange(worker.x, in: Self.round(targets, sources), at: t, under: plan.options.faults) {
                 combine($0, $1)
@@ -77,7 +94,7 @@ struct SampledAverage: Sendable {
         let weights = worker.isServer ? worker.modelWeights?.values : nil
         var count: Float = 0
         sum.fill(with: 0)
-        if sample.contains(worker.rank) { try exchange(to: [worker.server], from: []) { _, _ in } }
+        if isDrawn { try exchange(to: [worker.server], from: []) { _, _ in } }
         try exchange(to: [], from: worker.isServer ? sample : [worker.server]) { place, model in
             let weight = Float(weights?[sample[place]] ?? 1)
             sum.add(weight, times: model)
