@@ -34,7 +34,7 @@ struct Relaxed: ParsableCommand {
             SurveyCommand.self, StalenessCommand.self, TrainCommand.self, PredictCommand.self, AdviseCommand.self,
             TheoryCommand.self,
             SimulateCommand.self, TopologyCommand.self, BenchCommand.self, ReportCommand.self, AlgorithmsCommand.self,
-            CodecsCommand.self, DataCommand.self, MachineCommand.self,
+            CodecsCommand.self, DataCommand.self, MachineCommand.self, SchemaCommand.self,
         ])
 
     /// Runs the console's command line. Returns the exit code: 0 for success, 1 if the run failed, 2 for unusable

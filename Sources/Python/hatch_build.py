@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
+from hatchling.metadata.plugin.interface import MetadataHookInterface
 
 TOP = Path(__file__).resolve().parents[2]
 LINK = [sys.executable, str(TOP / "Scripts/link-library")]
@@ -36,6 +37,14 @@ def release_build() -> Path:
     run(*build, "--product", "relaxed")
     run(*build, "--target", "CInterface")
     return TOP / ".build/release"
+
+
+class ReadmeHook(MetadataHookInterface):
+    """Adds the README, which is outside this folder."""
+
+    def update(self, metadata: dict[str, Any]) -> None:
+        text = (TOP / "README.md").read_text(encoding="utf-8")
+        metadata["readme"] = {"content-type": "text/markdown", "text": text}
 
 
 # Without type arguments, the class does not depend on the version of hatchling.

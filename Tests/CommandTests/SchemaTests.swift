@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// Records must match the JSON schema in the documents, `records.schema.json`.
+/// Records must match the JSON schema, `records.schema.json`.
 @Suite struct SchemaTests {
     /// A JSON value. Numbers and truth values are different cases.
     private indirect enum JSON: Decodable {
@@ -53,7 +53,7 @@ import Testing
     private let schema: JSON
 
     init() throws {
-        let file = Self.catalog.appendingPathComponent("Resources/records.schema.json")
+        let file = Self.catalog.appendingPathComponent("../../CBundledData/Resources/records.schema.json")
         schema = try JSONDecoder().decode(JSON.self, from: Data(contentsOf: file))
     }
 

@@ -9,7 +9,7 @@ import Training
 @testable import Command
 
 /// The JSON schema of the records, `records.schema.json`. Its keys and types are those of the Swift types that are
-/// written, or of example records, and its descriptions are those of the article on records.
+/// written, or of example records. Its descriptions are written in the file itself.
 @Suite struct RecordSchemaTests {
     /// The keys that say where a record comes from, besides those of `RunEnvironment`.
     private struct Times: Decodable {
@@ -21,6 +21,7 @@ import Training
     private struct WithoutExample: Decodable {
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
+            let cutsLayers: Bool?
             let pollingCoreShare, computeLostShare, modelledSeconds: Double?
         }
         let exchange: Figures?
@@ -28,6 +29,7 @@ import Training
         let stepLimit: RunRecord.StepLimit?
         let replayedRun: String?
         let mostUsefulWorkers: Int?
+        let tuning: StepSizeTuning?
     }
     /// Only machines with two CPUs have this figure of benchmarks, and only disturbed ones have warnings.
     private struct Probed: Decodable {
@@ -46,6 +48,11 @@ import Training
         let runs: [RunRecord]
         let summary: [RunSummary]?
         let tableLines: [Int]?
+        let verdict: Verdict?
+    }
+    private struct Verdict: Decodable {
+        let text: String
+        let winner: String?
     }
     private struct Places: Decodable {
         let workers: [Placement.Worker]
@@ -130,7 +137,7 @@ import Training
         ]
     }
 
-    @Test func `the schema has the keys of all records, and the article describes each`() throws {
+    @Test func `the schema has the keys of all records, and describes each`() throws {
         let folder = FileManager.default.temporaryDirectory.appendingPathComponent("schema-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
@@ -158,7 +165,8 @@ import Training
         }
 
         try run("train sparse --epochs 1 --algorithm sgd --quiet --model-out model")
-        var schema = try RecordSchema(article: #require(try Catalog.documents()["Records"]))
+        let file = Catalog.root.appendingPathComponent("Sources/CBundledData/Resources/records.schema.json")
+        var schema = try RecordSchema(describedBy: Data(contentsOf: file))
         for (name, types, examples) in Self.records {
             let shape = JSONShape()
             for type in [RunEnvironment.self, Times.self] + types { try shape.add(type) }
@@ -169,29 +177,22 @@ import Training
             }
             schema.add(name, shape)
         }
-        #expect(schema.undescribed == [], "The tables in Records.md must have a row for each of these keys.")
-        try Catalog.check(Catalog.folder.appendingPathComponent("Resources/records.schema.json"), is: schema.text)
+        #expect(schema.undescribed == [], "Describe these keys in records.schema.json.")
+        try Catalog.check(file, is: schema.text)
     }
 }
 
 /// The text of the schema, with a line for each key.
 private struct RecordSchema {
-    /// The descriptions by section of the article and key, in the order of the article.
-    private let rows: [(section: String, key: String, text: String)]
+    /// The objects of the present schema.
+    private let known: [String: [String: Any]]
     private var records: [String] = []
     private var definitions: [(name: String, text: String)] = []
     private(set) var undescribed: [String] = []
 
-    init(article: String) {
-        var section = ""
-        var rows: [(String, String, String)] = []
-        for line in article.split(separator: "\n") {
-            if line.hasPrefix("#") { section = line.drop { "# `".contains($0) }.lowercased() }
-            let cells = line.split(separator: "|").map { $0.trimmingCharacters(in: .whitespaces) }
-            guard line.hasPrefix("| `"), cells.count == 2 else { continue }
-            for key in cells[0].matches(of: /`(\w+)`/) { rows.append((section, String(key.1), cells[1])) }
-        }
-        self.rows = rows
+    init(describedBy json: Data) throws {
+        known = try #require(
+            (JSONSerialization.jsonObject(with: json) as? [String: Any])?["$defs"] as? [String: [String: Any]])
     }
 
     var text: String {
@@ -222,7 +223,7 @@ private struct RecordSchema {
         let place = definitions.count
         definitions.append((name, ""))
         let lines = shape.properties.sorted { $0.key < $1.key }.map { key, value in
-            let rule = rule(value, in: path + [key]) + ["\"description\": \(quoted(description(of: key, in: path)))"]
+            let rule = rule(value, in: path + [key]) + ["\"description\": \(quoted(description(of: key, in: name)))"]
             return "        \(quoted(key)): {\(rule.joined(separator: ", "))}"
         }
         definitions[place].text = """
@@ -254,16 +255,10 @@ private struct RecordSchema {
     /// Objects in the examples that are dictionaries: their keys are data, such as the names of column kinds.
     private static let anyKeys = ["terms", "columnsByKind", "varied", "identity"]
 
-    /// The description of `key`. Prefers the section named after the innermost key of `path`.
-    private mutating func description(of key: String, in path: [String]) -> String {
-        let own = rows.indices.filter { rows[$0].key == key }
-        let holders = path.reversed().map { $0.split(separator: "-")[0].lowercased() }
-        let found = holders.compactMap { holder in own.first { rows[$0].section.hasPrefix(holder) } }.first
-        guard let row = found ?? own.first else {
-            undescribed.append((path + [key]).joined(separator: "."))
-            return ""
-        }
-        return rows[row].text
+    private mutating func description(of key: String, in name: String) -> String {
+        let text = (known[name]?["properties"] as? [String: [String: Any]])?[key]?["description"] as? String ?? ""
+        if text.isEmpty { undescribed.append("\(name).\(key)") }
+        return text
     }
 
     private func quoted(_ text: String) -> String {

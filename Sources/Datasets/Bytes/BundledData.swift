@@ -18,6 +18,9 @@ public enum BundledData {
     /// The path of the names of the features, with a line `index<TAB>name` for each.
     public static func flightsLateFeatures() throws(InputError) -> String { try path("flights-late.features.txt.gz") }
 
+    /// The path of the JSON schema of all records.
+    package static func recordSchema() throws(InputError) -> String { try path("records.schema.json") }
+
     private static func path(_ name: String) throws(InputError) -> String {
         // The source folder serves programs that were copied out of the build folder.
         let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
