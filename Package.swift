@@ -101,7 +101,7 @@ let package = Package(
             swiftSettings: ranks),
         .target(
             name: "MPILink",
-            dependencies: ["Messaging", "Platform", "CMPI"],
+            dependencies: ["Messaging", "Platform", "CMPI", "CBundledData"],
             swiftSettings: strict),
         .target(
             name: "Collectives",

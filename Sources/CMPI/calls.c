@@ -61,11 +61,6 @@ enum cmpi_kind cmpi_adopt(void *library) {
     return is_open ? CMPI_OPEN_MPI : CMPI_MPICH;
 }
 
-const char *cmpi_own_path(void) {
-    Dl_info found;
-    return dladdr(&group, &found) != 0 && found.dli_fname != NULL ? found.dli_fname : "";
-}
-
 bool cmpi_start(bool is_shared, int *process, int *count) {
     int level = 0, has_ended = 0;
     CALL(Finalized, &has_ended);

@@ -1,5 +1,6 @@
 // Finds and loads the library of MPI that belongs to the launcher. One thread at a time uses it.
 
+import CBundledData
 import CMPI
 import FoundationEssentials
 import Glibc
@@ -43,7 +44,7 @@ enum MPILibrary {
 
     /// The files of these names in the launcher's installation, and then in the Python environment that has this code.
     private static func near(_ files: [String]) -> [String] {
-        let own = unsafe String(cString: cmpi_own_path())
+        let own = unsafe relaxed_code_path().map { unsafe String(cString: $0) } ?? ""
         var folders: [String] = []
         if let launcher = Launcher.path?.split(separator: "/") {
             let prefix = launcher.dropLast(2).map { "/" + $0 }.joined()

@@ -9,8 +9,6 @@ enum cmpi_kind { CMPI_OTHER, CMPI_OPEN_MPI, CMPI_MPICH };
 
 /// Uses the result of `dlopen` from now on, unless it is of another kind.
 enum cmpi_kind cmpi_adopt(void *library);
-/// The file that contains this code.
-const char *cmpi_own_path(void);
 
 /// Starts MPI unless it runs already. Returns false if this thread may not call it. With `is_shared`, others may call it, too.
 bool cmpi_start(bool is_shared, int *process, int *count);

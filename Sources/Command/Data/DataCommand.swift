@@ -32,7 +32,6 @@ struct DataInfoCommand: VerbCommand {
     func run() throws {
         let plan = try DataPlan(given, path: data)
         let output = try OutputPlan(given, inputs: [data])
-        let rule = try given.positive.map { text throws(InputError) in try PositiveRule(parsing: text) }
         let team = try WorkerTeam(placement: output.placement(workers: given.workerCount()))
         let (workers, top) = (team.count, given.top ?? 10)
         let input = try plan.open()
@@ -44,6 +43,11 @@ struct DataInfoCommand: VerbCommand {
         } else if input.format.isDense {
             switch try plan.readTable(input, plan.denseOptions, team: team) {
             case .dense(let loaded):
+                if given.positive != nil {
+                    throw InputError(
+                        at: "\(Options.data.positive)",
+                        "is for libsvm; \(input.path) is \(input.format.rawValue), whose labels are counted one by one")
+                }
                 if let note = loaded.dataset.categoryNote { output.note(note) }
                 info = DataInfo(loaded, name: input.path, format: input.format, workers: workers, top: top)
             case .sparse(let table, let bytes, let seconds, _):
@@ -51,14 +55,15 @@ struct DataInfoCommand: VerbCommand {
                     output.note("all rows have the label 0; \(Options.data.label) says where the labels are")
                 }
                 info = try DataInfo(
-                    table.loaded(textBytes: bytes, seconds: seconds), name: input.path, positive: rule,
+                    table.loaded(textBytes: bytes, seconds: seconds), name: input.path,
+                    positive: plan.positiveRule(among: table.encoding.classNames),
                     workers: workers, top: top)
             }
         } else {
             let loaded = try plan.file(input).load(team: team, from: input)
             output.note(ofCache: loaded)
             let name = data ?? "flights-late (training rows)"
-            info = try DataInfo(loaded, name: name, positive: rule, workers: workers, top: top)
+            info = try DataInfo(loaded, name: name, positive: plan.positiveRule(among: nil), workers: workers, top: top)
         }
         output.show(info.text)
         try output.writeJSON(info.record)

@@ -73,7 +73,7 @@ extension DataPlan {
 
     /// Reads sparse rows for a network. It has so many `columns`; default: as many as the rows have features.
     func readAsDense(_ input: DataInput, labels: String? = nil, columns: Int?, fromZero: inout Bool, team: WorkerTeam)
-        throws(InputError) -> DenseReader.Loaded
+        throws -> DenseReader.Loaded
     {
         try refuseSparseOptions(for: input)
         let loaded = try file(input, labels: labels, fromZero: fromZero).load(team: team, from: input)

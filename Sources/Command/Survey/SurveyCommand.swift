@@ -5,6 +5,7 @@ import ArgumentParser
 import CommandOptions
 import Platform
 import Reporting
+import Training
 
 struct SurveyCommand: VerbCommand {
     static let verb = Verb.survey

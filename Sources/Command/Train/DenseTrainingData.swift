@@ -40,7 +40,7 @@ struct DenseTrainingData: TrainingRows {
     static func make(
         _ loaded: DenseReader.Loaded, _ format: DataFormat, _ plan: DataPlan, like model: DenseModel? = nil,
         countsFromZero: Bool? = nil, team: WorkerTeam
-    ) throws(InputError) -> DenseTrainingData {
+    ) throws -> DenseTrainingData {
         let objective = try plan.denseLoss() ?? model?.network.loss
         let layers = try plan.layers(like: model?.network)
         let method =
@@ -102,7 +102,7 @@ struct DenseTrainingData: TrainingRows {
 
     private static func readTest(
         _ path: String, like train: DenseDataset, _ countsFromZero: Bool?, _ plan: DataPlan, _ team: WorkerTeam
-    ) throws(InputError) -> DenseDataset {
+    ) throws -> DenseDataset {
         let input = try plan.openUnchecked(path)
         if var fromZero = countsFromZero, input.format == .libsvm, !input.isSparseMatrix || plan.given.testLabel != nil
         {

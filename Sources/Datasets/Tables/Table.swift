@@ -87,12 +87,12 @@ internal import Platform
             while let last = unsafe bytes.last, last == 10 || last == 13 { unsafe bytes = unsafe bytes.dropLast() }
             return unsafe bytes
         }
-        guard head.names != nil, head.dataStart < text.count,
+        guard head.names != nil, unsafe head.dataStart < text.count,
             let line = form.sample.lines.last(where: { !$0.isBare && $0.range.lowerBound < head.dataStart })
         else { return [] }
         let names = unsafe content(line.range)
         var (found, start, isQuoted) = ([Range<Int>](), head.dataStart, false)
-        for k in start...text.count {
+        for k in unsafe start...text.count {
             let byte = unsafe k < text.count ? text[k] : 10
             if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
             guard byte == 10, !isQuoted else { continue }

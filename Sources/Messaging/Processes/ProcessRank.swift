@@ -65,6 +65,11 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
         return 0
     }
 
+    package func senders(during body: () throws -> Void) rethrows -> [Int] {
+        try body()
+        return []
+    }
+
     /// The values of all ranks. Like notes, they do not count as traffic.
     package func share(_ value: Int) throws(FabricError) -> [Int] { try transport.share(value) }
 

@@ -14,6 +14,8 @@ package protocol RankLink: AnyObject {
     func receive(from peers: [Int], until deadline: Double?) throws(FabricError) -> (sender: Int, content: [UInt8])?
     /// Runs `body`, whose messages are priced as if they were `factor` times as long. Returns the bytes that were priced.
     func exchange(sizeFactor factor: Double, _ body: () throws -> Void) rethrows -> Int
+    /// The sender of each message that `body` receives and that a fault could affect.
+    func senders(during body: () throws -> Void) rethrows -> [Int]
 
     func awaitTask(_ number: Int) throws(FabricError)
     /// Ends the program. Peers may need its remaining tasks, so these run to their end.

@@ -22,7 +22,7 @@ from ._own.parts import Parts
 from ._point import Point
 from ._problem import Problem
 from ._runs import Run
-from ._study import Study
+from ._studies.study import Study
 
 
 class Session:

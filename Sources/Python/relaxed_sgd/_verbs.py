@@ -21,10 +21,10 @@ from ._problem import Problem
 from ._progress import ProgressBar
 from ._results import results, shared
 from ._runs import Run, Runs
-from ._saved import SavedRuns
 from ._serving import serve
 from ._session import Session
-from ._study import Share, Study, one_thread
+from ._studies.saved import SavedRuns
+from ._studies.study import Share, Study, one_thread
 
 _BY_CLIENT = "by:client"
 _ON_CLIENTS = (

@@ -86,14 +86,10 @@ final class HostedExchange {
     private func sum(_ vector: Vector) throws -> HostResult {
         let (collective, team) = (try required(algorithm.collective, "sum", "no server"), algorithm.team)
         try team.require(0..<communicator.count, at: step, for: rank)
-        func reduce() throws { try collective.sum(vector, in: 0..<vector.count, over: communicator) }
-        guard !team.faults.isNone, let link = link as? VirtualRank else {
-            try reduce()
-            return .vector(vector.memory())
-        }
-        if let peer = try link.senders(during: reduce).first(where: {
-            team.passage(from: $0, to: rank, at: step) != .arrives
-        }) {
+        let senders = try link.senders { try collective.sum(vector, in: 0..<vector.count, over: communicator) }
+        if !team.faults.isNone,
+            let peer = senders.first(where: { team.passage(from: $0, to: rank, at: step) != .arrives })
+        {
             throw MissedMessage(rank: rank, peer: peer, step: step)
         }
         return .vector(vector.memory())

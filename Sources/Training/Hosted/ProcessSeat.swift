@@ -24,8 +24,9 @@ final class ProcessSeat: HostedSeat {
     }
 
     func run(_ program: () throws -> Void) throws {
-        do { try program() } catch  where error as? FabricError != .windowClosed {
-            worker.mayStrandPeers = error as? FabricError == .cancelled
+        do { try program() } catch {
+            if case FabricError.windowClosed = error { throw error }
+            if case FabricError.cancelled = error { worker.mayStrandPeers = true }
             rank.communicator.withdraw(because: error)
             rank.finish()
             throw error

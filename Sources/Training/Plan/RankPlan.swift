@@ -13,6 +13,7 @@ final class RankPlan: Sendable {
     let gradientServer: (any GradientServerAlgorithm)?
     /// The same algorithm, if its work has to be counted.
     let counting: (any CountingAlgorithm)?
+    var submitting: (any SubmittingAlgorithm)? { algorithm as? any SubmittingAlgorithm }
     /// The clients and the server of the algorithm, if its steps are their rounds.
     let federation: Federation?
     /// Whether a step is a round of a server and its clients.

@@ -53,7 +53,7 @@ final class ProcessRanks: RankGroup {
     /// A closure cannot travel, so the servers of this process get a rule by which they apply gradients.
     func begin(segments: Int) throws -> RankSchedule {
         try local.begin(segments: segments) { schedule in
-            if let algorithm = plan.algorithm as? any SubmittingAlgorithm,
+            if let algorithm = plan.submitting,
                 let server = workers[fabric.localRanks].first(where: \.isPassive)
             {
                 fabric.setHandler(of: .parameters, on: server.rank, try algorithm.handler(on: server, schedule))

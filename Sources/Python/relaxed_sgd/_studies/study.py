@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from ._runs import Run
-from ._saved import SavedRuns
+from .._runs import Run
+from .saved import SavedRuns
 
 
 class Share(NamedTuple):

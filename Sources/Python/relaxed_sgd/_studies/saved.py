@@ -8,8 +8,8 @@ import os
 from pathlib import Path
 from typing import Any
 
-from . import _wire
-from ._runs import Run
+from .. import _wire
+from .._runs import Run
 
 
 class SavedRuns:

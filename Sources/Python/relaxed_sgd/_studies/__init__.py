@@ -1,0 +1,1 @@
+"""Saves, resumes and shares out the runs of a call."""
