@@ -34,6 +34,8 @@ public final class Rounds: @unchecked Sendable {
     private let draw: ClientDraw
     private let seats: [[Vector]]
     private var seatOfClient: [Int]
+    /// The server's x, if clients read it in place: see `Uplink.readsInPlace`. It stays the same until all have answered.
+    private var lent: Vector?
     private var step = RankWorker.Step(t: 0, size: 0)
 
     /// Rounds in which `parts` vectors travel each way.
@@ -74,19 +76,22 @@ public final class Rounds: @unchecked Sendable {
         take: (_ client: Int, _ vector: Span<Float>) -> Void = { _, _ in }, finish: (_ round: UInt64) -> Void = { _ in }
     ) throws {
         let (uplink, vectors, rows) = (federation.uplink, [server.x] + more, server.schedule.workerRows)
+        if uplink.readsInPlace { lent = server.x }
         while let step = try server.nextStep() {
             let clients = draw.clients(inRound: step.t)
             self.step = step
             for (seat, client) in clients.enumerated() { seatOfClient[client] = seat }
             for client in clients {
-                for vector in vectors { _ = try communicator.post(vector, to: client) }
+                for vector in vectors { try communicator.post(vector, to: client, isReadInPlace: vector === lent) }
             }
             try communicator.completeAll()
-            for client in clients {
-                try uplink.receive(from: client, over: communicator) {
+            for (client, seat) in zip(clients, seats) {
+                try uplink.receive(seat[0], from: client, over: communicator) {
                     federation.add($0, of: client, rows: rows[client], weight: Float(rows[client]))
                 }
-                for _ in more { try uplink.receive(from: client, over: communicator) { take(client, $0) } }
+                for part in more.indices {
+                    try uplink.receive(seat[1 + part], from: client, over: communicator) { take(client, $0) }
+                }
             }
             // The clients have cut their training short.
             if server.schedule.stop.isRequested { return }
@@ -136,6 +141,7 @@ public final class Rounds: @unchecked Sendable {
                 if part == 0 {
                     turn = communicator.spansProcesses ? drawnTurn(of: client, from: round) : announcedTurn(of: client)
                 }
+                if part == 0, let lent { return turn.vectors[0].copy(from: lent) }
                 unsafe UnsafeMutableRawBufferPointer(turn.vectors[part].floats).copyMemory(from: bytes)
             }
         }

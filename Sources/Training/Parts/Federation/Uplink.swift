@@ -20,6 +20,8 @@ final class Uplink: @unchecked Sendable {
     private let elements: Int
     private let parts: Int
     private let ranksPerProcess: Int?
+    /// Whether plain vectors stay with their senders. The virtual clock would copy each, which takes as long as a small gradient.
+    let readsInPlace: Bool
 
     /// An uplink for `seats` clients at a time, each of which sends `parts` vectors.
     init(for run: RunPlan, seats: Int, parts: Int = 1) throws(InputError) {
@@ -29,6 +31,7 @@ final class Uplink: @unchecked Sendable {
         let codec = try named.flatMap(run.layered) ?? named
         let hasFeedback = try options.exchange.codec?.makeCodec(count: d).isUnbiased == false
         (self.codec, self.hasFeedback, self.parts, elements) = (codec, hasFeedback, parts, d)
+        readsInPlace = run.ranksTakeTurns
         ranksPerProcess = options.clock.processes?.ranksPerProcess
         func end(_ number: Int, slots: Int) throws(InputError) -> CompressedUpload? {
             guard let codec else { return nil }
@@ -78,13 +81,15 @@ final class Uplink: @unchecked Sendable {
     /// Posts the message that was made for `vector`. Neither may change until the server has read it.
     func post(_ vector: Vector, seat: Int, part: Int, to server: Int, over communicator: Communicator) throws {
         if codec != nil { return try seatEnds[seat].post(part, to: server, over: communicator) }
-        _ = try communicator.post(vector, to: server)
+        try communicator.post(vector, to: server, isReadInPlace: readsInPlace)
     }
 
-    /// Waits for the next vector of `client`, and passes it to `body`.
-    func receive(from client: Int, over communicator: Communicator, _ body: (Span<Float>) -> Void) throws {
+    /// Waits for the next vector of `client`, and passes it to `body`. `own` is that vector in its seat.
+    func receive(_ own: Vector, from client: Int, over communicator: Communicator, _ body: (Span<Float>) -> Void) throws
+    {
         guard let serverEnd else {
             return try unsafe communicator.receive(byteCount: 4 * elements, from: client) { bytes in
+                if readsInPlace { return own.withSpan(body) }
                 unsafe body(Span(_unsafeElements: bytes.assumingMemoryBound(to: Float.self)))
             }
         }
@@ -104,5 +109,13 @@ final class Uplink: @unchecked Sendable {
         }
         try unsafe serverEnd.decode(message, into: received)
         received.withSpan(body)
+    }
+}
+
+extension Communicator {
+    /// With `isReadInPlace`, the message has the vector's length but not its floats.
+    func post(_ vector: Vector, to peer: Int, isReadInPlace: Bool) throws(FabricError) {
+        if isReadInPlace { return try unsafe send(byteCount: 4 * vector.count, to: peer) { _ in } }
+        _ = try post(vector, to: peer)
     }
 }
