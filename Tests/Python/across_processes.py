@@ -1,19 +1,15 @@
 """across_processes.py PROCESSES CHECK...: what test_processes.py runs under a launcher."""
 
 import os
-import re
 import sys
 
 import numpy as np
 import relaxed_sgd as rs
-from support import ROOT, Logistic
+from support import Logistic, loops_of_the_manual
 
 COUNT = int(sys.argv[1])
 PROBLEM = Logistic(rows=203, features=1500).problem()
-LOOPS = {"np": np, "rs": rs, "__name__": "__main__"}
-MANUAL = (ROOT / "Sources/RelaxedSGD/RelaxedSGD.docc/Methods.md").read_text()
-for source in re.findall(r"^async def .*\n(?: .*\n)+", MANUAL, re.MULTILINE):
-    exec(source, LOOPS)  # noqa: S102
+LOOPS = loops_of_the_manual()
 
 
 def real(algorithm, problem=PROBLEM, **options):

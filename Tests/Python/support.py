@@ -1,6 +1,7 @@
 """Small problems and helpers that several test files share."""
 
 import os
+import re
 import subprocess
 import sys
 import textwrap
@@ -57,6 +58,14 @@ def train(data=None, **changes):
 
 def native(data, **changes):
     return rs.train(data, **{**SHORT, "algorithm": "asgd", **changes})
+
+
+def loops_of_the_manual():
+    names = {"np": np, "rs": rs, "__name__": "__main__"}
+    manual = (ROOT / "Sources/RelaxedSGD/RelaxedSGD.docc/Methods.md").read_text()
+    for source in re.findall(r"^async def .*\n(?: .*\n)+", manual, re.MULTILINE):
+        exec(source, names)  # noqa: S102
+    return names
 
 
 def thread_count():

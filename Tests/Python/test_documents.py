@@ -1,12 +1,17 @@
 """The examples of the README and the manual, and the benchmarks of the package, run."""
 
 import gzip
+import json
+import os
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import numpy as np
 import pytest
 import torch
+from launchers import path_of
 from support import ROOT, python
 from torch import nn
 
@@ -14,11 +19,11 @@ FASHION = Path("/usr/share/datasets/fashion-mnist")
 
 
 def run_examples(document, names):
-    """Runs all Python blocks of a document in order. Tracebacks have its line numbers."""
+    """Runs a document's Python, except whole scripts. Tracebacks have its line numbers."""
     text = document.read_text()
     blocks = list(re.finditer(r"^```python\n(.*?)^```", text, re.MULTILINE | re.DOTALL))
     assert blocks
-    for block in blocks:
+    for block in (block for block in blocks if "sys.argv" not in block[1]):
         code = "\n" * text.count("\n", 0, block.start(1)) + block[1]
         exec(compile(code, str(document), "exec"), names)  # noqa: S102
     return names
@@ -74,3 +79,39 @@ def test_a_benchmark_runs_briefly(name, row):
     )
     assert result.returncode == 0, result.stderr
     assert result.stdout.splitlines()[-1].startswith(row)
+
+
+@pytest.mark.parametrize(
+    "page", ["README.md", "Sources/RelaxedSGD/RelaxedSGD.docc/Guides/Cluster.md"]
+)
+def test_a_method_runs_simulated_and_in_processes(page, tmp_path):
+    blocks = re.findall(
+        r"^```(\w*)\n(.*?)^```", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL
+    )
+    (tmp_path / "method.py").write_text(
+        next(code for _, code in blocks if "async def" in code)
+    )
+    commands = "".join(
+        code for kind, code in blocks if kind == "sh" and "method.py" in code
+    )
+    path = os.pathsep.join(
+        [
+            str(Path(sys.executable).parent),
+            str(path_of("mpich").parent),
+            os.environ["PATH"],
+        ]
+    )
+    variables = {**os.environ, "PATH": path, "XDG_STATE_HOME": str(tmp_path)}
+    output = subprocess.check_output(
+        ["sh", "-ec", commands], cwd=tmp_path, env=variables, text=True
+    )
+    assert output.count("seconds are real time, over MPI") == 1
+    if "check.html" in commands:
+        modelled, measured = (
+            json.loads((tmp_path / f"{c}.json").read_text())["seconds"]
+            for c in ("virtual", "mpi")
+        )
+        shown = re.search(
+            r'"measured / modelled">([^<]+)<', (tmp_path / "check.html").read_text()
+        )[1]
+        assert float(shown) == pytest.approx(measured / modelled, rel=0.01)

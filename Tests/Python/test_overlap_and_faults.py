@@ -5,7 +5,7 @@ import heapq
 import numpy as np
 import pytest
 import relaxed_sgd as rs
-from support import Logistic, train
+from support import Logistic, loops_of_the_manual, train
 from test_own_algorithms import SLOW, average, once
 
 N, STEP = 4, 0.25
@@ -31,26 +31,12 @@ def descended(x, rank, steps):
     return x
 
 
-async def eager_diloco(worker, period=3):
-    anchor, pending, old = worker.x.copy(), None, 0
-    async for step in worker.steps():
-        await worker.backward()
-        await worker.descend()
-        if (step + 1) % period == 0:
-            delta = anchor - worker.x
-            stale = await pending if pending else 0
-            pending = worker.start(worker.mean(delta))
-            anchor -= stale + (delta - old) / worker.workers
-            worker.x, old = anchor, delta
-            await worker.record_staleness(1)
-
-
 @pytest.mark.parametrize("ratio", [0.3, 0.97, 1.03, 3])
 def test_eager_diloco_takes_the_longer_of_computing_and_sending(ratio):
     rounds, network = 120, {"bandwidth": "10000Gbps"}
     sending = 2 * (N - 1)
     run = run_of(
-        eager_diloco,
+        loops_of_the_manual()["eager_diloco"],
         rounds=rounds,
         compute=f"{ratio * sending / 3}s",
         collective="ring-allreduce",
