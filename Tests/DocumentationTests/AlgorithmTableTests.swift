@@ -5,54 +5,34 @@ import Testing
 
 @testable import Training
 
-/// The table in the article shows the facts of the algorithms, and the facts match what the algorithms accept.
+/// The tables in the articles show the facts of the algorithms, and the facts match what the algorithms accept.
 @Suite struct AlgorithmTableTests {
-    @Test func `the table of algorithms has all of them, as their facts say`() throws {
-        let all = Algorithm.builtIn.flatMap { $0.facts.settings.map(Self.cells) }
-        var shared: [[String]] = []
-        for setting in all where all.count(where: { $0 == setting }) > 1 && !shared.contains(setting) {
-            shared.append(setting)
-        }
-        let owned = shared.map { setting in
-            let owners = Algorithm.builtIn.map { $0.facts }.filter { $0.settings.map(Self.cells).contains(setting) }
-            return setting + [owners.map { "`\($0.name)`" }.joined(separator: ", ")]
-        }
-        try GeneratedTable(
-            article: "Algorithms", name: "algorithms", header: ["`--algorithm`", "does", "settings", "book"],
-            rows: Algorithm.builtIn.map { type in
-                let facts = type.facts
-                let settings = facts.settings.map(Self.cells).map {
-                    shared.contains($0) ? $0[0] : $0.joined(separator: ": ")
-                }
-                return ["`\(facts.name)`", facts.summary, settings.joined(separator: "; "), facts.section]
-            }
-        ).check()
-        try GeneratedTable(
-            article: "Algorithms", name: "shared settings", header: ["setting", "means", "for"], rows: owned
-        )
-        .check()
-    }
-
     @Test func `the table of what works with what says which runs are accepted`() throws {
         let own = HostedProblem(
             .init(name: "own", start: [Float](repeating: 0, count: 600), rowCount: 4_096), queue: RequestQueue())
-        let rows = Algorithm.builtIn.map { type in
+        let features = [
+            "all clocks", "own models", "`--codec`", "`--faults`", "`--collective`", "`--overlap`", "`--optimizer`",
+        ]
+        var rows: [[String]] = []
+        for type in Algorithm.builtIn {
             let facts = type.facts
             let trainsOwn =
                 (try? TrainingRun.check(
                     problem: own, workers: 4, evaluators: 1, options: TrainingOptions(Algorithm(type)))) != nil
             let marks = [
-                facts.canUse(.clock), facts.canUse(.clock), trainsOwn,
+                facts.canUse(.clock), trainsOwn,
                 facts.canUse(.codec), facts.canUse(.faults), facts.canUse(.collective), facts.canUse(.overlap),
                 facts.canUse(.optimizer),
             ]
-            return ["`\(facts.name)`"] + marks.map { $0 ? "yes" : "" }
+            let taken: [String] = features.indices.filter { marks[$0] }.map { features[$0] }
+            let text = taken.isEmpty ? "only the native clock and built-in models" : taken.joined(separator: ", ")
+            if let index = rows.firstIndex(where: { $0[1] == text }) {
+                rows[index][0] += ", `\(facts.name)`"
+            } else {
+                rows.append(["`\(facts.name)`", text])
+            }
         }
-        let header = [
-            "algorithm", "modelled clocks", "MPI", "own model", "`--codec`", "`--faults`", "`--collective`",
-            "`--overlap`", "`--optimizer`",
-        ]
-        try GeneratedTable(article: "Support", name: "support", header: header, rows: rows).check()
+        try GeneratedTable(article: "Support", name: "support", header: ["algorithms", "take"], rows: rows).check()
     }
 
     @Test func `the table of optimizers has all of them, and each takes the defaults of its facts`() throws {

@@ -2,28 +2,21 @@ import Compression
 import Platform
 import Testing
 
-/// The tables in the article show the facts of the codecs, and the facts are true.
+/// The table in the article shows the facts of the codecs, and the facts are true.
 @Suite struct CodecTableTests {
-    @Test func `the tables of codecs are those of their facts`() throws {
+    @Test func `the table of codecs is that of their facts`() throws {
         let codecs = CodecFacts.all.flatMap { facts in
-            facts.forms.enumerated().map { i, form in
+            facts.forms.map { form -> [String] in
                 [
                     form.settings.isEmpty ? "`\(facts.name)`" : "`\(facts.name):\(form.settings)`",
-                    i == 0 ? facts.summary : "the same",
                     (form.hasFixedSize ? "" : "varies: ") + bytes(form), form.isUnbiased ? "yes" : "no",
-                    form.alpha ?? "none", facts.section,
+                    form.alpha ?? "none",
                 ]
             }
         }
         try GeneratedTable(
             article: "Codecs", name: "codecs",
-            header: ["codec", "sends", "bytes after the header", "unbiased", "alpha at most", "from"], rows: codecs
-        ).check()
-        let settings = CodecFacts.all.flatMap { facts in
-            facts.settings.map { ["`\(facts.name)`", "`\($0.key)`", $0.standard.map { "`\($0)`" } ?? "", $0.summary] }
-        }
-        try GeneratedTable(
-            article: "Codecs", name: "settings", header: ["codec", "setting", "default", "takes"], rows: settings
+            header: ["codec", "bytes after the header", "unbiased", "alpha at most"], rows: codecs
         ).check()
     }
 
