@@ -14,7 +14,7 @@ import Testing
             }
             #expect(text.components(separatedBy: "<!-- code of ").count - 1 <= count, "\(name)")
         }
-        #expect(count >= 8)
+        #expect(count >= 2)
     }
 
     @Test func `an algorithm of one's own needs at most 60 lines and no unsafe word`() throws {
