@@ -79,6 +79,13 @@ def test_ctrl_c_ends_all_processes(launcher, tmp_path):
     assert "done" not in finish(process)[1]
 
 
+@both
+def test_a_forgotten_clock_gives_a_warning(launcher):
+    script = HEAD.replace(', clock="mpi"', "") + "train(workers=2)"
+    status, _, errors = finish(start(launcher, 2, "-c", script))
+    assert status == 0 and "each of the 2 processes runs alone" in errors, errors
+
+
 SPARSE = torch.eye(3)
 MESSAGE = (
     1,

@@ -11,6 +11,7 @@ import signal
 import sys
 import time
 import traceback
+import warnings
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NoReturn
@@ -36,6 +37,16 @@ def process() -> int:
 
 def is_follower() -> bool:
     return _process.value > 0
+
+
+def warn_if_launched() -> None:
+    """For a call that names no clock. Its user may have forgotten "mpi"."""
+    count = os.environ.get("PMI_SIZE", os.environ.get("OMPI_COMM_WORLD_SIZE", "1"))
+    if count != "1":
+        warnings.warn(
+            f'without clock="mpi", each of the {count} processes runs alone',
+            stacklevel=4,
+        )
 
 
 def broadcast(data: bytes, root: int = 0) -> bytes:

@@ -62,6 +62,8 @@ def staleness(data: Any = None, **options: Any) -> Runs:
 
 
 def _run(verb: str, data: Any, given: dict[str, Any]) -> Runs:
+    if given.get("clock") is None:
+        _processes.warn_if_launched()
     if not _spans_processes(given):
         return _run_and_save(verb, data, given)
     if given.pop("jobs", None) not in (None, 1):
