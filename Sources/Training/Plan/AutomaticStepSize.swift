@@ -82,10 +82,12 @@ extension RunPlan {
         if let own = options.stepRule.optimizer.facts.stepSize { return (own, nil) }
         var usual = usualStepSize
         // The mean of B rows allows B times the step of one row, up to the step of the whole gradient.
-        if let rows = (algorithm as? any RowAveragingAlgorithm)?.rowsInMean {
+        let rowsInMean = (algorithm as? any RowAveragingAlgorithm)?.rowsInMean
+        if let rows = rowsInMean {
             usual = max(usual, min(usual * Double(rows), problem.automaticStepSize))
         }
-        let curvature = if let network { curvatureOfSteps(network) } else { try curvatureOfSteepestMinibatch() }
+        let curvature =
+            if let network { curvatureOfSteps(network) } else { try curvatureOfSteepestMinibatch(rowsInMean) }
         guard usual * curvature > 2 else { return (usual, nil) }
         return (
             2 / curvature, RunRecord.StepLimit(unlimitedStepSize: usual, curvature: curvature, expectedStaleness: 0)
@@ -93,12 +95,12 @@ extension RunPlan {
     }
 
     /// The curvature that the steepest row gives its minibatch, with a third more for the other rows; 0 if gradients are bounded.
-    private func curvatureOfSteepestMinibatch() throws(InputError) -> Double {
+    private func curvatureOfSteepestMinibatch(_ rowsInMean: Int?) throws(InputError) -> Double {
         let facts = options.algorithm.facts
         if facts.automaticStep == .forGradients && !facts.options.contains(.batchSize) { return 0 }
         let sharesStep = facts.isDataParallel && facts.evaluates == .rank0 && !facts.takesRounds
         let rows = min(options.rowsPerUpdate, max(1, rowCount / workers)) * (sharesStep ? workers : 1)
-        return try (capabilities.steepestRow?() ?? 0) * 4 / 3 / Double(rows)
+        return try (capabilities.steepestRow?() ?? 0) * 4 / 3 / Double(max(rows, rowsInMean ?? 1))
     }
 
     /// The curvature that the steps of a network with the squared loss meet. It counts twice if

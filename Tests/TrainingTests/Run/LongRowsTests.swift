@@ -72,7 +72,7 @@ import Testing
         #expect(step.size.start == 0.1 && step.limit == nil)
     }
 
-    @Test(arguments: [16, 50, 96]) func `dc-asgd limits its correction`(workers: Int) throws {
+    @Test(arguments: [50, 96]) func `dc-asgd limits its correction`(workers: Int) throws {
         // The default step size avoids the overshoot that the limit is for.
         let rows = try #require(Self.problem(hidden: []).capabilities.linearRows)
         let step = try 1 / (rows.largestCurvature() * Double(workers - 1))

@@ -21,7 +21,7 @@ public struct ECSGD: StatefulAlgorithm {
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         reducer = try run.compressedMean(
             run.codec(default: "sign"), by: [.multiServer, .parameterServer, .natural],
-            insteadOfOthers: "; csgd with \(Setting.errorFeedback) supports every collective", hasFeedback: true)
+            insteadOfOthers: "; csgd with \(Setting.errorFeedback) supports more collectives", hasFeedback: true)
     }
 
     public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
