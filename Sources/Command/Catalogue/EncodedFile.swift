@@ -4,6 +4,7 @@
 import CommandOptions
 import Compression
 import Datasets
+import FoundationEssentials
 import Platform
 import Reporting
 
@@ -88,6 +89,10 @@ struct EncodedFile: JSONRecord {
         try OutputTargets.requireDistinct(
             targets.map { (option, $0.path) } + [("\(Options.output.json)", given.json)],
             from: [path] + given.inputFiles)
+        for target in targets where hasShards && !FileManager.default.fileExists(atPath: out) {
+            guard FileManager.default.fileExists(atPath: target.path) else { continue }
+            throw InputError(at: target.path, "exists without the index \(out); give \(option) another name")
+        }
         let largest = entries.filter { $0.codec != nil }.max { $0.count < $1.count }
         if let largest { try Self.requireMemory(for: largest.shape, at: container.place(of: largest)) }
         let buffer = try PageBuffer<Float>(count: largest?.count ?? 0, hugePages: true)

@@ -87,6 +87,8 @@ struct DateColumn {
     let days: [Double]
     /// Follows the column's name in a note.
     let remark: String
+    /// Whether the day could come first as well.
+    let isAmbiguous: Bool
 
     init?(_ table: CategoryTable) {
         func read(isDayFirst: Bool) -> (days: [Double], hasDate: Bool)? {
@@ -102,10 +104,9 @@ struct DateColumn {
         }
         let readings = [false, true].compactMap(read)
         guard table.count > 0, let first = readings.first else { return nil }
-        days = first.days
+        (days, isAmbiguous) = (first.days, readings.last?.days != first.days)
         remark =
             (first.hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day")
-            + (readings.last?.days == days
-                ? "" : "; the month is taken to come first, and 2024-12-31 would leave no doubt")
+            + (isAmbiguous ? "; the month is taken to come first, so write them as 2024-12-31 if it does not" : "")
     }
 }

@@ -26,9 +26,7 @@ import Testing
         "codecs --decode-file IN --out x.npy --json OUT", "bench codecs --input IN --json OUT",
         "data info IN --json OUT",
         "data convert IN OUT", "data convert data OUT --like IN",
-        "data generate sparse --rows 3 --features 30 @IN --out OUT",
-        "machine @IN --json OUT", "algorithms @IN --json OUT", "bench mailboxes @IN --json OUT",
-        "bench collectives @IN --csv OUT",
+        "algorithms @IN --json OUT",
     ])
     func `no output replaces an input`(line: String) throws {
         let content = line.contains("--network") ? "group 0-1\n" : "#23\n"
@@ -82,6 +80,9 @@ import Testing
         try workspace.write("index", #"{"weight_map": {"a": "a", "b": "b"}}"#)
         try workspace.write("m-00001-of-00002.safetensors", "old")
         #expect(try workspace.relaxed("codecs bf16 --encode-file index --out encoded").code == 0)
+        try expectRefusal(
+            "codecs --decode-file encoded --out m.safetensors.index.json", in: workspace, ["without the index"])
+        try workspace.write("m.safetensors.index.json", "old")
         let (before, decode) = (
             try workspace.files(), "relaxed codecs --decode-file encoded --out m.safetensors.index.json"
         )

@@ -71,6 +71,15 @@ import Testing
                 == header.split(separator: ",").map { $0 == "yes" })
     }
 
+    @Test func `new rows are refused if their dates could be read in another order than in training`() throws {
+        _ = try trained("t.csv")
+        try workspace.write("new.csv", Self.header + Self.rows { _, _ in "09/02/2024" }[0])
+        for command in ["predict m new.csv", "train t.csv --label left --test new.csv"] {
+            let outcome = try workspace.relaxed(command)
+            #expect(outcome.code == 2 && outcome.errors.contains("the day or the month"), "\(outcome.errors)")
+        }
+    }
+
     @Test func `one message names the problems of all columns`() throws {
         try workspace.write(
             "bad.csv", "a,b,y\n" + String(repeating: "1,2,0\n3,4,1\n", count: 9) + "oops,5,0\n6,ouch,1\n")

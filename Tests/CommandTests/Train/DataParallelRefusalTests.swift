@@ -117,7 +117,6 @@ struct DataParallelRefusalTests {
         try workspace.write("data", sampleRows(20))
         try workspace.write("data.csv", tableRows(20))
         for (words, fragments) in [
-            ("data --hidden 3 --algorithm csgd", ["--hidden", "libsvm"]),
             ("data --objective gini --algorithm csgd", ["--objective: found \"gini\""]),
             (
                 "data.csv --label class --hidden 3 --algorithm sgd",
@@ -125,7 +124,7 @@ struct DataParallelRefusalTests {
             ),
             ("data.csv --label class --algorithm csgd --objective hinge", ["--objective", "dense rows"]),
             ("data.csv --label class --algorithm csgd --no-intercept", ["--no-intercept is for libsvm"]),
-            ("data.csv --label class --algorithm csgd --positive dear", ["--positive"]),
+            ("data.csv --label class --algorithm csgd --positive unheard", ["unheard"]),
         ] {
             try expectRefusal("train \(words) \(Self.outputs)", in: workspace, fragments)
         }

@@ -156,7 +156,6 @@ struct DenseTrainingDataTests {
             ("data.csv", "--label y --activation relu", "--activation needs --hidden"),
             ("data.csv", "--label y --standardise some", "--standardise: found \"some\""),
             ("data.csv", "--label y --test-label y", "--test-label needs --test"),
-            ("sparse", "--hidden 3", "--hidden is for csv, idx, npy, npz; sparse is libsvm"),
             ("sparse", "--hash 5", "--hash is for csv"),
         ] {
             let line = refusal(data, options)

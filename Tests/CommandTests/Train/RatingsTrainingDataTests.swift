@@ -89,7 +89,7 @@ struct RatingsTrainingDataTests {
         ("train ratings.dat --hidden 3", "--hidden is for csv, idx, npy, npz; ratings.dat is ratings"),
         ("train ratings.dat --algorithm serial-reference --objective logistic", "--objective: found logistic"),
         ("train ratings.dat --columns 1,2,9", "--columns: found \"9\""),
-        ("data info ratings.dat --positive 3", "--positive is for libsvm; ratings.dat is ratings"),
+        ("data info ratings.dat --positive 3", "--positive is for libsvm, csv, idx, npy, npz; ratings.dat is ratings"),
     ]) func `what does not go with ratings is refused`(line: String, message: String) throws {
         try writeRatings()
         let outcome = try workspace.relaxed(line)

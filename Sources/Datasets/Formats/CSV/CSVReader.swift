@@ -199,6 +199,15 @@ struct CSVReader {
         var faults: [CSVFault] = []
         // Any text is allowed in a column with known categories, and in labels that are matched to a model's classes.
         let given = Set(givenCategories(layout).keys).union(layout.named)
+        // A guess could differ from the order in the training rows.
+        if options.like != nil,
+            let column = layout.features.first(where: { !given.contains($0) && texts[$0]?.dates?.isAmbiguous == true })
+        {
+            throw InputError(
+                at: name,
+                found: "dates in column \"\(layout.names[column])\" of which the day or the month may come first",
+                expected: "dates such as 2024-12-31")
+        }
         let judged = (layout.features + [layout.label].compactMap(\.self)).filter { column in
             guard let own = texts[column], !given.contains(column), own.dates == nil else { return false }
             return !own.areHexCodes || options.like != nil && column != layout.label
