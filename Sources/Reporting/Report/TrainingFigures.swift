@@ -43,7 +43,9 @@ extension ReportFigures {
         guard let top = ends.max(), top > 0, curves.flatMap(\.points).contains(where: { $0.y > 2 * top }) else {
             return nil
         }
-        return 1.2 * top
+        // A whole stretch of a curve is no spike.
+        let hidden = curves.map { curve in curve.points.count { $0.y > 1.2 * top } }
+        return zip(hidden, curves).contains { $0 > max(1, $1.points.count / 10) } ? nil : 1.2 * top
     }
 
     /// For an axis that counts updates: says so if an update has more rows in some runs than in others.

@@ -52,7 +52,7 @@ import Testing
     @Test func `new names replace labels in the order of the key`() throws {
         let figure = try loss(runs(["asgd", "dsgd", "ssp"]))
         let renamed = try figure.renamed(["", "ours, N = 40"], at: "--legend").withShortLabels.figure
-        #expect(renamed.curves.map(\.label) == ["asgd", "ours, N = 40", "ssp"])
+        #expect(renamed.curves.map(\.label) == ["asgd, N = 40", "ours, N = 40", "ssp, N = 40"])
         #expect(throws: InputError.self) { try figure.renamed(["a", "b", "c", "d"], at: "--legend") }
     }
 
@@ -69,6 +69,7 @@ import Testing
     @Test func `a spike does not flatten the curves, and the caption says so`() throws {
         let spiked = try loss([record("asgd", losses: [0.7, 10, 0.3]), record("dsgd")])
         #expect(abs(spiked.y.most! - 0.84) < 1e-12 && spiked.caption.contains("Spikes"))
+        #expect(try !loss([record("asgd", losses: [0.7, 5, 4, 0.3]), record("dsgd")]).caption.contains("Spikes"))
         #expect(try !loss(runs(["asgd", "dsgd"])).caption.contains("Spikes"))
     }
 

@@ -40,7 +40,8 @@ import Testing
         #expect(
             cells(speedUps.table) == [
                 "speed-up over N = 1 at N|4|8*|16", "asgd: updates/s|3.50|0.40|9.00",
-                "time to loss 1.01000|2.49|4.96!|-", StalenessSpeedUps.missNote,
+                "time to loss 1.01000|2.49|4.96!|-",
+                "! missed the loss of one worker, and is compared at its own last loss",
             ])
     }
 
@@ -82,7 +83,8 @@ import Testing
         #expect(
             cells(speedUps.table).dropFirst() == [
                 "asgd, batch-size 1: updates/s|3.00", "time to loss 1.01000|2.50!",
-                "asgd, batch-size 8: updates/s|1.50", "time to loss 1.01000|1.50", StalenessSpeedUps.missNote,
+                "asgd, batch-size 8: updates/s|1.50", "time to loss 1.01000|1.50",
+                "! missed the loss of one worker, and is compared at its own last loss",
             ])
         #expect(StalenessSpeedUps([other]).table.isEmpty)
     }
