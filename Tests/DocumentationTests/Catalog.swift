@@ -76,12 +76,6 @@ struct GeneratedTable {
         (self.article, self.name, markdown) = (article, name, Self.table(header, rows))
     }
 
-    /// Several tables, each below a heading.
-    init(article: String, name: String, header: [String], sections: [(heading: String, rows: [[String]])]) {
-        (self.article, self.name) = (article, name)
-        markdown = sections.map { "\($0.heading)\n\n" + Self.table(header, $0.rows) }.joined(separator: "\n")
-    }
-
     private var begin: String { "<!-- table \(name): made of facts, see Tests/DocumentationTests -->" }
     private var end: String { "<!-- end of table \(name) -->" }
 

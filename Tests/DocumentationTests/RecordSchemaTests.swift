@@ -50,10 +50,6 @@ import Training
         let tableLines: [Int]?
         let verdict: Verdict?
     }
-    private struct Verdict: Decodable {
-        let text: String
-        let winner: String?
-    }
     private struct Places: Decodable {
         let workers: [Placement.Worker]
         let verified: [PlacementEvidence]?
@@ -180,6 +176,12 @@ import Training
         #expect(schema.undescribed == [], "Describe these keys in records.schema.json.")
         try Catalog.check(file, is: schema.text)
     }
+}
+
+/// The schema has its name, so it cannot be private.
+struct Verdict: Decodable {
+    let text: String
+    let winner: String?
 }
 
 /// The text of the schema, with a line for each key.
