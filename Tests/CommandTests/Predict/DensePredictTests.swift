@@ -44,7 +44,7 @@ struct DensePredictTests {
         try saveRegression()
         try workspace.write("data.csv", "kind,price,more,x\nb,200,u,3\na,160,v,\n,175,w,3\nnew,250,,4\n")
         let outcome = try workspace.relaxed("predict model data.csv --out values --json -")
-        #expect(outcome.code == 0 && outcome.errorLines.count == 1)
+        #expect(outcome.code == 0 && outcome.errors.contains("missing"))
         #expect(outcome.errors.hasPrefix("note: data.csv: column \"kind\": 1 row has texts"))
         #expect(try workspace.text("values") == "200.0\n150.0\n175.0\n250.0\n")
         let scores: DenseScores = try decode(outcome.output)
@@ -99,7 +99,7 @@ struct DensePredictTests {
         ("pixels.npy", "pixels.npy: found 2 columns, expected 3"),
         ("sparse", "sparse: found data in the format libsvm"),
         ("text.csv", "text.csv:3: found \"z\", expected a number"),
-        ("data.csv --positive 1", "--positive is for libsvm"),
+        ("data.csv --positive 1", "--positive cannot change the classes"),
         ("data.csv --write probabilities", "--write: found probabilities for a squared model"),
         ("data.csv --label y", "--label: found \"y\", expected one of the 3 columns"),
         ("data.csv --label kind", "--label: found \"kind\", which is a feature"),
