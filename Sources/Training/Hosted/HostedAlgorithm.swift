@@ -87,8 +87,8 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
         team = HostedTeam(workers: workers, faults: options.faults)
         serverOptimizer = home.hasWindow ? try ServerOptimizer(for: run) : nil
         // The default is the same on every clock, so that real processes do what was simulated.
-        let ring = options.exchange.collective == nil ? PlainSum(.flat(.ring), for: run) : nil
-        collective = home.hasServer ? nil : try ring ?? run.plainSum()
+        let isDefault = options.exchange.collective == nil
+        collective = home.hasServer ? nil : isDefault ? PlainSum(.flat(.ring), for: run) : try run.plainSum()
         if let collective, collective.ranks(workers: run.workers) > run.workers {
             throw InputError(
                 at: .collective, found: "\(collective.name) for \(algorithm.name)",
