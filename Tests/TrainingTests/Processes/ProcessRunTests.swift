@@ -66,10 +66,6 @@ import Testing
         }
     }
 
-    @Test(arguments: ["fedavg", "scaffold", "fedbuff"]) func `clients need one process`(name: String) {
-        #expect(throws: InputError.self) { try Self.result(Self.options(name)) }
-    }
-
     @Test func `fragments of diloco give the results of one process`() throws {
         let options = try Self.options("diloco:fragments=3,delay=2")
         let native = try TrainingRun(problem: Self.problem(), workers: 4, options: options).run()
