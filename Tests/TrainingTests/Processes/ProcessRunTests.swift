@@ -41,7 +41,7 @@ import Testing
     }
 
     private static let messageAlgorithms = Algorithm.builtIn.map { $0.facts }.filter {
-        $0.options.contains(.clock) && !["lars", "fedavg", "scaffold", "fedbuff"].contains($0.name)
+        $0.options.contains(.clock) && $0.name != "lars"
     }
 
     @Test(arguments: messageAlgorithms.map(\.name))
