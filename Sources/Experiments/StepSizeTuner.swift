@@ -35,7 +35,7 @@ struct StepSizeTuner {
     private var trials: [Candidate: [Int: StepSizeTuning.Trial]] = [:]
     private var firstObjective = Double.infinity
 
-    /// Starts near `stepSize`. With a `budget`, there are so many trials, all with the first seed.
+    /// Starts near `stepSize`. A `budget` is the number of trials, all with the first seed.
     init(schedules: [StepSize], near stepSize: Double, seeds: [UInt64], budget: Int?) {
         (self.schedules, self.seeds, self.budget) = (schedules, seeds, budget)
         start = 2 * min(126, max(-126, Int(log2(stepSize).rounded())))

@@ -71,7 +71,7 @@ extension DataPlan {
                 : "is for libsvm; \(input.path) is csv, which \(Options.data.sparse) trains as sparse rows")
     }
 
-    /// Reads sparse rows for a network. It has so many `columns`; default: as many as the rows have features.
+    /// Reads sparse rows for a network. `columns` is its number of inputs; default: the features of the rows.
     func readAsDense(_ input: DataInput, labels: String? = nil, columns: Int?, fromZero: inout Bool, team: WorkerTeam)
         throws -> DenseReader.Loaded
     {

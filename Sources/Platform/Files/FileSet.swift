@@ -4,7 +4,7 @@
 package struct FileSet {
     private final class Member { var file: AtomicFile? }
 
-    /// Open files have no names, so a killed process leaves nothing of them. But a process can have only so many.
+    /// Open files have no names, so a killed process leaves nothing of them. But their number is limited.
     private static let mostOpen = 200
     private var members: [Member] = []
 

@@ -4,7 +4,7 @@
 // Sendable: only one rank runs at a time. Work without any gradient counts as usual, so that every run ends.
 
 protocol HostedProgress: AnyObject, Sendable {
-    /// The step of the schedule for a rank that begins its own `step`, and has computed so many `gradients`.
+    /// The step of the schedule for a rank that begins its own `step`. `gradients` counts those it has computed.
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64
     /// The steps of the schedule before and after a push of that rank.
     func push(of rank: Int, gradients: Int) -> Range<UInt64>
