@@ -16,8 +16,8 @@ import Training
         let processSeconds: Double?
         let processorSeconds: Double?
     }
-    /// The figures for which there is no example that every build writes on every machine: those of `--clock mpi` and
-    /// of the wall clock, and those of defaults that depend on the cores.
+    /// The figures for which there is no example that every build writes on every machine: those of `--clock mpi`,
+    /// of the wall clock and of a user's own model, and those of defaults that depend on the cores.
     private struct WithoutExample: Decodable {
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
@@ -28,7 +28,8 @@ import Training
         let workerChoice: RunRecord.WorkerChoice?
         let stepLimit: RunRecord.StepLimit?
         let replayedRun: String?
-        let mostUsefulWorkers: Int?
+        let layout: RunRecord.Layout?
+        let mostUsefulWorkers, varsigmaSampledRows: Int?
         let tuning: StepSizeTuning?
     }
     /// Only machines with two CPUs have this figure of benchmarks, and only disturbed ones have warnings.
@@ -73,9 +74,14 @@ import Training
                 "train", [WithoutExample.self, RunRecord.self],
                 racing.map { "train sparse --epochs 1 --workers 2 --algorithm \($0)" }
                     + exchanging.map { "train sparse --epochs 1 --workers 4 --batch-size 8 --algorithm \($0)" }
-                    + ["train sparse --algorithm sgd:epochs=1 --tune step-size --target-accuracy 0.9"]
-                    + ["train sparse --algorithm fedbuff --workers 4 --rounds 2 --clock virtual --compute 1ms"]
-                    + ["train sparse --workers 2 --optimizer adamw --steps 4 --warm-up-steps 2 --evaluate-every 2"]
+                    + [
+                        "train sparse --algorithm sgd:epochs=1 --tune step-size --target-accuracy 0.9",
+                        "train sparse --algorithm fedbuff --workers 4 --rounds 2 --clock virtual --compute 1ms",
+                        "train sparse --workers 2 --optimizer adamw --steps 4 --warm-up-steps 2 --evaluate-every 2",
+                        "train sparse --epochs 1 --algorithm sgd --order importance",
+                        "train sparse --epochs 1 --algorithm svrg --workers 1",
+                        "train sparse --epochs 8 --workers 2 --batch-size 8 --algorithm one-bit-adam",
+                    ]
             ),
             ("runs", [Runs.self], ["train sparse --epochs 1 --workers 2 --algorithm \(racing.joined(separator: ","))"]),
             (
@@ -125,10 +131,14 @@ import Training
             ("container", [], ["codecs sign --encode-file tensors --out encoded"]),
             ("bench-mailboxes", [Probed.self], ["bench mailboxes --mailbox latest-value -b 64 -e 64 -n 1 --rounds 2"]),
             ("bench-compare", [], ["bench compare times.json times.json --threshold 0"]),
-            ("data", [], ["data info sparse"]),
+            ("data", [], ["data info sparse", "data info sparse --positive 1"]),
             ("data-dense", [], ["data info dense.csv"]),
             ("data-ratings", [], ["data info ratings.csv --format ratings"]),
-            ("predict", [], ["predict model sparse"]), ("algorithm", [], ["algorithms sgd"]),
+            (
+                "predict", [],
+                ["predict model sparse", "predict factors ratings.csv", "predict factors ratings.csv --top 1"]
+            ),
+            ("algorithm", [], ["algorithms sgd"]),
             ("algorithms", [], ["algorithms"]), ("encoding", [], ["codecs quantize:bits=2 --encode=0.3,-0.5,1.3"]),
         ]
     }
@@ -141,7 +151,7 @@ import Training
             "sparse": String(repeating: "1 1:1 2:0.5\n-1 2:1 3:1\n", count: 30),
             "dense.csv": "x,y,class\n1,2,a\n2,3,b\n3,1,a\n4,4,b\n",
             "ratings.csv": "user,item,rating\n1,1,5\n1,2,3\n2,1,4\n",
-            "links": "group 0-1\n", "model": "", "record.json": "", "encoded": "",
+            "links": "group 0-1\n", "model": "", "factors": "", "record.json": "", "encoded": "",
             // A safetensors file with one tensor of floats and one of bytes. The header has 108 bytes.
             "tensors": "l\0\0\0\0\0\0\0" + #"{"a":{"dtype":"F32","shape":[1],"data_offsets":[0,4]},"#
                 + #""b":{"dtype":"U8","shape":[1],"data_offsets":[4,5]}}  1111b"#,
@@ -161,6 +171,7 @@ import Training
         }
 
         try run("train sparse --epochs 1 --algorithm sgd --quiet --model-out model")
+        try run("train ratings.csv --format ratings --epochs 1 --algorithm sgd --quiet --model-out factors")
         let file = Catalog.root.appendingPathComponent("Sources/CBundledData/Resources/records.schema.json")
         var schema = try RecordSchema(describedBy: Data(contentsOf: file))
         for (name, types, examples) in Self.records {
@@ -174,6 +185,7 @@ import Training
             schema.add(name, shape)
         }
         #expect(schema.undescribed == [], "Describe these keys in records.schema.json.")
+        #expect(schema.repeated == [], "Give each key of an object its own description.")
         try Catalog.check(file, is: schema.text)
     }
 }
@@ -191,6 +203,9 @@ private struct RecordSchema {
     private var records: [String] = []
     private var definitions: [(name: String, text: String)] = []
     private(set) var undescribed: [String] = []
+    /// The keys that have the description of another key of their object.
+    private(set) var repeated: [String] = []
+    private var descriptions: [String: Set<String>] = [:]
 
     init(describedBy json: Data) throws {
         known = try #require(
@@ -259,7 +274,11 @@ private struct RecordSchema {
 
     private mutating func description(of key: String, in name: String) -> String {
         let text = (known[name]?["properties"] as? [String: [String: Any]])?[key]?["description"] as? String ?? ""
-        if text.isEmpty { undescribed.append("\(name).\(key)") }
+        if text.isEmpty {
+            undescribed.append("\(name).\(key)")
+        } else if !descriptions[name, default: []].insert(text).inserted {
+            repeated.append("\(name).\(key)")
+        }
         return text
     }
 
