@@ -33,11 +33,13 @@ public func replyWithContent(
             unsafe try Array(buffer($0.assumingMemoryBound(to: UInt8.self), count: length, "bytes"))
         }
         let given = unsafe try checked(given, "answer").pointee
+        let queue = try Job.open[handle].queue
+        let values = unsafe try buffer(given.values, count: given.count, "values")
         let answer = unsafe try HostAnswer(
             operation: Int(given.operation), number: Int(given.number),
             length: checked(given.length, in: 0...Int(UInt32.max), "length"), real: checked(given.real, "real"),
-            values: Array(buffer(given.values, count: given.count, "values")), content: content)
-        try Job.open[handle].queue.reply(to: id, with: .answer(answer))
+            content: content, values: { () throws(InputError) in unsafe try queue.store(values, for: id) })
+        try queue.reply(to: id, with: .answer(answer))
     }
 }
 

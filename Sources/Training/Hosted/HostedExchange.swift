@@ -28,8 +28,8 @@ final class HostedExchange {
     /// The step whose faults apply.
     var step: UInt64
     private(set) var latestSender: Int?
-    /// The host's latest floats, and room for as many.
-    private var buffers: [Vector] = []
+    /// The result of the latest `mix`.
+    private var mixed: Vector?
 
     private var communicator: Communicator { link.communicator }
     private var rank: Int { communicator.rank }
@@ -38,9 +38,11 @@ final class HostedExchange {
         (self.algorithm, self.link, self.shared, self.task, self.step) = (algorithm, link, shared, task, step)
     }
 
+    func ask(_ call: HostCall) -> HostAnswer? { algorithm.host.ask(call, as: asker) }
+
     /// Gives the host a result, and returns its next operation; nil if the job is cancelled.
     func resume(with result: HostResult) -> HostAnswer? {
-        algorithm.host.ask(.resume(rank: rank, task: task, seconds: link.now, result: result), as: asker)
+        ask(.resume(rank: rank, task: task, seconds: link.now, result: result))
     }
 
     /// Lets `perform` do the host's operations from `first` on, until it returns nil. Returns false if the job is cancelled.
@@ -60,8 +62,8 @@ final class HostedExchange {
     func perform(_ operation: HostOperation) throws -> HostResult? {
         switch operation {
         case .end: return nil
-        case .sum(let values): return try sum(load(values))
-        case .mix(let values): return try mix(load(values))
+        case .sum(let values): return try sum(values)
+        case .mix(let values): return try mix(values)
         case .barrier:
             _ = try required(algorithm.collective, "barrier", "no server")
             try algorithm.team.require(0..<communicator.count, at: step, for: rank)
@@ -99,9 +101,10 @@ final class HostedExchange {
         let round = shared.round
         let (mixing, place) = try nextRound("mix")
         try algorithm.team.require(mixing.graph.sources(of: rank, round: place), at: step, for: rank)
-        if buffers.count == 1 { buffers.append(try Vector(count: vector.count)) }
-        try shared.neighbourhood?.mix(vector, into: buffers[1], round: round, step: step, over: communicator)
-        return .vector(buffers[1].memory())
+        let result = if let mixed, mixed.count == vector.count { mixed } else { try Vector(count: vector.count) }
+        mixed = result
+        try shared.neighbourhood?.mix(vector, into: result, round: round, step: step, over: communicator)
+        return .vector(result.memory())
     }
 
     private func nextRound(_ operation: String) throws(InputError) -> (Mixing, place: Int) {
@@ -117,12 +120,6 @@ final class HostedExchange {
         guard let (sender, content) = try link.receive(from: peers, until: deadline) else { return .absent }
         latestSender = sender
         return .message(sender: sender, content: content)
-    }
-
-    func load(_ values: [Float]) throws(InputError) -> Vector {
-        if buffers.first?.count != values.count { buffers = [try Vector(count: values.count)] }
-        _ = unsafe buffers[0].floats.update(fromContentsOf: values)
-        return buffers[0]
     }
 
     func required<Part>(_ part: Part?, _ operation: String, _ what: String) throws(InputError) -> Part {

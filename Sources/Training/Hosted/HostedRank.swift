@@ -30,7 +30,7 @@ final class HostedRank {
             rank: worker.rank, workers: worker.workers, x: worker.x.memory(), gradient: worker.gradient.memory(),
             rows: worker.isServer ? 0 : worker.rowCount, weight: worker.isServer ? 0 : worker.sampler.weight,
             seed: algorithm.plan.options.seed, settings: algorithm.settings)
-        let isAnswered = try exchange.serve(from: algorithm.host.ask(start), perform)
+        let isAnswered = try exchange.serve(from: exchange.ask(start), perform)
         if !isAnswered || communicator.endsBefore != .max { worker.mayStrandPeers = true }
         try link.finish()
     }
@@ -52,7 +52,7 @@ final class HostedRank {
             return .version(read)
         case .push(let gradient):
             try exchange.require(gradient.count == window("push").count, "push", "\(worker.x.count) floats")
-            return try push(.gradient(exchange.load(gradient)))
+            return try push(.gradient(gradient))
         case .pushOwn(let bytes, let content): return try push(.own(bytes: bytes, content: content))
         case .drawClients: return .numbers(algorithm.draw.clients(inRound: step))
         case .workerRows: return .numbers(worker.schedule.workerRows)

@@ -80,9 +80,7 @@ class Member(Messenger):
     @_collective
     async def mean(self, array: Any, *, grows: bool = True) -> Any:
         """The mean over all workers. Multiply by `weight` first to weight them by rows."""
-        total = await self._sum(array, grows)
-        total /= self.workers
-        return total
+        return await self._sum(array, grows, self.workers)
 
     @_collective
     async def barrier(self) -> None:
@@ -140,12 +138,12 @@ class Member(Messenger):
         weights = floats_at(result.values, result.count)[len(ranks) :].tolist()
         return Neighbours(ranks[: result.number], ranks[result.number :], weights)
 
-    async def _sum(self, array: Any, grows: bool) -> Any:
+    async def _sum(self, array: Any, grows: bool, divisor: int = 1) -> Any:
         values = as_floats(array, "sum")
         self._join(f"sum or mean of {values.size} numbers")
         self._begin_exchange()
         result = await ask(c.SUM, grows=grows, values=values)
-        return like(array, floats_at(result.values, result.count))
+        return like(array, floats_at(result.values, result.count, divisor))
 
     async def _pass(self, message: Any, to: int, grows: bool) -> None:
         if not await self._send(message, to, grows):

@@ -67,9 +67,13 @@ class Part:
 
 
 # User code only gets copies: a traceback could keep a view after its memory is gone.
-def floats_at(address: int, count: int) -> Floats:
+def floats_at(address: int, count: int, divisor: int = 1) -> Floats:
     floats = np.empty(count, np.float32)
-    ctypes.memmove(floats.ctypes.data, address, floats.nbytes)
+    if divisor == 1 or count == 0:
+        ctypes.memmove(floats.ctypes.data, address, floats.nbytes)
+    else:
+        view = (ctypes.c_float * count).from_address
+        np.divide(np.frombuffer(view(address), np.float32), np.float32(divisor), floats)
     return floats
 
 

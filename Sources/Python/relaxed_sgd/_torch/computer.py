@@ -49,7 +49,8 @@ class TorchComputer:
         self, x: Floats, minibatch: Minibatch, out: Floats, state: RunState
     ) -> None:
         self._bind(x, out)
-        out.fill(0)
+        # numpy fills bytes faster than floats.
+        out.view(np.uint8).fill(0)
         objective, rank = self._objective, minibatch.rank
         is_new_round = state.common is not None and rank not in state.workers
         if objective.tracked and (is_new_round or not self._is_attached):

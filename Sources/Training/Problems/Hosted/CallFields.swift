@@ -1,5 +1,6 @@
 // Translates between `HostCall` and the structs of relaxed.h, whose fields serve many operations. Any thread may use it.
 
+package import Messaging
 package import Platform
 
 /// The fields of `relaxed_call`. Addresses are 0 if there is nothing.
@@ -92,29 +93,42 @@ package struct CallFields: Sendable {
 }
 
 extension HostAnswer {
-    /// From the fields of `relaxed_answer`.
-    package init(operation code: Int, number: Int, length: Int, real: Double, values: [Float], content: [UInt8]?)
-        throws(InputError)
-    {
+    /// From the fields of `relaxed_answer`. Only operations with floats call `values`.
+    package init(
+        operation code: Int, number: Int, length: Int, real: Double, content: [UInt8]?,
+        values: () throws(InputError) -> Vector
+    ) throws(InputError) {
         self.init(text: nil)
         self.content = content
         let peer = number < 0 ? nil : number
-        // In the order of `relaxed_operation`.
-        let all: [HostOperation] = [
-            .end, .nextStep, .gradient, .descend(stepSize: Float(real)), .compute(seconds: real), .sum(values: values),
-            .mix(values: values), .neighbours, .barrier, .send(bytes: length, content: content, to: number),
-            .receive(from: peer, until: nil),
-            .tryReceive(from: number), .pull, .push(gradient: values), .pushOwn(bytes: length, content: content),
-            .drawClients,
-            .recordStaleness(tau: number), .receive(from: peer, until: real), .startTask, .awaitTask(number: number),
-            .leave, .workerRows,
-        ]
         let fixedSize = 256
-        guard all.indices.contains(code & ~fixedSize) else {
-            throw InputError(at: "operation", found: "\(code)", expected: "a relaxed_operation")
-        }
-        (operation, hasFixedSize, messageBytes, isYes) = (
-            all[code & ~fixedSize], code & fixedSize != 0, length, number != 0
-        )
+        (hasFixedSize, messageBytes, isYes) = (code & fixedSize != 0, length, number != 0)
+        // The values of `relaxed_operation`.
+        operation =
+            switch code & ~fixedSize {
+            case 0: .end
+            case 1: .nextStep
+            case 2: .gradient
+            case 3: .descend(stepSize: Float(real))
+            case 4: .compute(seconds: real)
+            case 5: .sum(values: try values())
+            case 6: .mix(values: try values())
+            case 7: .neighbours
+            case 8: .barrier
+            case 9: .send(bytes: length, content: content, to: number)
+            case 10: .receive(from: peer, until: nil)
+            case 11: .tryReceive(from: number)
+            case 12: .pull
+            case 13: .push(gradient: try values())
+            case 14: .pushOwn(bytes: length, content: content)
+            case 15: .drawClients
+            case 16: .recordStaleness(tau: number)
+            case 17: .receive(from: peer, until: real)
+            case 18: .startTask
+            case 19: .awaitTask(number: number)
+            case 20: .leave
+            case 21: .workerRows
+            default: throw InputError(at: "operation", found: "\(code)", expected: "a relaxed_operation")
+            }
     }
 }

@@ -1,6 +1,8 @@
 // Defines what a run asks of a host program, and the answers. `CallFields.swift` translates both for relaxed.h, which
 // documents them. Any thread may use these plain values.
 
+package import Messaging
+
 package enum HostCall {
     /// The run's own floats or bytes, which the host may change until it answers.
     package struct Memory {
@@ -41,13 +43,13 @@ package enum HostOperation: Sendable {
     case end, nextStep, gradient, neighbours, barrier, pull, drawClients, startTask, leave, workerRows
     case descend(stepSize: Float)
     case compute(seconds: Double)
-    case sum(values: [Float])
-    case mix(values: [Float])
+    case sum(values: Vector)
+    case mix(values: Vector)
     case send(bytes: Int, content: [UInt8]?, to: Int)
     /// Nil stands for any rank, and for no deadline.
     case receive(from: Int?, until: Double?)
     case tryReceive(from: Int)
-    case push(gradient: [Float])
+    case push(gradient: Vector)
     case pushOwn(bytes: Int, content: [UInt8]?)
     case recordStaleness(tau: Int)
     case awaitTask(number: Int)

@@ -1,6 +1,7 @@
 // Passes requests from the threads of a run to the threads of a host program, and the replies back. Any thread may use
 // it.
 
+package import Messaging
 package import Platform
 
 /// The requests that wait for a host.
@@ -51,6 +52,8 @@ package final class RequestQueue: Sendable {
 
         fileprivate let bell = Doorbell()
         fileprivate var reply: Reply?
+        /// The floats of the latest answer that had any. The host writes them while it has the request.
+        fileprivate var values: Vector?
 
         fileprivate func resume(with reply: Reply?) {
             self.reply = reply
@@ -125,6 +128,19 @@ package final class RequestQueue: Sendable {
         }
         guard let call else { throw InputError(at: "request \(id)", "is not for a part") }
         return call
+    }
+
+    /// Copies the floats of an answer to a taken request. The asker's next answer overwrites them.
+    package func store(_ floats: UnsafeBufferPointer<Float>, for id: UInt64) throws(InputError) -> Vector {
+        let asker = try state.withLock { state throws(InputError) in
+            state.taken[try Self.index(of: id, in: state)].asker
+        }
+        let vector =
+            if let last = asker.values, last.count == floats.count { last } else { try Vector(count: floats.count) }
+        // The floats may lie in the last vector, if they are the result of the last operation.
+        unsafe UnsafeMutableRawBufferPointer(vector.floats).copyMemory(from: UnsafeRawBufferPointer(floats))
+        asker.values = vector
+        return vector
     }
 
     /// Takes the oldest request of `lane`. `deadline` is a time of the monotonic clock; `thread` identifies the caller.
