@@ -22,7 +22,7 @@ import Training
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
             let cutsLayers: Bool?
-            let pollingCoreShare, computeLostShare, modelledSeconds: Double?
+            let pollingCoreShare, computeLostShare, workersPerCPU, modelledSeconds: Double?
         }
         let exchange: Figures?
         let workerChoice: RunRecord.WorkerChoice?

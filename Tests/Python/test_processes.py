@@ -9,7 +9,7 @@ import scipy.sparse
 import torch
 from launchers import both, finish, start
 from relaxed_sgd import _wire
-from support import ROOT
+from support import ROOT, python
 
 LOOPS = ["synchronous", "federated", "asynchronous"]
 
@@ -84,6 +84,17 @@ def test_a_forgotten_clock_gives_a_warning(launcher):
     script = HEAD.replace(', clock="mpi"', "") + "train(workers=2)"
     status, _, errors = finish(start(launcher, 2, "-c", script))
     assert status == 0 and "each of the 2 processes runs alone" in errors, errors
+
+
+def test_workers_that_share_a_core_are_counted_and_the_page_says_so(tmp_path):
+    one_cpu = "import os; os.sched_setaffinity(0, [min(os.sched_getaffinity(0))])"
+    script = one_cpu + HEAD + "train(steps=3, json='r.json')"
+    status, _, errors = finish(start("mpich", 3, "-c", script, cwd=tmp_path))
+    assert status == 0, errors
+    exchange = json.loads((tmp_path / "r.json").read_text())["exchange"]
+    assert exchange["workersPerCPU"] == 3 and "computeLostShare" not in exchange
+    page = python("-m", "relaxed_sgd", "report", tmp_path / "r.json", "--out=-").stdout
+    assert "not the time of N cores" in page and "relaxed train" not in page
 
 
 SPARSE = torch.eye(3)

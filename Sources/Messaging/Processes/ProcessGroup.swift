@@ -155,4 +155,16 @@ package struct RankLayout: Sendable {
         let first = (process ?? group.process) * ranksPerProcess
         return min(first, count)..<min(first + ranksPerProcess, count)
     }
+
+    /// The most workers for each CPU on any machine. All processes must call this, each with the `cpus` that it may use.
+    package func workersPerCPU(among workers: Int, on cpus: [Int]) throws(InputError) -> Double {
+        var own = ControlMessage()
+        own.add(all: cpus)
+        var all = try group.share(own)
+        let near = all.indices.filter { !ranks(of: $0, among: workers).isEmpty && group.isOnThisMachine($0) }
+        let count = near.reduce(0) { $0 + ranks(of: $1, among: workers).count }
+        let usable = Set(near.flatMap { all[$0].takeAll(Int.self) })
+        let shares = try group.share(ControlMessage(Double(count) / Double(max(1, usable.count))))
+        return shares.map { $0.first(Double.self) }.max() ?? 0
+    }
 }

@@ -18,6 +18,8 @@ enum RunWarnings {
             diverged == 0 ? nil : runs.count == 1 ? "it diverged" : "\(diverged) of \(runs.count) seeds diverged",
             poorEnd(runs),
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
+            !takesTurns && runs.contains { $0.exchange?.figures["workersPerCPU"] ?? 0.0 > 1 }
+                ? "more workers than cores took turns: this is not the time of N cores" : nil,
             takesTurns || interrupted < largeInterruptedShare
                 ? nil : busyMachine,
             runs.contains { $0.status != .diverged && $0.isSampled($0.kept) }

@@ -11,10 +11,12 @@ extension RunPlan {
     func check(_ algorithm: any MessageAlgorithm, in layout: RankLayout) throws(InputError) {
         let (count, name) = (algorithm.ranks(workers: workers), options.algorithm.name)
         if count > layout.capacity {
+            let needed = layout.process(of: count - 1) + 1
             throw InputError(
                 at: name,
                 "needs \(count) ranks for \(workers) worker\(workers == 1 ? "" : "s"), but the processes have only "
-                    + "\(layout.capacity); start more processes, or raise \(Setting.ranksPerProcess)")
+                    + "\(layout.capacity); start \(needed) processes"
+                    + (count > workers ? ", because a server is a rank, too" : ""))
         }
         guard options.files != nil else { return }
         let readsOthers = (0..<count).contains { rank in

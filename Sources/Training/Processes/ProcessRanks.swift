@@ -32,6 +32,7 @@ final class ProcessRanks: RankGroup {
     private var reports: [Int: RankReport] = [:]
     /// The processor seconds of each service thread while the ranks ran, and the real seconds of that.
     private var polling: [(seconds: Double, of: Double)]
+    private var workersPerCPU = 0.0
 
     init(_ local: LocalRanks, in layout: RankLayout) {
         (self.local, self.layout) = (local, layout)
@@ -46,6 +47,7 @@ final class ProcessRanks: RankGroup {
         own.add(all: local.workerRows)
         var all = try group.share(own)
         local.workerRows = all.indices.flatMap { all[$0].takeAll(Int.self) }
+        workersPerCPU = try layout.workersPerCPU(among: plan.run.workers, on: Affinity.ofCallingThread())
         guard plan.run.releasesRows else { return }
         plan.run.releaseRows(except: workers[fabric.localRanks].flatMap(\.minibatches.samplers))
     }
@@ -120,7 +122,12 @@ final class ProcessRanks: RankGroup {
         let all = (0..<plan.rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
         result.computeTrace = zip(workers, all).filter { !$0.0.isServer }.map(\.1.computeSeconds)
         if plan.recording.keptEvents > 0 { result.timeline = RankActivity.timeline(of: all.map(\.events)) }
-        result.figures += ProcessFigures(layout, polling: polling, ranks: all).all
+        result.figures +=
+            ProcessFigures(
+                layout, polling: polling, ranks: plan.run.capabilities.host == nil ? all : nil,
+                workersPerCPU: workersPerCPU
+            ).all
+        if workersPerCPU > 1 && result.variesBy == .threads { result.staleness.takesTurns = true }
     }
 
     // MARK: The other processes

@@ -78,22 +78,27 @@ struct ProcessFigures {
     let all: [AlgorithmFigure]
 
     /// `polling` has, for each process, the processor seconds of its service thread and the real seconds.
-    init(_ layout: RankLayout, polling: [(seconds: Double, of: Double)], ranks: [RankReport]) {
+    /// `ranks` is nil if a host computes the gradients: the ranks then sleep, which says nothing about cores.
+    init(_ layout: RankLayout, polling: [(seconds: Double, of: Double)], ranks: [RankReport]?, workersPerCPU: Double) {
         func share(_ parts: [(Double, Double)]) -> Double {
             parts.reduce(0) { $0 + $1.0 } / max(1e-9, parts.reduce(0) { $0 + $1.1 })
         }
         let core = share(polling.map { ($0.seconds, $0.of) })
-        let lost = share(ranks.map { ($0.seconds.real - $0.seconds.onCore, $0.seconds.real) })
-        all = [
+        var all = [
             AlgorithmFigure("processes", layout.group.count, in: .exchange),
             AlgorithmFigure("ranksPerProcess", layout.ranksPerProcess, in: .exchange),
-            AlgorithmFigure("pollingCoreShare", core, in: .exchange),
+            AlgorithmFigure("workersPerCPU", workersPerCPU, in: .exchange),
             AlgorithmFigure(
-                "computeLostShare", lost, in: .exchange,
-                text: """
-                    each polling thread used \(.share(core)) of a core; workers spent \(.share(lost)) of their \
-                    computing time waiting for a core
-                    """, isRemark: true),
+                "pollingCoreShare", core, in: .exchange, text: "each polling thread used \(.share(core)) of a core",
+                isRemark: true),
         ]
+        if let ranks {
+            let lost = share(ranks.map { ($0.seconds.real - $0.seconds.onCore, $0.seconds.real) })
+            all.append(
+                AlgorithmFigure(
+                    "computeLostShare", lost, in: .exchange,
+                    text: "workers spent \(.share(lost)) of their computing time waiting for a core", isRemark: true))
+        }
+        self.all = all
     }
 }

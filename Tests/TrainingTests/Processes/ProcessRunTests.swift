@@ -170,4 +170,11 @@ import Testing
         let native = try TrainingRun(problem: Self.problem(), workers: 4, options: options).run()
         #expect(try Self.result(options).parameters == native.parameters)
     }
+
+    @Test func `all processes learn of the machine with the most workers for each CPU`() throws {
+        // Each process is a machine. The last one has only a server.
+        let cpus = [[0, 1, 2, 3], [4, 5], [0]]
+        let found = try onProcesses(3, ranksEach: 3) { try $0.workersPerCPU(among: 6, on: cpus[$0.group.process]) }
+        #expect(try found.map { try $0.get() } == [1.5, 1.5, 1.5])
+    }
 }
