@@ -133,7 +133,9 @@ final class TrainingDisplay {
         // If the runs were stopped before the last seed, this summary has not been shown yet.
         showSummary()
         running.show(evaluationTable?.rest ?? comparison?.rest ?? seedsTable?.rest ?? "")
-        if algorithms.count == 1 && seedsTable != nil { running.show(TrainingTables.warning(on: records)) }
+        if algorithms.count == 1 && seedsTable != nil {
+            running.show(StalenessRemarks.tunedStepSizes(of: records).wrapped() + TrainingTables.warning(on: records))
+        }
         running.show(!swept.isEmpty ? sweepNote : isDetailed ? details(first) : outline(first))
         if isDetailed {
             var shown: Set<[String?]> = []

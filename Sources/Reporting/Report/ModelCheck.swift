@@ -3,22 +3,33 @@
 import Measurement
 import Platform
 
-/// Two groups of runs that differ only in their clocks.
+/// A group of modelled runs and a group of real ones. They can be compared if they differ only in their clocks.
 struct ModelCheck {
-    private static let ofClocks: [Setting] = [
+    static let ofClocks: [Setting] = [
         .clock, .ranksPerProcess, .compute, .fetchTime, .updateTime, .straggler, .codecTime, .ports, .network, .latency,
         .transferPerMb, .seed, "placement", RunIdentity.files,
     ]
 
     let modelled, measured: RunGroup
 
-    static func all(in groups: [RunGroup]) -> [ModelCheck] {
+    /// Each modelled group with each real one.
+    private static func pairs(in groups: [RunGroup]) -> [ModelCheck] {
         func on(_ clocks: String?...) -> [RunGroup] { groups.filter { clocks.contains($0.runs[0].identity?[.clock]) } }
-        func key(_ group: RunGroup) -> RunIdentity? { group.runs[0].identity?.without(ofClocks) }
-        let real = Dictionary(grouping: on("mpi"), by: key)
-        return on("virtual", "wall").flatMap { own in
-            real[key(own), default: []].map { ModelCheck(modelled: own, measured: $0) }
-        }
+        let real = on("mpi")
+        return on("virtual", "wall").flatMap { own in real.map { ModelCheck(modelled: own, measured: $0) } }
+    }
+
+    static func all(in groups: [RunGroup]) -> [ModelCheck] { pairs(in: groups).filter(\.differences.isEmpty) }
+
+    /// What else differs. It does not matter whether a step size was tuned or given.
+    private var differences: [Setting] {
+        RunIdentity.differences(
+            among: [modelled.runs[0], measured.runs[0]].compactMap { run in
+                var identity = run.identity?.without(
+                    Self.ofClocks + ["tune", RunIdentity.keepsSchedule, RunIdentity.shareOfUsualBatch])
+                identity?[.stepSize] = run.settings.stepSize
+                return identity
+            })
     }
 
     private var cells: [String] {
@@ -29,12 +40,18 @@ struct ModelCheck {
             + taus.map { $0.map { Quantity.number($0.mean, digits: 3) } ?? "-" }
     }
 
-    /// A section of the page; empty without such groups.
+    /// A section of the page; empty unless there are runs of both kinds.
     static func section(for groups: [RunGroup]) -> String {
         let rows = all(in: groups).map(\.cells)
         let head = [
             "algorithm", "N", "modelled time", "measured time", "measured / modelled", "modelled tau", "measured tau",
         ]
-        return rows.isEmpty ? "" : "<section><h2>Simulated and real</h2>\n" + HTML.table(head, rows) + "</section>\n"
+        guard let nearest = pairs(in: groups).map(\.differences).min(by: { $0.count < $1.count }) else { return "" }
+        let note =
+            rows.isEmpty
+            ? "The times cannot be compared, because the runs also differ in: \(nearest.map(\.name).joined(separator: ", "))."
+            : "The model counts only gradients, coding and messages, on idle cores. If these are short, real runs take longer and have another tau."
+        return "<section><h2>Simulated and real</h2>\n" + (rows.isEmpty ? "" : HTML.table(head, rows))
+            + "<p>\(HTML.escaped(note))</p></section>\n"
     }
 }

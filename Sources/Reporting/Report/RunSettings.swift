@@ -81,6 +81,12 @@ struct RunSettings {
                 names.formUnion(differing(alike.map(\.values)))
             }
         }
+        // The clock alone tells a real run from its simulation.
+        let byClock = Dictionary(grouping: all.map(\.values)) { $0[Setting.clock.name] }
+        if byClock["mpi"] != nil && names.contains(Setting.clock.name) {
+            let implied = Set(ModelCheck.ofClocks.filter { $0 != .clock }.map(\.name) + ["on", "tune"])
+            names.subtract(implied.subtracting(byClock.values.flatMap(differing)))
+        }
         return names.sorted()
     }
 

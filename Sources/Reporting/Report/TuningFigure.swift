@@ -1,6 +1,7 @@
 // Draws the trials of the searches for step sizes. Any thread may use it.
 
 internal import Measurement
+internal import Platform
 
 extension ReportFigures {
     /// The loss of each contestant against its step size, with a curve for each schedule. Empty if none was tuned.
@@ -13,7 +14,8 @@ extension ReportFigures {
                 let trials = search.trials.filter { $0.schedule == schedule }
                 let form = schedule.map { $0 == "auto" ? ", constant" : ", " + $0.replacing("auto*", with: "") } ?? ""
                 var curve = CurveLook(color: Figure.Curve.color(ofSeries: index), dash: dash).curve(
-                    (showsWorkers ? group.label : group.algorithm) + form,
+                    group.name.text(without: [Setting.stepSize.name, Setting.workers.name])
+                        + (showsWorkers ? ", N = \(group.workers)" : "") + form,
                     trials.compactMap { trial in trial.objective.map { Figure.Point(trial.stepSize, $0) } })
                 curve.divergedAt = trials.filter { $0.objective == nil }.map(\.stepSize)
                 return curve

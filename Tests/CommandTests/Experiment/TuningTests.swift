@@ -74,4 +74,10 @@ import Testing
         try expectRefusal("\(line) --objective squared --target-accuracy 0.9", in: workspace, ["predicts classes"])
         try expectRefusal("\(line) --target-accuracy 90", in: workspace, ["at most 1"])
     }
+
+    @Test func `one algorithm with several seeds prints its tuned step size`() throws {
+        let line = "\(train) --algorithm dsgd --seeds 2 --tune step-size:trials=3"
+        let step = try workspace.runs(line)[0].text("settings.stepSize")
+        #expect(try workspace.relaxed(line).output.contains("tuned step size \(step) "))
+    }
 }

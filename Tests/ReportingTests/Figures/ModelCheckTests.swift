@@ -1,0 +1,25 @@
+import Measurement
+import Testing
+
+@testable import Reporting
+
+@Suite struct ModelCheckTests {
+    private func section(realStep: String) throws -> String {
+        var (modelled, real) = (record(seconds: 2), record(seconds: 3))
+        modelled.identity = RunIdentity(typedOptions: [
+            "version": "2", "clock": "virtual", "step-size": "auto", "tune": "step-size",
+        ])
+        real.identity = RunIdentity(typedOptions: ["version": "2", "clock": "mpi", "step-size": realStep])
+        real.settings.stepSize = realStep
+        return ModelCheck.section(for: try figures([modelled, real]).groups)
+    }
+
+    @Test func `a tuned simulation is compared with the real run of its step size`() throws {
+        #expect(try section(realStep: "0.5").contains("\"measured / modelled\">1.5"))
+    }
+
+    @Test func `the page says why runs cannot be compared`() throws {
+        let text = try section(realStep: "0.25")
+        #expect(text.contains("also differ in: step-size.") && !text.contains("<table"))
+    }
+}
