@@ -145,7 +145,7 @@ public final class RunSection: OptionSection {
             help: [
                 .train: "Stop at this loss.", .staleness: "Stop at this loss.",
                 .advise: "Loss to reach. Default: just above the lowest loss of synchronous SGD.",
-                .report: "Compare seconds and bytes to reach this loss.",
+                .report: "Draw this loss, and compare seconds and bytes to reach it.",
             ]))
 
     public let targetAccuracy = number(

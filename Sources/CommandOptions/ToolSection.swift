@@ -186,7 +186,7 @@ public final class ToolSection: OptionSection {
             + [measureLatency.excludes(machineRoot), legend.needs(figure)]
             + [encodeFile, decodeFile].flatMap { [$0.excludes(encode), $0.needs(Options.output.out)] }
             + [decodeFile.excludes(encodeFile), decodeFile.excludes(Options.run.seed)]
-            + [parameters.excludes(Options.clock.asParameters), figure.excludes(Options.run.targetLoss)]
+            + [parameters.excludes(Options.clock.asParameters)]
             + [
                 summary.excludes(figure),
                 OptionRule(Options.output.out.facts, needs: figure.facts, verbs: [.theory, .simulate]),

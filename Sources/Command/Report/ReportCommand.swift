@@ -48,16 +48,22 @@ struct ReportCommand: VerbCommand {
         if given.legend != nil, file?.format == nil || figure?.hasPrefix("timeline") == true {
             throw InputError(at: "\(Options.tools.legend)", "needs a drawing with curves, not a CSV file or a timeline")
         }
+        if given.targetLoss != nil, let figure,
+            file?.format == nil || !figure.hasPrefix("loss-") || figure.contains("-by-")
+        {
+            throw InputError(at: "\(Options.run.targetLoss)", "needs a page, a table, or a drawing such as loss-epochs")
+        }
         try OutputTargets.requireDistinct([("\(Options.output.out)", out)], from: records + given.inputFiles)
         if given.out == nil {
             try OutputTargets.requireOwn(out, mark: ReportFigures.originTitle, option: "\(Options.output.out)")
         }
         try FigureFile.refuseOtherFormats(out)
         let isLaTeX = out.lowercased().hasSuffix(".tex")
-        let figures = try ReportFigures(
+        var figures = try ReportFigures(
             try records.map { path throws(InputError) in
                 try StoredRecord(readingFrom: path).mappingIdentities(\.reparsed)
             })
+        figures.targetLoss = given.targetLoss
         if let file, let (path, timeline, isRing) = figure.flatMap(figures.timeline(named:)) {
             if theme == .dark { throw InputError(at: "\(Options.tools.theme)", "cannot be dark for a timeline") }
             try file.write(timeline, title: given.pageTitle ?? path, isRing: isRing) { "\($0)" }

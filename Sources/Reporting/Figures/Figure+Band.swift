@@ -28,7 +28,7 @@ extension Figure {
 
 extension Figure.Axis {
     /// The share of the drawn distance from `start` to `end` at which `value` lies.
-    fileprivate func share(of value: Double, from start: Double, to end: Double) -> Double {
+    func share(of value: Double, from start: Double, to end: Double) -> Double {
         (position(value) - position(start)) / (position(end) - position(start))
     }
 

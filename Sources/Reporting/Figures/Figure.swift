@@ -22,9 +22,11 @@ public struct Figure: Sendable {
         public let label: String
         public let scale: Scale
         /// The first value of the axis; nil to let gnuplot choose.
-        public let least: Double?
+        public internal(set) var least: Double?
         /// The last value of a vertical axis; nil to let gnuplot choose.
         var most: Double?
+        /// The distance between the labels of a vertical axis, or their ratio if it is logarithmic; nil to let gnuplot choose.
+        var step: Double?
         /// The values that have labels; if empty, gnuplot chooses.
         var tics: [Double] = []
         /// The label of each of `tics`; if empty, the labels are the numbers.
@@ -97,6 +99,8 @@ public struct Figure: Sendable {
         var barWidths: [Double] = []
         /// The values of x at which a run diverged. They have a cross at the top of the figure instead of a point.
         var divergedAt: [Double] = []
+        /// The values of x at which its runs met the figure's target.
+        var reachedAt: [Double] = []
 
         public init(_ label: String, _ points: [Point], style: Style = .line, color: Int, isDashed: Bool = false) {
             self.label = label
@@ -133,7 +137,7 @@ public struct Figure: Sendable {
     /// One sentence on how to read it.
     public let caption: String
     public let x: Axis
-    public let y: Axis
+    public internal(set) var y: Axis
     public internal(set) var content: Content
     /// The figure's numbers as CSV; nil for the standard columns of `csv`.
     var table: String?
@@ -141,6 +145,8 @@ public struct Figure: Sendable {
     var hasMarksInTable = false
     /// The line above a drawing in a file; nil for none.
     package var heading: String?
+    /// The value of y that the runs should reach. Drawings have a line there; the CSV does not.
+    var target: Double?
     /// The colour scale of a matrix of results; nil for a matrix of workers or CPUs.
     var heatMap: HeatMap?
     /// Whether each panel has its own ranges and key.

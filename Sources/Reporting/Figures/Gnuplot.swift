@@ -24,7 +24,7 @@ public enum Gnuplot {
     ///
     /// Throws `InputError` if gnuplot is not installed, and `FileWriteError` if it fails, for example because the disk is full.
     public static func draw(_ whole: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
-        var (figure, shared) = whole.withShortLabels
+        var (figure, shared) = whole.framed.withShortLabels
         // A file has no caption.
         if let shared { figure.heading = figure.heading.map { "\($0) (\(shared))" } ?? shared }
         let palette = FigurePalette.of(theme)
@@ -151,10 +151,10 @@ extension Figure {
             let tics = axis.ticList
             if !tics.isEmpty { script += "set \(letter)tics noenhanced (\(tics))\n" }
             // Gnuplot would extend the axis to the next power of ten.
-            let isWide = letter == "x" && Axis.Scale.fitting(points.filter(isDrawn).map(\.x)) == .logarithmic
-            if axis.scale == .logarithmic, isWide || !tics.isEmpty { script += "set autoscale \(letter)fix\n" }
+            if axis.scale == .logarithmic, !tics.isEmpty { script += "set autoscale \(letter)fix\n" }
         }
         if let most = y.most { script += "set yrange [:\(most / units.y.size)]\n" }
+        if let step = y.step { script += "set ytics \(step / units.y.size)\n" }
         if isOnPage { script += "unset key\n" }
         if x.tics.isEmpty, panels.isEmpty {
             script += x.shortTics(for: points.filter(isDrawn).map { $0.x / units.x.size }, isNarrow: width < 500)
@@ -169,7 +169,7 @@ extension Figure {
             return script + (heatMap?.script(of: rows, colors, width: width) ?? Self.script(of: rows, colors))
         }
         // Leaves room at both ends for the caps of error bars.
-        if curves.contains(where: \.hasErrorBars) { script += "set offsets graph 0.01, graph 0.02, graph 0.03, 0\n" }
+        if curves.contains(where: \.hasErrorBars) { script += "set offsets graph 0.01, graph 0.02, 0, 0\n" }
         if !panels.isEmpty { return script + panelScript(colors, title: title ?? "", only: panel) }
         // The range includes values at which all runs diverged.
         if !x.ticNames.isEmpty, let first = x.tics.first, let last = x.tics.last, first < last {
@@ -264,11 +264,7 @@ extension Figure {
         var plots: [String] = []
         let edge = Curve.rightEdge(of: curves)
         for (index, curve) in curves.enumerated() {
-            // A logarithmic axis has no place for an error range that reaches 0.
-            let points = curve.points.filter(isDrawn).map { point in
-                guard y.scale == .logarithmic, let low = point.low, low <= 0 else { return point }
-                return Point(point.x, point.y, low: point.y / 10, high: point.high)
-            }
+            let points = drawnPoints(of: curve)
             if points.isEmpty { continue }
             script += "$d\(index) << EOD\n"
             for (point, width) in zip(points, curve.barWidths) { script += "\(point.x) \(point.y) \(width)\n" }
@@ -284,6 +280,12 @@ extension Figure {
                 script += "set label \(Gnuplot.text(name)) at first \(point.x / units.x), first \(point.y / units.y) "
                 script += point.x < edge ? "offset 0.7,0.4" : "right offset -0.7,0.4"
                 script += " noenhanced front textcolor rgb '\(ownColor)'\n"
+            }
+            if let target {
+                for place in curve.reachedAt {
+                    script += "set label at first \(place / units.x), first \(target / units.y) front "
+                    script += "point pointtype 7 pointsize 0.8 \(color)\n"
+                }
             }
             let dash = "dashtype \(curve.dashes + 1)"
             if curve.hasBand(points), curve.hasErrorBars || curve.style == .points {
@@ -305,7 +307,7 @@ extension Figure {
                 switch curve.style {
                 case _ where !curve.barWidths.isEmpty: "boxes fs transparent solid 0.22 noborder"
                 case .line where curve.hasMarkers:
-                    "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize 1"
+                    "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize \(markerSize(of: curve, under: curves.dropFirst(index + 1)))"
                 case .line where curve.round > 0:
                     "linespoints linewidth 1.8 pointtype \(curve.marker.gnuplot) pointsize 0.8 pointnumber 6 \(dash)"
                 case .line where points.count < 40 && curve.hasErrorBars && !x.ticNames.isEmpty:
@@ -429,11 +431,6 @@ extension Figure.Axis {
         guard let first = values.min(), let last = values.max(), (1e-12...1e18).contains(last) else { return "" }
         if scale == .logarithmic, first >= 1, last >= 1e4 { return "set format x '%.0s%c'\n" }
         return scale == .linear && least == 0 && isNarrow ? "set xtics \(Self.step(to: last))\n" : ""
-    }
-
-    /// A round distance between the labels of an axis from 0 to `end`, such that there are at most 7.
-    fileprivate static func step(to end: Double) -> Double {
-        TimelineAxis(from: 0, to: end, marks: 6).marks.dropFirst().first ?? end
     }
 
     /// `tics` as a list for gnuplot.

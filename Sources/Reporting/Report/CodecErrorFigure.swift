@@ -30,7 +30,8 @@ extension ReportFigures {
             curves.append(
                 Figure.Curve(
                     "limit 2^(-2 bits)", limit.map { Figure.Point($0, exp2(-2 * $0)) }, color: 7, isDashed: true))
-            x.tics = (-20...20).map { exp2(Double($0)) }.filter { (least / 2...2 * most).contains($0) }
+            x.tics = (-20...20).map { exp2(Double($0)) }.filter { (least / 1.99...1.99 * most).contains($0) }
+            x.ticNames = x.tics.map { Quantity.shortest($0, digits: 3) }
         }
         return Figure(
             "codec-error", title: "Error against bits per value",

@@ -9,6 +9,8 @@ package import SwitchModel
 public struct ReportFigures: Sendable {
     let records: [StoredRecord]
     private(set) var groups: [RunGroup]
+    /// The loss at which figures have a line. Default: the target of the runs.
+    package var targetLoss: Double?
     let swept: [SweptSetting]
     /// The timelines of `simulate` records.
     let timelines: [(title: String, timeline: Timeline, isRing: Bool)]

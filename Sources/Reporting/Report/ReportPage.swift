@@ -24,7 +24,9 @@ extension ReportFigures {
         }
         var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList
         page += ModelCheck.section(for: groups)
-        let layout = PageLayout(self)
+        var drawn = self
+        drawn.targetLoss = targetLoss ?? (groups.count > 1 ? commonLoss : nil)
+        let layout = PageLayout(drawn)
         for figures in layout.answers { page += try Self.section(figures) }
         if !groups.isEmpty { page += "<section><h2>Runs</h2>\n" + runsTable(targetLoss) + "</section>\n" }
         for figures in layout.details { page += try Self.section(figures) }
@@ -94,7 +96,7 @@ extension ReportFigures {
     }
 
     static func element(_ whole: Figure) throws -> String {
-        let (figure, shared) = whole.withShortLabels
+        let (figure, shared) = whole.framed.withShortLabels
         let caption = figure.caption + (shared.map { " All curves: \($0)." } ?? "")
         let name = HTML.escaped(figure.name)
         return "<figure id=\"\(name)\">" + (try Gnuplot.element(figure))
@@ -124,8 +126,13 @@ extension ReportFigures {
                 "\($0.processor), \($0.onlineCPUs) CPUs, \(Quantity.bytes($0.memoryBytes)), \($0.kernel)"
             }
             let toolchain = content.toolchain.map { "Swift \($0.swift)" + ($0.debug ? ", without optimisation" : "") }
+            // No command can repeat a run whose model or method belongs to another program.
+            let isHosted = records[index].runs.contains { $0.identity?["code"] ?? $0.identity?["problem"] != nil }
             let lines: [(String, String?)] = [
-                ("command", (content.commandLine ?? []).joined(separator: " ")), ("machine", machine),
+                (
+                    isHosted ? "options of a script" : "command",
+                    (content.commandLine ?? []).dropFirst(isHosted ? 2 : 0).joined(separator: " ")
+                ), ("machine", machine),
                 ("built with", toolchain), ("started", content.startedAt),
             ]
             return HTML.table([records[index].path, ""], lines.compactMap { line in line.1.map { [line.0, $0] } })

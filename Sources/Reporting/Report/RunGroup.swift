@@ -198,9 +198,19 @@ struct RunGroup {
 
     /// The mean position on `axis` at which the runs first reached `loss`, and how many did; nil if none did.
     func untilLoss(_ loss: Double, _ axis: ProgressAxis) -> (estimate: Estimate, runs: Int, isBound: Bool)? {
-        let found = runs.compactMap { run in run.crossing { $0.loss <= loss }.map { (run: run, crossing: $0) } }
-        return Estimate(any: found.compactMap { axis.value($0.crossing.after, of: $0.run) })
-            .map { ($0, found.count, found.contains(where: \.crossing.isBound)) }
+        let found = crossings(of: loss, .loss, axis)
+        return Estimate(any: found.map(\.place)).map { ($0, found.count, found.contains(where: \.isBound)) }
+    }
+
+    /// The position on `axis` at which each run first reached `target`, if it did.
+    func crossings(of target: Double, _ measure: ProgressMeasure, _ axis: ProgressAxis) -> [(
+        place: Double, isBound: Bool
+    )] {
+        func isMet(_ value: Double) -> Bool { measure.falls ? value <= target : value >= target }
+        return runs.compactMap { run in
+            guard let crossing = run.crossing(where: { measure.value($0).map(isMet) ?? false }) else { return nil }
+            return axis.value(crossing.after, of: run).map { ($0, crossing.isBound) }
+        }
     }
 
     /// `untilLoss` for a table.

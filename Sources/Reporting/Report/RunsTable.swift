@@ -4,11 +4,15 @@ import Measurement
 import Platform
 
 extension ReportFigures {
+    /// The target of the runs, or else the largest of the groups' mean final losses that are below their first.
+    var commonLoss: Double? {
+        target(of: .loss)
+            ?? groups.filter { $0.summary.loss.mean < $0.runs[0].points[0].loss }.map(\.summary.loss.mean).max()
+    }
+
     /// A table with one line per group of runs.
     private func runsCells(_ targetLoss: Double?) -> (head: [String], rows: [[String]], note: String) {
-        let target =
-            targetLoss ?? groups.compactMap { $0.runs[0].settings.targetLoss }.max()
-            ?? groups.filter { $0.summary.loss.mean < $0.runs[0].points[0].loss }.map(\.summary.loss.mean).max()
+        let target = targetLoss ?? commonLoss
         let axes = [ProgressAxis.seconds, .virtualSeconds, .bytes].filter { axis in
             target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false
         }
@@ -18,7 +22,9 @@ extension ReportFigures {
             column.key != RunColumn.secondsToTarget.key && groups.contains { $0.summary[column] != nil }
         }
         let ordered = columns.filter { $0.pooling == .result } + columns.filter { $0.pooling != .result }
-        let showsSteps = groups.contains { $0.runs[0].settings.stepSize != first.settings.stepSize }
+        let showsSteps = groups.contains {
+            $0.runs[0].isTuned || $0.runs[0].settings.stepSize != first.settings.stepSize
+        }
         let isComplete = groups.allSatisfy { $0.summary.ending == TrainingTables.ending(.completed) }
         let head =
             ["algorithm", "N", "seeds"] + (showsSteps ? ["step size"] : []) + ordered.map { $0.header(for: first) }
@@ -32,7 +38,9 @@ extension ReportFigures {
             return isComplete ? row : row + [group.summary.ending]
         }
         let note =
-            target.map { " The target is a loss of \(Quantity.number($0)). < marks a bound from rare evaluations." }
+            target.map {
+                " The target is a loss of \(Quantity.number($0)). < marks an upper bound: evaluations were too far apart."
+            }
             ?? ""
         return (head, rows, "Means over seeds ± their standard errors." + note)
     }

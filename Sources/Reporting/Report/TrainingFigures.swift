@@ -8,7 +8,8 @@ extension ReportFigures {
 
     /// A measure against an axis, such as `accuracy-epochs`.
     func figure(_ measure: ProgressMeasure, against axis: ProgressAxis) -> Figure {
-        let curves = groups.map { $0.curve($0.curvePoints(axis, isOfRows: true, measure.value)) }
+        let target = target(of: measure)
+        var curves = groups.map { $0.curve($0.curvePoints(axis, isOfRows: true, measure.value)) }
         let label = measure.label(hasTest: hasTest)
         // The curves of runs that blew up would flatten all others.
         let stable = zip(groups, curves).filter { !$0.0.runs.contains(where: \.blewUp) }.map(\.1)
@@ -30,11 +31,26 @@ extension ReportFigures {
         let ends = (hasBlownUp ? stable : curves).compactMap(\.points.last?.x).filter { $0 > 0 }
         let isWide = (ends.max() ?? 0) >= 30 * (ends.min() ?? 1) && curves.allSatisfy { $0.points.count != 2 }
         let unit = axis.names.label + (axis == .iterations ? batchSizes : "")
-        return Figure(
+        for (index, group) in groups.enumerated() {
+            let places = target.map { group.crossings(of: $0, measure, axis).map(\.place) } ?? []
+            curves[index].reachedAt = places.filter { $0 > 0 }
+        }
+        var figure = Figure(
             "\(measure.rawValue)-\(axis.rawValue)", title: "\(label.asTitle) against \(axis.names.label)",
             caption: "The \(label) at each evaluation" + seedsNote + note + sampleNote,
             x: isWide ? .init(unit, .logarithmic) : .init(unit, least: 0), y: y, .curves(curves)
         )
+        figure.target = scale == .linear || target ?? 0 > 0 ? target : nil
+        return figure
+    }
+
+    /// Of different targets the easiest counts, because a run ends at its own.
+    func target(of measure: ProgressMeasure) -> Double? {
+        switch measure {
+        case .loss: targetLoss ?? groups.compactMap { $0.runs[0].settings.targetLoss }.max()
+        case .accuracy: groups.compactMap { $0.runs[0].targetAccuracy }.min()
+        default: nil
+        }
     }
 
     /// The end of a vertical axis that leaves out spikes above twice the curves' first and last values; nil if there are none.

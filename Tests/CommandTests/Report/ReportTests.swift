@@ -168,6 +168,7 @@ import Testing
             ("run.json --figure loss-epochs --out a.gif", ["--out a.gif", ".svg, .pdf, .png or .csv"]),
             ("run.json --out run.json", ["--out run.json"]), ("run.json --theme grey", ["--theme", "light"]),
             ("run.json --out page.pdf", ["--out page.pdf", "--figure"]),
+            ("run.json --target-loss 1 --figure accuracy-epochs --out a.svg", ["--target-loss needs a page"]),
             ("run.json --target-loss nan", ["--target-loss: found \"nan\""]),
         ] {
             try expectRefusal("report \(words)", in: workspace, fragments)

@@ -40,4 +40,32 @@ import Testing
         let points = [Figure.Point(0, 100), Figure.Point(2, 50, low: 1, high: 100)]
         #expect(band(.init("y", .logarithmic, least: 10), points) == [[0, 100, 100], [1, 10, 100], [2, 10, 100]])
     }
+
+    @Test func `both ends of the vertical axis have a label beyond the data`() {
+        func frame(_ y: Figure.Axis, _ values: Double...) -> [Float?] {
+            let curve = Figure.Curve("a", values.map { .init(1, $0) }, color: 0)
+            let axis = Figure("", title: "", caption: "", x: .init("x"), y: y, .curves([curve])).framed.y
+            return [axis.least, axis.most, axis.step].map { $0.map(Float.init) }
+        }
+        var (cut, listed) = (Figure.Axis("y"), Figure.Axis("y", .logarithmic))
+        (cut.most, listed.tics) = (2.76, [0.1, 0.2, 0.5, 1, 2, 5, 10])
+        #expect(frame(cut, 0.55, 40) == [0.5, 3, 0.5])
+        #expect(frame(listed, 0.3, 4.9) == [0.2, 5, nil])
+        #expect(frame(.init("y", .logarithmic), 3e-9, 200) == [1e-10, 1e4, 100])
+        #expect(frame(.init("y"), 2, 2) == [nil, nil, nil])
+    }
+
+    @Test func `a target is drawn up to the last run that reaches it, and is not in the CSV`() throws {
+        var report = try figures([
+            record(losses: [0.7, 0.3]), record(losses: [0.7, 0.6, 0.5, 0.4], seed: 2),
+            record(losses: [0.7, 0.6, 0.5], seed: 3),
+        ])
+        let plain = report.figure(.loss, against: .epochs)
+        report.targetLoss = 0.4
+        let figure = report.figure(.loss, against: .epochs)
+        #expect(figure.curves[0].reachedAt == [1, 3])
+        #expect(figure.framed.curves.last?.points == [.init(0, 0.4), .init(3, 0.4)])
+        #expect(plain.framed.curves.count == 1 && figure.csv == plain.csv)
+        #expect(report.figure(.accuracy, against: .epochs).target == nil)
+    }
 }

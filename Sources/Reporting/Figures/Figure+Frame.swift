@@ -1,0 +1,66 @@
+// Fits the frame of a figure to its curves and its target. Any thread may use it.
+
+internal import Foundation
+internal import Platform
+
+extension Figure {
+    /// The figure as it is drawn: with a line at its target, and a label at both ends of its vertical axis.
+    var framed: Figure {
+        guard case .curves(var curves, let marks) = content, panels.isEmpty else { return self }
+        var figure = self
+        let places = curves.flatMap { $0.points.filter(isDrawn).map(\.x) + $0.reachedAt }
+        if let target, let first = places.min(), let last = places.max() {
+            let line = [Point(first, target), Point(last, target)]
+            let dots = curves.contains { !$0.reachedAt.isEmpty } ? " (dots: runs reach it)" : ""
+            curves.append(
+                Curve("target \(Quantity.shortest(target, digits: 5))" + dots, line, color: 7, isDashed: true))
+            figure.content = .curves(curves, marks: marks)
+            (figure.y.least, figure.y.most) = (y.least.map { min($0, target) }, y.most.map { max($0, target) })
+        }
+        figure.y.cover(curves.flatMap(drawnPoints).flatMap { [$0.low ?? $0.y, $0.y, $0.high ?? $0.y] })
+        return figure
+    }
+
+    func drawnPoints(of curve: Curve) -> [Point] {
+        // A logarithmic axis has no place for an error range that reaches 0.
+        curve.points.filter(isDrawn).map { point in
+            guard y.scale == .logarithmic, let low = point.low, low <= 0 else { return point }
+            return Point(point.x, point.y, low: point.y / 10, high: point.high)
+        }
+    }
+
+    /// The size of the markers of a curve. It grows if later markers would hide one of them.
+    func markerSize(of curve: Curve, under later: ArraySlice<Curve>) -> Double {
+        let (bottom, top) = (y.least ?? .nan, y.most ?? .nan)
+        func height(_ point: Point) -> Double { y.share(of: point.y, from: bottom, to: top) }
+        let others = later.filter(\.hasMarkers).flatMap(\.points)
+        let isHidden = curve.points.contains { point in
+            others.contains { abs($0.x / point.x - 1) < 0.04 && abs(height($0) - height(point)) < 0.01 }
+        }
+        return isHidden ? 1.7 : 1
+    }
+}
+
+extension Figure.Axis {
+    /// Moves both ends outwards to the next labels. An end that is not set yet begins at the extreme of `values`.
+    fileprivate mutating func cover(_ values: [Double]) {
+        guard let low = least ?? values.min(), let high = most ?? values.max(), max(-low, high) < 1e100,
+            high - low > max(1e-100, 1e-5 * abs(high))
+        else { return }
+        if !tics.isEmpty {
+            (least, most) = (tics.last { $0 <= low } ?? low, tics.first { $0 >= high } ?? high)
+        } else if scale == .linear {
+            let gap = Self.step(to: high - low, marks: 8)
+            (least, most, step) = (floor(low / gap + 1e-9) * gap, ceil(high / gap - 1e-9) * gap, gap)
+        } else if scale == .logarithmic, low > 1e-100 {
+            let gap = ceil(log10(high / low) / 8)
+            (least, most) = (pow(10, floor(log10(low) / gap) * gap), pow(10, ceil(log10(high) / gap) * gap))
+            step = pow(10, gap)
+        }
+    }
+
+    /// A round distance between the labels of an axis from 0 to `end`, such that at most `marks` follow the first.
+    static func step(to end: Double, marks: Int = 6) -> Double {
+        TimelineAxis(from: 0, to: end, marks: marks).marks.dropFirst().first ?? end
+    }
+}
