@@ -46,6 +46,11 @@ def test_the_wheel_has_the_version_of_the_command():
     assert output_of(COMMAND, "--version").strip() == DISTRIBUTION.version
 
 
+def test_the_description_is_the_readme():
+    opening = (TOP / "README.md").read_text().split("\n\n")[1]
+    assert opening in DISTRIBUTION.read_text("METADATA")
+
+
 def test_the_library_exports_exactly_the_functions_of_the_header():
     code = output_of("cc", "-E", "-P", PACKAGE / "include/relaxed.h")
     assert symbols("--defined-only") == set(re.findall(r"\b(relaxed_\w+)\(", code))
