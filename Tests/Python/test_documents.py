@@ -70,6 +70,20 @@ def test_the_manual(tmp_path, monkeypatch):
     assert {file.name for file in tmp_path.iterdir()} == {"runs.html", "loss.svg"}
 
 
+def test_pandas_reads_the_files_of_the_guide(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    page = ROOT / "Sources/RelaxedSGD/RelaxedSGD.docc/Guides/Research.md"
+    command = re.search(
+        r"^relaxed (.*?points.csv)", page.read_text(), re.MULTILINE | re.DOTALL
+    )[1]
+    assert (
+        python("-m", "relaxed_sgd", *command.replace("\\", "").split()).returncode == 0
+    )
+    names = run_examples(page, {})
+    table = names["pandas"].read_csv("points.csv")
+    assert len(table) == 18 and np.allclose(names["points"].loss, table.loss)
+
+
 @pytest.mark.parametrize(
     ("name", "row"), [("pytorch-ddp", "cnn"), ("python-codecs", "bf16")]
 )
