@@ -64,6 +64,19 @@ import Training
         "local-sgd:period=adaptive", "delayed-sgd:probes=1",
     ].map { $0 + " --clock virtual --compute 1ms" }
 
+    /// Parts of records with the keys that depend on measured times, or on rare options and data.
+    private static let rare = [
+        "train": #"{"movingShare": 1}"#,
+        "advise": """
+        {"candidates": [{"slowedBy": 1, "paysBelowBitsPerSecond": 1, "paysAboveLatencySeconds": 1,
+          "measuredCodingSecondsPerMegabyte": 1, "codingStandardError": 1}]}
+        """,
+        "bench-codecs": #"{"smallestCodec": "", "choices": [{"compressedSeconds": 1}]}"#,
+        "bench-collectives": #"{"rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1}]}"#,
+        "topology": #"{"imaginaryParts": [1]}"#, "predict": #"{"meanSquaredError": 1}"#,
+        "data": #"{"labelRange": {}}"#, "data-dense": #"{"labelRange": {}, "labelSource": ""}"#,
+    ]
+
     private static let racing = ["hogwild:layout=shared", "cyclades", "buckwild"]
     private static let sizes = "--gradient-megabytes 1 --model-megabytes 2"
 
@@ -182,6 +195,7 @@ import Training
                 let record = try Data(contentsOf: folder.appendingPathComponent("record.json"))
                 shape.add(try JSONDecoder().decode(JSONShape.self, from: record))
             }
+            shape.add(try JSONDecoder().decode(JSONShape.self, from: Data(Self.rare[name, default: "{}"].utf8)))
             schema.add(name, shape)
         }
         #expect(schema.undescribed == [], "Describe these keys in records.schema.json.")
