@@ -1,6 +1,6 @@
 // Fits the frame of a figure to its curves and its target. Any thread may use it.
 
-internal import Foundation
+import Glibc
 internal import Platform
 
 extension Figure {
@@ -11,13 +11,16 @@ extension Figure {
         let places = curves.flatMap { $0.points.filter(isDrawn).map(\.x) + $0.reachedAt }
         if let target, let first = places.min(), let last = places.max() {
             let line = [Point(first, target), Point(last, target)]
-            let dots = curves.contains { !$0.reachedAt.isEmpty } ? " (dots: runs reach it)" : ""
+            let dots = curves.contains { !$0.reachedAt.isEmpty } ? " (dots: met)" : ""
             curves.append(
                 Curve("target \(Quantity.shortest(target, digits: 5))" + dots, line, color: 7, isDashed: true))
             figure.content = .curves(curves, marks: marks)
             (figure.y.least, figure.y.most) = (y.least.map { min($0, target) }, y.most.map { max($0, target) })
         }
-        figure.y.cover(curves.flatMap(drawnPoints).flatMap { [$0.low ?? $0.y, $0.y, $0.high ?? $0.y] })
+        let heights = curves.flatMap(drawnPoints).flatMap { [$0.low ?? $0.y, $0.y, $0.high ?? $0.y] }
+        // The horizontal axis would hide a target that lies on it.
+        let below = target.flatMap { y.scale == .linear && $0 != 0 ? [$0 - 1e-6 * abs($0)] : nil } ?? []
+        figure.y.cover(heights + below)
         return figure
     }
 
@@ -57,10 +60,20 @@ extension Figure.Axis {
             (least, most) = (pow(10, floor(log10(low) / gap) * gap), pow(10, ceil(log10(high) / gap) * gap))
             step = pow(10, gap)
         }
+        // Rounding must not push a point out of the frame.
+        (least, most) = (least.map { min($0, low) }, most.map { max($0, high) })
     }
 
     /// A round distance between the labels of an axis from 0 to `end`, such that at most `marks` follow the first.
     static func step(to end: Double, marks: Int = 6) -> Double {
         TimelineAxis(from: 0, to: end, marks: marks).marks.dropFirst().first ?? end
+    }
+
+    /// The smallest power of ten that is at least `value`.
+    static func decade(above value: Double) -> Double { pow(10, ceil(log10(value))) }
+
+    /// The first multiple of `step` that is at least `value`.
+    static func end(above value: Double, step: Double) -> Double {
+        step > 0 ? max(value, ceil(value / step) * step) : value
     }
 }

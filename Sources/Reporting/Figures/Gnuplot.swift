@@ -110,8 +110,10 @@ extension Figure {
 
     fileprivate var panelHeight: Int { hasSeparatePanels ? 250 + 18 * panelKeyLines : 280 }
 
-    /// Whether the key is next to the curves instead of below them, because there are many.
-    private var hasLongKey: Bool { panels.isEmpty && curves.count > 8 }
+    /// Whether the key is next to the curves instead of above them, because its lines are many or long.
+    private var hasLongKey: Bool {
+        panels.isEmpty && (curves.count > 8 || curves.contains { $0.label.count > (curves.count > 4 ? 32 : 72) })
+    }
 
     /// The gnuplot commands that draw the figure, or only `panel`. Before them, the caller adds the command that sets
     /// the terminal, which is `width` pixels wide. A page has the heading and the key outside the drawing.
@@ -144,6 +146,9 @@ extension Figure {
                 let tics = (0...15).flatMap { decade in [1, 3].map { "\($0)e\(decade)" } }.joined(separator: ", ")
                 script += "set nonlinear \(letter) via log10(1 + \(letter)) inverse 10**\(letter) - 1\n"
                 script += "set format \(letter) '%.0s%c'\nset \(letter)tics (0, \(tics))\n"
+                if letter == "x", let last = points.filter(isDrawn).map(\.x).max(), last >= 1 {
+                    script += "set xrange [:\(min(Axis.decade(above: last), 3 * Axis.decade(above: last / 3)))]\n"
+                }
             }
             if let least = axis.least {
                 script += "set \(letter)range [\(least / (letter == "x" ? units.x : units.y).size):]\n"
@@ -214,8 +219,9 @@ extension Figure {
             script += "set tmargin \(Double(panelKeyLines) + 2.8)\nset lmargin 10\n"
         } else {
             let points = curves.flatMap(\.points).filter(isDrawn)
-            script += "set xrange [0:\(max(1, points.map(\.x).max() ?? 1))]\n"
-            script += "set yrange [\((points.map(\.y).min() ?? 0.1) / 1.5):\(max(1, points.map(\.y).max() ?? 1))]\n"
+            let (right, bottom) = (max(1, points.map(\.x).max() ?? 1), points.map(\.y).min() ?? 1)
+            script += "set xrange [0:\(x.scale == .linear ? right : Axis.decade(above: right))]\n"
+            script += "set yrange [\(Axis.decade(above: bottom) / 10):\(max(1, points.map(\.y).max() ?? 1))]\n"
             // Above the panel, where it covers no curve. All panels leave the same room.
             let lines = Double(Set(curves.map(\.label)).count)
             if single == nil {
@@ -246,13 +252,17 @@ extension Figure {
         let bars = curves.flatMap { zip($0.points, $0.barWidths) }
         let right = max(2.5, bars.map { $0.x + $1 / 2 }.max() ?? 0)
         let top = curves.flatMap(\.points).map(\.y).filter(\.isFinite).max() ?? 1
-        let script = "set xrange [-0.5:\(right)]\n"
+        let steps = (x: max(1, Axis.step(to: right)), y: Axis.step(to: top))
+        let last =
+            x.scale == .linear
+            ? Axis.end(above: right - 0.5, step: steps.x) + 0.5 : max(right, Axis.decade(above: right - 0.5))
+        let script = "set xrange [-0.5:\(last)]\n"
         if y.scale == .logarithmic {
             let decade = log10(bars.map(\.0.y).min() ?? 1).rounded(.up) - 1
             return script + "set yrange [1e\(Int(decade)):1]\nset ytics \(decade < -5 ? 100 : 10)\n"
         }
         return script
-            + "set yrange [0:\(1.05 * top)]\nset xtics \(max(1, Axis.step(to: right)))\nset ytics \(Axis.step(to: top))\n"
+            + "set yrange [0:\(Axis.end(above: top, step: steps.y))]\nset xtics \(steps.x)\nset ytics \(steps.y)\n"
     }
 
     /// The commands that plot some curves. Their coordinates are divided by `units`.

@@ -29,7 +29,7 @@ extension ReportFigures {
         }
         // On a linear axis, the shortest curves would be squeezed against its left end.
         let ends = (hasBlownUp ? stable : curves).compactMap(\.points.last?.x).filter { $0 > 0 }
-        let isWide = (ends.max() ?? 0) >= 30 * (ends.min() ?? 1) && curves.allSatisfy { $0.points.count != 2 }
+        let isWide = (ends.max() ?? 0) >= 10 * (ends.min() ?? 1) && curves.allSatisfy { $0.points.count != 2 }
         let unit = axis.names.label + (axis == .iterations ? batchSizes : "")
         for (index, group) in groups.enumerated() {
             let places = target.map { group.crossings(of: $0, measure, axis).map(\.place) } ?? []

@@ -56,10 +56,12 @@ import Testing
     }
 
     @Test func `a target is drawn up to the last run that reaches it, and is not in the CSV`() throws {
-        var report = try figures([
-            record(losses: [0.7, 0.3]), record(losses: [0.7, 0.6, 0.5, 0.4], seed: 2),
-            record(losses: [0.7, 0.6, 0.5], seed: 3),
-        ])
+        let runs = [[0.7, 0.3], [0.7, 0.6, 0.5, 0.4], [0.7, 0.6, 0.5, 0.45]].enumerated().map { seed, losses in
+            var run = record(losses: losses, seed: UInt64(seed))
+            run.settings.epochs = 3
+            return run
+        }
+        var report = try figures(runs)
         let plain = report.figure(.loss, against: .epochs)
         report.targetLoss = 0.4
         let figure = report.figure(.loss, against: .epochs)
