@@ -150,6 +150,7 @@ def asynchronous():
         flat,
     )
     for run in (window, server):
+        assert not run.record["deterministic"]
         tau = run.record["staleness"]
         assert [tau["count"], round(2 * tau["mean"] * tau["count"])] == run.parameters[
             :2

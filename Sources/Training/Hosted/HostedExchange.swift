@@ -117,6 +117,7 @@ final class HostedExchange {
     private func receive(from peer: Int?, until deadline: Double?) throws -> HostResult {
         let count = algorithm.home.hasLeader ? communicator.count : algorithm.plan.workers
         let peers = peer.map { [$0] } ?? (0..<count).filter { $0 != rank }
+        if peers.count > 1 || deadline != nil { algorithm.count.hasRaced = true }
         guard let (sender, content) = try link.receive(from: peers, until: deadline) else { return .absent }
         latestSender = sender
         return .message(sender: sender, content: content)

@@ -40,7 +40,8 @@ extension RankPlan {
     func variation(_ exchange: RunRecord.Exchange) -> (variesBy: RunRecord.Variation?, hasExactTime: Bool) {
         let wasMeasured = exchange.computeWasMeasured || exchange.codecTime == CodecTime.measured.description
         let isExact = !clock.hasThreads && !wasMeasured
-        if isExact || run.workers == 1 || !run.options.algorithm.facts.isRacing { return (nil, isExact) }
+        let isRacing = run.workers > 1 && run.options.algorithm.facts.isRacing || counting?.count.hasRaced == true
+        if isExact || !isRacing { return (nil, isExact) }
         return (clock.hasThreads ? .threads : .measuredTime, false)
     }
 

@@ -207,6 +207,7 @@ final class ProcessRanks: RankGroup {
         // Before the first step, all processes have the same windows.
         if !isLast && local.schedule != nil { fabric.addWindows(to: &letter) }
         letter.add(plan.ownWork)
+        letter.add(plan.counting?.count.hasRaced ?? false)
         letter.add(all: local.schedule == nil || isLast ? [] : plan.run.capabilities.host?.exportState() ?? [])
         let own = workers[fabric.localRanks]
         for worker in own {
@@ -224,6 +225,7 @@ final class ProcessRanks: RankGroup {
         polling[process] = letter.take()
         if !isLast && local.schedule != nil { fabric.takeWindows(of: ranks, from: &letter) }
         plan.workElsewhere.withLock { $0[process] = letter.take(RankPlan.Work.self) }
+        if letter.take(Bool.self) { plan.counting?.count.hasRaced = true }
         if case let state = letter.takeAll(UInt8.self), !state.isEmpty {
             plan.run.capabilities.host?.importState(state)
         }

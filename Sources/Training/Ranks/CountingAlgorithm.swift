@@ -20,4 +20,6 @@ final class WorkCount: @unchecked Sendable {
     var evaluated = 0
     /// The bytes of messages that do not grow with the model.
     var fixedBytes = 0
+    /// Whether the times at which messages arrived could change what a rank received.
+    var hasRaced = false
 }
