@@ -34,5 +34,5 @@ public func broadcast(_ root: Int64, _ bytes: UnsafeMutableRawPointer?, _ length
 
 @_cdecl("relaxed_mpi_end")
 public func endMPI(_ code: Int32) -> Int32 {
-    perform { if code == 0 || MPIWorld.group == nil { MPIWorld.end() } else { MPIWorld.abort(code: code) } }
+    perform { if code == 0 { MPIWorld.end() } else { MPIWorld.fail(code: code) } }
 }

@@ -7,6 +7,7 @@
 #include "constants.h"
 
 typedef uintptr_t Handle;
+typedef void (*Callback)(void);
 
 #define FUNCTIONS(X)                                            \
     X(Initialized, int *)                                       \
@@ -18,6 +19,8 @@ typedef uintptr_t Handle;
     X(Comm_size, Handle, int *)                                 \
     X(Comm_split_type, Handle, int, int, Handle, Handle *)      \
     X(Comm_free, Handle *)                                      \
+    X(Comm_create_keyval, Callback, Callback, int *, void *)    \
+    X(Comm_set_attr, Handle, int, void *)                       \
     X(Bcast, void *, int, Handle, int, Handle)                  \
     X(Allgather, void *, int, Handle, void *, int, Handle, Handle) \
     X(Allreduce, Handle, void *, int, Handle, Handle, Handle)   \
@@ -37,7 +40,9 @@ NUMBERS(CONSTANT)
 
 // Our own communicator, so that the program's other messages cannot match ours.
 static Handle group;
-static int was_running;
+// Whether the program ends MPI itself, and whether we have stopped using it.
+static bool program_ends, has_left;
+static void (*leave)(void);
 
 static void check(int code, const char *name) {
     if (code == 0) return;
@@ -62,10 +67,11 @@ enum cmpi_kind cmpi_adopt(void *library) {
 }
 
 bool cmpi_start(bool is_shared, int *process, int *count) {
-    int level = 0, has_ended = 0;
+    int level = 0, has_ended = 0, was_running = 0;
     CALL(Finalized, &has_ended);
     if (has_ended) return false;
     CALL(Initialized, &was_running);
+    program_ends = was_running;
     int needed = (int)(is_shared || was_running ? THREAD_MULTIPLE : THREAD_FUNNELED);
     if (!was_running) CALL(Init_thread, NULL, NULL, needed, &level);
     CALL(Query_thread, &level);
@@ -74,6 +80,26 @@ bool cmpi_start(bool is_shared, int *process, int *count) {
     CALL(Comm_rank, group, process);
     CALL(Comm_size, group, count);
     return true;
+}
+
+static int copy_nothing(Handle communicator, int key, void *state, void *old, void *new, int *is_copied) {
+    *is_copied = 0;
+    return 0;
+}
+
+// MPI_Finalize first deletes the attributes of MPI_COMM_SELF, while all calls still work.
+static int on_delete(Handle communicator, int key, void *value, void *state) {
+    if (has_left) return 0;
+    program_ends = true;
+    leave();
+    return 0;
+}
+
+void cmpi_before_finalize(void (*body)(void)) {
+    int key = 0;
+    leave = body;
+    CALL(Comm_create_keyval, (Callback)copy_nothing, (Callback)on_delete, &key, NULL);
+    CALL(Comm_set_attr, COMM_SELF, key, NULL);
 }
 
 void cmpi_machines(int process, int *machines) {
@@ -108,7 +134,8 @@ void cmpi_end(Handle last_receive) {
     CALL(Cancel, &last_receive);
     CALL(Wait, &last_receive, STATUS_IGNORE);
     CALL(Comm_free, &group);
-    if (!was_running) check(Finalize(), "Finalize");
+    has_left = true;
+    if (!program_ends) check(Finalize(), "Finalize");
 }
 
 void cmpi_abort(int code) {

@@ -4,6 +4,7 @@
 // The name, the symbol in Open MPI, the value in MPICH.
 #define HANDLES(X)                                   \
     X(COMM_WORLD, "ompi_mpi_comm_world", 0x44000000) \
+    X(COMM_SELF, "ompi_mpi_comm_self", 0x44000001)   \
     X(BYTE, "ompi_mpi_byte", 0x4c00010d)             \
     X(INT, "ompi_mpi_int", 0x4c000405)               \
     X(FLOAT, "ompi_mpi_float", 0x4c00040a)           \

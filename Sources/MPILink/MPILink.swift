@@ -19,6 +19,7 @@ final class MPILink: ProcessLink {
         (self.process, self.count) = (Int(process), Int(count))
         machines = Array(repeating: 0, count: self.count)
         unsafe cmpi_machines(process, &machines)
+        if isShared { cmpi_before_finalize { MPIWorld.end() } }
     }
 
     func isOnThisMachine(_ other: Int) -> Bool { machines[other] == machines[process] }

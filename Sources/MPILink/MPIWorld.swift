@@ -8,6 +8,7 @@ package import Platform
 /// The processes that a launcher has started, or this one alone.
 package enum MPIWorld {
     private static let started = Locked<(group: ProcessGroup, owner: pid_t)?>(nil)
+    private static let hasEnded = Locked(false)
 
     /// Nil unless this very process has started MPI, and has not ended it.
     package static var group: ProcessGroup? { started.withLock { $0?.owner == getpid() ? $0?.group : nil } }
@@ -43,6 +44,13 @@ package enum MPIWorld {
         guard let group else { return }
         group.close(error: error)
         started.withLock { $0 = nil }
+        hasEnded.withLock { $0 = true }
+    }
+
+    /// Ends all processes that could wait for this one, even if it has not started MPI yet.
+    package static func fail(code: Int32) {
+        if group != nil { abort(code: code) }
+        if !hasEnded.withLock({ $0 }) { Launcher.endOthers() }
     }
 
     /// Ends all processes at once.

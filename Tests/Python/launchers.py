@@ -31,9 +31,9 @@ def path_of(launcher):
     return Path(LAUNCHERS[launcher] or pytest.skip(f"needs {launcher}"))
 
 
-def start(launcher, count, *arguments, cwd=None, **variables):
+def start(launcher, count, *arguments, cwd=None, python=sys.executable, **variables):
     return subprocess.Popen(
-        [path_of(launcher), "-n", str(count), sys.executable, *map(str, arguments)],
+        [path_of(launcher), "-n", str(count), python, *map(str, arguments)],
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,

@@ -32,7 +32,7 @@ def test_the_constants_are_those_of_the_header(launcher, tmp_path):
     subprocess.run(
         [compiler, "-I", ROOT / "Sources/CMPI", "c.c", "-ldl"], cwd=tmp_path, check=True
     )
-    assert subprocess.check_output(tmp_path / "a.out").split() == [b"0"] * 12
+    assert subprocess.check_output(tmp_path / "a.out").split() == [b"0"] * 13
 
 
 @both

@@ -2,12 +2,13 @@
 
 import json
 import signal
+from pathlib import Path
 
 import numpy as np
 import pytest
 import scipy.sparse
 import torch
-from launchers import both, finish, start
+from launchers import both, finish, path_of, start
 from relaxed_sgd import _wire
 from support import ROOT, python
 
@@ -29,6 +30,7 @@ def test_only_the_clock_changes(launcher, count, checks):
 
 HEAD = """
 import os, sys
+from threading import Event, Thread
 import relaxed_sgd as rs
 from support import Logistic
 LAST = "2" in (os.environ.get("PMI_RANK"), os.environ.get("OMPI_COMM_WORLD_RANK"))
@@ -37,6 +39,9 @@ async def loop(worker):
         if (worker.seed, worker.rank, step) == (2, 2, 1):
             raise KeyError("broken loop")
         worker.x -= 0.1 * await worker.mean(await worker.backward())
+async def own_root(worker):
+    async for step in worker.steps():
+        await worker.broadcast(1, worker.rank)
 def train(data=Logistic().problem(), **options):
     return rs.train(data, algorithm=loop, batch_size=4, clock="mpi", **options)
 """
@@ -49,6 +54,8 @@ def train(data=Logistic().problem(), **options):
         ("train(seeds=2, json='r.json')", "broken loop"),
         ("LAST and 1 / 0; train()", "ZeroDivisionError"),
         ("train(); LAST and 1 / 0; train()", "ZeroDivisionError"),
+        ("train(); Thread(target=Event().wait).start(); LAST and 1 / 0", "ZeroDiv"),
+        ("loop = own_root; train(steps=2)", "expected a started broadcast from 0"),
         ("train(); LAST and sys.exit(); train()", "has ended early"),
         ("train('missing' if LAST else 'rows')", "missing"),
         ("train(epochs=1 + LAST)", "process 2: found"),
@@ -70,8 +77,56 @@ def test_a_failure_ends_all_processes(launcher, code, text, tmp_path):
 
 
 @both
+@pytest.mark.parametrize("before", ["", "train(); "])
+def test_an_exit_code_ends_all_processes(launcher, before):
+    script = HEAD + before + "LAST and sys.exit('no file'); Event().wait()"
+    status, _, errors = finish(start(launcher, 3, "-c", script))
+    assert status != 0 and "no file" in errors
+
+
+@both
+@pytest.mark.parametrize(
+    "code",
+    [
+        "mpi(); train(); count(); train()",
+        "train(); count(); train()",
+        "mpi(); train(); count(); mpi().Finalize()",
+        "train(); count(); mpi().Finalize()",
+        "count(); mpi().COMM_WORLD.rank and 1 / 0; train()",
+    ],
+)
+def test_mpi4py_works_beside_it(launcher, code):
+    head = """
+import importlib, relaxed_sgd as rs
+bowl = rs.Problem([1.0], rows=256, loss=lambda x: x @ x / 2, gradient=lambda x, rows: x)
+def mpi(): return importlib.import_module("mpi4py.MPI")
+def count(): print(mpi().COMM_WORLD.allreduce(1), flush=True)
+def train(): assert rs.train(bowl, algorithm="dsgd", clock="mpi")[0].loss < 0.5
+"""
+    # The environment of MPICH has mpi4py.
+    process = start(
+        launcher,
+        2,
+        "-c",
+        head + code,
+        python=path_of("mpich").with_name("python"),
+        PYTHONPATH=str(Path(_wire.__file__).parents[1]),
+        **({"MPI4PY_LIBMPI": "libmpi.so.40"} if launcher == "openmpi" else {}),
+    )
+    status, output, errors = finish(process)
+    assert output.startswith("2") and (status != 0) == ("1 / 0" in code), errors
+
+
+@both
 def test_ctrl_c_ends_all_processes(launcher, tmp_path):
-    endless = "train(epochs=10**6, callback=lambda point: print('running', flush=True)); print('done')"
+    # Python handles no signal inside this sum.
+    endless = """
+async def loop(worker):
+    await worker.barrier()
+    print("running", flush=True)
+    sum(range(10**14))
+train(); print("done")
+"""
     (tmp_path / "script.py").write_text(HEAD + endless)
     process = start(launcher, 3, "script.py", cwd=tmp_path)
     assert process.stdout.readline() == "running\n"

@@ -12,6 +12,8 @@ enum cmpi_kind cmpi_adopt(void *library);
 
 /// Starts MPI unless it runs already. Returns false if this thread may not call it. With `is_shared`, others may call it, too.
 bool cmpi_start(bool is_shared, int *process, int *count);
+/// Calls `body` if the program calls MPI_Finalize before `cmpi_end`. It must wait for `cmpi_end`.
+void cmpi_before_finalize(void (*body)(void));
 /// Writes for each process the lowest process on its machine. All processes must call this.
 void cmpi_machines(int process, int *machines);
 uintptr_t cmpi_send(const void *bytes, int count, int process, int tag);

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import atexit
 import os
 import signal
 import sys
 
+from . import _processes
 from ._library import c_strings, library
 
 
@@ -13,6 +15,8 @@ def main() -> int:
     # Python changes these signals at its start. The command expects their defaults.
     for number in (signal.SIGINT, signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)
+    # The command ends MPI itself.
+    atexit.unregister(_processes.at_exit)
     try:
         command = library().relaxed_command
     except ImportError as error:

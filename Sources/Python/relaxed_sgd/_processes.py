@@ -9,17 +9,21 @@ import json
 import os
 import signal
 import sys
+import threading
 import time
 import traceback
 import warnings
 from collections.abc import Iterator
 from pathlib import Path
-from typing import NoReturn
+from typing import Any, NoReturn
 
 from . import _library as c
 
 # The count is 0 until MPI has started.
 _process, _count = ctypes.c_int64(), ctypes.c_int64()
+_LAUNCHED = os.environ.get("PMI_SIZE", os.environ.get("OMPI_COMM_WORLD_SIZE", "1"))
+# Children of a fork inherit the hooks below.
+_OWNER = os.getpid()
 
 
 def process() -> int:
@@ -29,6 +33,7 @@ def process() -> int:
     """
     if not _count:
         c.check(c.library().relaxed_mpi_start(_process, _count))
+        _watch_exceptions()
         if is_follower():
             sys.stdout.flush()
             sys.stdout = open(os.devnull, "w")  # noqa: SIM115
@@ -41,10 +46,9 @@ def is_follower() -> bool:
 
 def warn_if_launched() -> None:
     """For a call that names no clock. Its user may have forgotten "mpi"."""
-    count = os.environ.get("PMI_SIZE", os.environ.get("OMPI_COMM_WORLD_SIZE", "1"))
-    if count != "1":
+    if _LAUNCHED != "1":
         warnings.warn(
-            f'without clock="mpi", each of the {count} processes runs alone',
+            f'without clock="mpi", each of the {_LAUNCHED} processes runs alone',
             stacklevel=4,
         )
 
@@ -64,8 +68,24 @@ def require_same(names: list[str], fingerprints: list[str]) -> None:
         if own != other and not (own.startswith("call-") and other.startswith("call-")):
             raise ValueError(
                 f"process {process()}: {name} differs from that of process 0; all need the same code, data"
-                " and first parameters, so seed the generators before you make the model"
+                " and first parameters, so seed the generators before you make the model, and read the rank from worker.rank"
             )
+
+
+def require_same_calls(runs: list[list[str]]) -> None:
+    """Raises in all processes if the collectives of a worker differed from those of worker 0."""
+    firsts = json.loads(broadcast(json.dumps(runs).encode()))
+    errors = (
+        f"rank {process()}: found a {call}, expected a {expected} as on rank 0"
+        for own, first in zip(runs, firsts)
+        for call, expected in zip(own, first)
+        # A process that was no worker in some runs of a sweep cannot pair them.
+        if call != expected and len(runs) == len(firsts)
+    )
+    error = next(errors, "").encode()
+    for root in range(_count.value):
+        if found := broadcast(error, root):
+            raise ValueError(found.decode())
 
 
 @contextlib.contextmanager
@@ -81,6 +101,16 @@ def together() -> Iterator[None]:
             if torch is not None:
                 stack.callback(torch.set_num_threads, torch.get_num_threads())
                 torch.set_num_threads(min(len(cores), torch.get_num_threads()))
+            # Python would handle Ctrl-C only after a long call of compiled code.
+            usual = signal.default_int_handler
+            is_main = threading.current_thread() is threading.main_thread()
+            if (
+                _count.value > 1
+                and is_main
+                and signal.getsignal(signal.SIGINT) is usual
+            ):
+                signal.signal(signal.SIGINT, signal.SIG_DFL)
+                stack.callback(signal.signal, signal.SIGINT, usual)
             yield
     except BaseException as error:
         if _count.value > 1:
@@ -136,14 +166,34 @@ def _end_all(code: int) -> NoReturn:
     sys.exit(code)
 
 
-def _at_exit(owner: int) -> None:
-    if os.getpid() != owner:
-        return
-    has_others = _count.value > 1 or os.environ.get("PMI_SIZE", "1") != "1"
-    if has_others and hasattr(sys, "last_value"):
-        _end_all(1)
-    if _count:
+def _others_wait() -> bool:
+    """Whether other processes would wait indefinitely if this one just ended with an error."""
+    is_awaited = "PMI_SIZE" in os.environ or "mpi4py.MPI" in sys.modules
+    return os.getpid() == _OWNER and (
+        _count.value > 1 or (_LAUNCHED != "1" and is_awaited)
+    )
+
+
+def _watch_exceptions() -> None:
+    """Hooks at exit run only after all threads have ended, which may be never."""
+    earlier = sys.excepthook
+
+    def end(*error: Any) -> None:
+        earlier(*error)
+        if _others_wait():
+            _end_all(1)
+
+    sys.excepthook = end
+
+
+@atexit.register
+def at_exit() -> None:
+    if _others_wait():
+        # Only the C library tells a hook the exit code, such as that of sys.exit(3).
+        ctypes.CDLL(None).on_exit(c.library().relaxed_mpi_end, None)
+    elif _count and os.getpid() == _OWNER:
         c.library().relaxed_mpi_end(0)
 
 
-atexit.register(_at_exit, os.getpid())
+if _LAUNCHED != "1":
+    _watch_exceptions()

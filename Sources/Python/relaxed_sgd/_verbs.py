@@ -238,6 +238,10 @@ def _runs_of(
                     raise
                 raise clearer from error
             wait()
+            if parts.spans_processes:
+                _processes.require_same_calls(
+                    [run for part in parts.all for run in part.calls]
+                )
             runs = results(job, session, folder)
             return shared(runs, session) if parts.spans_processes else runs
         except BaseException as error:

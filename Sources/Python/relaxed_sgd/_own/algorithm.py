@@ -142,7 +142,9 @@ class OwnAlgorithm(Part):
             if self.spans_processes
             else None
         )
-        return _Run(own._home, self._has_graph, travellers)
+        run = _Run(own._home, self._has_graph, travellers)
+        self.calls.append(run.calls)
+        return run
 
     def start(self, call: c.CCall, x: Floats, gradient: Floats) -> Answer:
         """Begins a rank, whose vectors are the run's own memory."""

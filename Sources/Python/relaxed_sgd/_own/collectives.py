@@ -18,6 +18,8 @@ from .rank import ask
 Operation = Coroutine[Any, Any, Any]
 Method = TypeVar("Method", bound=Callable[..., Operation])
 
+_MOST_COMPARED_CALLS = 1000
+
 
 class Neighbours(NamedTuple):
     """One round of a graph, as a worker sees it."""
@@ -139,7 +141,7 @@ class Member(Messenger):
         return Neighbours(ranks[: result.number], ranks[result.number :], weights)
 
     async def _sum(self, array: Any, grows: bool, divisor: int = 1) -> Any:
-        values = as_floats(array, "sum")
+        values = as_floats(array, "sum or mean")
         self._join(f"sum or mean of {values.size} numbers")
         self._begin_exchange()
         result = await ask(c.SUM, grows=grows, values=values)
@@ -208,9 +210,11 @@ class Member(Messenger):
         """Raises unless all workers make the same call."""
         has_server = self._team.home in (c.WINDOW, c.SERVER)
         self._require(not has_server, call, "an algorithm without a server")
-        if self._team.travellers:
-            return
         call = f"started {call}" if self._task else call
+        if self._team.travellers:
+            if len(self._team.calls) < _MOST_COMPARED_CALLS:
+                self._team.calls.append(call)
+            return
         self._collectives += 1
         pending = self._team.collectives
         first, expected, count = pending.pop(self._collectives, (self.rank, call, 0))

@@ -35,6 +35,8 @@ class Part:
         self.facts = {"kind": kind, **facts}
         self.details = c.CPartDetails()
         self.spans_processes = False
+        # Across processes: `Team.calls` of each run.
+        self.calls: list[list[str]] = []
         self._states: dict[int, Any] = {}
         self._oldest = 0
 
@@ -73,7 +75,7 @@ def floats_at(address: int, count: int, divisor: int = 1) -> Floats:
         ctypes.memmove(floats.ctypes.data, address, floats.nbytes)
     else:
         view = (ctypes.c_float * count).from_address
-        np.divide(np.frombuffer(view(address), np.float32), np.float32(divisor), floats)
+        np.divide(np.ctypeslib.as_array(view(address)), np.float32(divisor), floats)
     return floats
 
 

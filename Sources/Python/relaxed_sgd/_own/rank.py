@@ -38,6 +38,8 @@ class Team:
         self.idle_steps = 0
         # By the number of a collective: its first caller and call, and its callers so far.
         self.collectives: dict[int, tuple[int, str, int]] = {}
+        # Across processes: the first collectives of this rank, to compare after the runs.
+        self.calls: list[str] = []
         # The most collectives that a rank has awaited at once, and the first of them that
         # needs a channel of its own, because a started receive may be in flight.
         self.exchanges = 0
