@@ -51,7 +51,8 @@ struct ReportCommand: VerbCommand {
         if given.targetLoss != nil, let figure,
             file?.format == nil || !figure.hasPrefix("loss-") || figure.contains("-by-")
         {
-            throw InputError(at: "\(Options.run.targetLoss)", "needs a page, a table, or a drawing such as loss-epochs")
+            throw InputError(
+                at: "\(Options.run.targetLoss)", "needs a page, a table, or a drawn loss curve such as loss-epochs")
         }
         try OutputTargets.requireDistinct([("\(Options.output.out)", out)], from: records + given.inputFiles)
         if given.out == nil {

@@ -11,7 +11,7 @@ extension Figure {
         let places = curves.flatMap { $0.points.filter(isDrawn).map(\.x) + $0.reachedAt }
         if let target, let first = places.min(), let last = places.max() {
             let line = [Point(first, target), Point(last, target)]
-            let dots = curves.contains { !$0.reachedAt.isEmpty } ? " (dots: met)" : ""
+            let dots = curves.contains { !$0.reachedAt.isEmpty } ? " (big dots: met)" : ""
             curves.append(
                 Curve("target \(Quantity.shortest(target, digits: 5))" + dots, line, color: 7, isDashed: true))
             figure.content = .curves(curves, marks: marks)
@@ -19,7 +19,10 @@ extension Figure {
         }
         let heights = curves.flatMap(drawnPoints).flatMap { [$0.low ?? $0.y, $0.y, $0.high ?? $0.y] }
         // The horizontal axis would hide a target that lies on it.
-        let below = target.flatMap { y.scale == .linear && $0 != 0 ? [$0 - 1e-6 * abs($0)] : nil } ?? []
+        let below =
+            target.flatMap {
+                y.scale == .linear && $0 != 0 ? [$0 - 0.01 * ((figure.y.most ?? heights.max() ?? $0) - $0)] : nil
+            } ?? []
         figure.y.cover(heights + below)
         return figure
     }
@@ -30,6 +33,11 @@ extension Figure {
             guard y.scale == .logarithmic, let low = point.low, low <= 0 else { return point }
             return Point(point.x, point.y, low: point.y / 10, high: point.high)
         }
+    }
+
+    /// The size of a dot on the target's line. It grows for each later curve whose dots would hide it.
+    func dotSize(at place: Double, under later: ArraySlice<Curve>) -> Double {
+        0.8 + 0.4 * Double(min(4, later.count { $0.reachedAt.contains { abs($0 - place) <= 0.02 * place } }))
     }
 
     /// The size of the markers of a curve. It grows if later markers would hide one of them.
@@ -59,6 +67,8 @@ extension Figure.Axis {
             let gap = ceil(log10(high / low) / 8)
             (least, most) = (pow(10, floor(log10(low) / gap) * gap), pow(10, ceil(log10(high) / gap) * gap))
             step = pow(10, gap)
+        } else if scale == .logarithmicFromZero {
+            most = Self.halfDecade(above: high)
         }
         // Rounding must not push a point out of the frame.
         (least, most) = (least.map { min($0, low) }, most.map { max($0, high) })
@@ -71,6 +81,11 @@ extension Figure.Axis {
 
     /// The smallest power of ten that is at least `value`.
     static func decade(above value: Double) -> Double { pow(10, ceil(log10(value))) }
+
+    /// The first of 1, 3, 10, 30 and so on that is at least `value`.
+    static func halfDecade(above value: Double) -> Double {
+        max(1, min(decade(above: value), 3 * decade(above: value / 3)))
+    }
 
     /// The first multiple of `step` that is at least `value`.
     static func end(above value: Double, step: Double) -> Double {

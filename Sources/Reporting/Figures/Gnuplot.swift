@@ -147,7 +147,7 @@ extension Figure {
                 script += "set nonlinear \(letter) via log10(1 + \(letter)) inverse 10**\(letter) - 1\n"
                 script += "set format \(letter) '%.0s%c'\nset \(letter)tics (0, \(tics))\n"
                 if letter == "x", let last = points.filter(isDrawn).map(\.x).max(), last >= 1 {
-                    script += "set xrange [:\(min(Axis.decade(above: last), 3 * Axis.decade(above: last / 3)))]\n"
+                    script += "set xrange [:\(Axis.halfDecade(above: last))]\n"
                 }
             }
             if let least = axis.least {
@@ -293,8 +293,9 @@ extension Figure {
             }
             if let target {
                 for place in curve.reachedAt {
+                    let size = dotSize(at: place, under: curves.dropFirst(index + 1))
                     script += "set label at first \(place / units.x), first \(target / units.y) front "
-                    script += "point pointtype 7 pointsize 0.8 \(color)\n"
+                    script += "point pointtype 7 pointsize \(size) \(color)\n"
                 }
             }
             let dash = "dashtype \(curve.dashes + 1)"

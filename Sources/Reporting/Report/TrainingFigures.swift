@@ -33,7 +33,7 @@ extension ReportFigures {
         let unit = axis.names.label + (axis == .iterations ? batchSizes : "")
         for (index, group) in groups.enumerated() {
             let places = target.map { group.crossings(of: $0, measure, axis).map(\.place) } ?? []
-            curves[index].reachedAt = places.filter { $0 > 0 }
+            curves[index].reachedAt = places.filter { $0 > 0 || !isWide }
         }
         var figure = Figure(
             "\(measure.rawValue)-\(axis.rawValue)", title: "\(label.asTitle) against \(axis.names.label)",

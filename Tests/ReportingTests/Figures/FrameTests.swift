@@ -52,6 +52,7 @@ import Testing
         #expect(frame(cut, 0.55, 40) == [0.5, 3, 0.5])
         #expect(frame(listed, 0.3, 4.9) == [0.2, 5, nil])
         #expect(frame(.init("y", .logarithmic), 3e-9, 200) == [1e-10, 1e4, 100])
+        #expect(frame(.init("y", .logarithmicFromZero, least: 0), 1, 199) == [0, 300, nil])
         #expect(frame(.init("y"), 2, 2) == [nil, nil, nil])
     }
 
