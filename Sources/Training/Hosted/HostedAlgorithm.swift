@@ -8,7 +8,7 @@ internal import Platform
 ///
 /// The settings `topology`, `period` and `participants` mean what they do in the built-in algorithms, if the host
 /// declares them. All settings reach the host as text.
-struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
+struct HostedAlgorithm: RoundLeader, StepDescribing, CountingAlgorithm {
     /// One algorithm of a host.
     struct Program: Sendable {
         let facts: AlgorithmFacts
@@ -102,7 +102,7 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
     var lanes: Int { max(0, min(8, 24_000 / plan.workers - 1)) }
     var serverEnds: Bool { home.hasLeader }
     var minibatchesPerRound: Int? { home.hasLeader ? draw.count * period : nil }
-    func expectedStaleness(workers: Int) -> Double { home.hasWindow ? Double(workers - 1) : 0 }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: home.hasWindow ? Double(workers - 1) : 0) }
 
     /// Only a guess, which is right for the loops of the built-in algorithms: see `RankWorker.mayStrandPeers`.
     var stopLatency: UInt64? { home.hasWindow ? nil : UInt64((graph?.diameter ?? 1) * period) }

@@ -4,35 +4,22 @@ public import Measurement
 internal import Platform
 internal import SwitchModel
 
-/// An algorithm that gives the step size `auto` a meaning of its own.
-protocol AutomaticStepChooser {
-    /// The step size `auto` for this run; nil for the problem's.
-    func automaticStepSize() throws(InputError) -> Double?
+/// What the step size `auto` has to know about the steps of an algorithm.
+struct StepFacts {
+    /// The algorithm's own value, which replaces that of the problem.
+    var ownSize: Double?
+    /// The mean tau of workers with cores of their own; nil if the algorithm never has stale gradients.
+    var staleness: Double?
+    /// The rows whose mean a step follows, if the algorithm otherwise has the step size of single rows.
+    var rowsInMean: Int?
+    /// How many times the curvature of a network with the squared loss counts, if state or messages repeat a step that
+    /// has overshot. `Bench/default-steps` checks it.
+    var curvatureFactor: Double?
 }
 
-/// An algorithm whose gradients are stale, which limits its step size.
-protocol StaleAlgorithm {
-    /// The mean tau of N workers with cores of their own. Default: N - 1.
-    func expectedStaleness(workers: Int) -> Double
-}
-
-extension StaleAlgorithm {
-    func expectedStaleness(workers: Int) -> Double { Double(workers - 1) }
-}
-
-/// An algorithm with the step size of single rows, whose steps by default follow the mean of many.
-protocol RowAveragingAlgorithm {
-    var rowsInMean: Int { get }
-}
-
-/// An algorithm whose state or messages repeat a step that has overshot, so that a network diverges sooner.
-protocol OvershootingAlgorithm {
-    /// How many times the curvature of a network with the squared loss counts. `Bench/default-steps` checks it.
-    static var curvatureFactor: Double { get }
-}
-
-extension OvershootingAlgorithm {
-    static var curvatureFactor: Double { 2 }
+/// An algorithm whose steps differ from plain ones in a way that changes the step size `auto`.
+protocol StepDescribing {
+    func stepFacts(workers: Int) throws(InputError) -> StepFacts
 }
 
 /// A step size with a number for `auto`.
@@ -43,55 +30,54 @@ struct ResolvedStepSize {
 }
 
 extension RunPlan {
-    /// The step size with a number for `auto`. Weight decay counts as part of the curvature: 1 / (1 / auto + decay).
-    ///
-    /// With a constant delay tau, steps along a direction of curvature L oscillate and grow from gamma L tau = pi / 2 on. So `auto`
-    /// is at most 1 / (L tau). `staleness` overrides the tau that the algorithm expects.
+    /// The step size with a number for `auto`: a base value, or the smallest limit that is below it. `staleness`
+    /// overrides the tau that the algorithm expects.
     func resolvedStepSize(
         of algorithm: (any TrainingAlgorithm)? = nil, staleness: Double? = nil
     ) throws(InputError) -> ResolvedStepSize {
         if options.stepSize.start != nil { return ResolvedStepSize(size: options.stepSize) }
-        func resolved(_ value: Double) throws(InputError) -> StepSize {
-            try options.stepSize.resolved(automatic: value, for: problem.summary.train.name)
-        }
-        let network = try capabilities.networkCurvature?()
-        let (fresh, limit) = try automaticStepSize(of: algorithm, network)
-        let alone = try fresh / largestWeightOfStep(of: algorithm)
+        let steps = try (algorithm as? any StepDescribing)?.stepFacts(workers: workers) ?? StepFacts()
+        let (network, weight) = (try capabilities.networkCurvature?(), try largestWeightOfStep(of: algorithm))
         let decay = options.stepRule.optimizer.facts.decouplesWeightDecay ? 0 : options.stepRule.appliedWeightDecay
-        let automatic = decay > 0 ? 1 / (1 / alone + decay) : alone
-        let size = try resolved(automatic)
-        let tau = staleness ?? (algorithm as? any StaleAlgorithm)?.expectedStaleness(workers: workers) ?? 0
-        // This is at most 1 / L, so small delays need no estimate of L.
-        var safe = problem.automaticStepSize
-        // In a network, the overshoot on long rows adds to that of the delay.
-        if let network { safe = 1 / (max(1 / safe, network.ofAllRows) + curvatureOfSteps(network) / max(1, tau)) }
-        guard automatic * tau > safe else { return ResolvedStepSize(size: size, limit: limit) }
-        let curvature = try capabilities.inPlace?.largestCurvature() ?? 1 / safe
-        guard automatic * curvature * tau > 1 else { return ResolvedStepSize(size: size, limit: limit) }
-        return ResolvedStepSize(
-            size: try resolved(1 / (curvature * tau)),
-            limit: RunRecord.StepLimit(
-                unlimitedStepSize: size.start ?? automatic, curvature: curvature, expectedStaleness: tau))
-    }
+        /// A worker with many rows takes longer steps, and weight decay counts as part of the curvature.
+        func scaled(_ size: Double) -> Double { decay > 0 ? 1 / (1 / (size / weight) + decay) : size / weight }
+        let own = steps.ownSize ?? options.stepRule.optimizer.facts.stepSize
+        let base = own ?? usualStepSize(rowsInMean: steps.rowsInMean)
+        var (size, reason) = (scaled(base), RunRecord.StepLimit?.none)
 
-    /// `auto` for gradients that are not stale, and why it is below the problem's usual value if it is.
-    private func automaticStepSize(
-        of algorithm: (any TrainingAlgorithm)?, _ network: NetworkCurvature?
-    ) throws(InputError) -> (size: Double, limit: RunRecord.StepLimit?) {
-        if let own = try (algorithm as? any AutomaticStepChooser)?.automaticStepSize() { return (own, nil) }
-        if let own = options.stepRule.optimizer.facts.stepSize { return (own, nil) }
-        var usual = usualStepSize
-        // The mean of B rows allows B times the step of one row, up to the step of the whole gradient.
-        let rowsInMean = (algorithm as? any RowAveragingAlgorithm)?.rowsInMean
-        if let rows = rowsInMean {
-            usual = max(usual, min(usual * Double(rows), problem.automaticStepSize))
+        /// With the squared loss, a step beyond 2 / curvature overshoots, and that enlarges the next one.
+        func overshoot() throws(InputError) -> (Double, RunRecord.StepLimit)? {
+            guard own == nil else { return nil }
+            let curvature =
+                if let network { self.curvature(of: steps, network) } else {
+                    try curvatureOfSteepestMinibatch(steps.rowsInMean)
+                }
+            guard base * curvature > 2 else { return nil }
+            return (scaled(2 / curvature), .init(unlimitedStepSize: base, curvature: curvature, expectedStaleness: 0))
         }
-        let curvature =
-            if let network { curvatureOfSteps(network) } else { try curvatureOfSteepestMinibatch(rowsInMean) }
-        guard usual * curvature > 2 else { return (usual, nil) }
-        return (
-            2 / curvature, RunRecord.StepLimit(unlimitedStepSize: usual, curvature: curvature, expectedStaleness: 0)
-        )
+        /// With a constant delay tau, steps along a direction of curvature L oscillate and grow from gamma L tau = pi / 2 on.
+        func delay() throws(InputError) -> (Double, RunRecord.StepLimit)? {
+            let tau = staleness ?? steps.staleness ?? 0
+            // This is at most 1 / L, so small delays need no estimate of L.
+            var safe = problem.automaticStepSize
+            // In a network, the overshoot on long rows adds to that of the delay.
+            if let network {
+                safe = 1 / (max(1 / safe, network.ofAllRows) + self.curvature(of: steps, network) / max(1, tau))
+            }
+            guard size * tau > safe else { return nil }
+            let curvature = try capabilities.inPlace?.largestCurvature() ?? 1 / safe
+            guard size * curvature * tau > 1 else { return nil }
+            return (
+                1 / (curvature * tau),
+                .init(unlimitedStepSize: StepSize.rounded(size), curvature: curvature, expectedStaleness: tau)
+            )
+        }
+        // Each limit returns nil unless it is below the size so far.
+        for limit in [overshoot, delay] {
+            if let lower = try limit() { (size, reason) = (lower.0, lower.1) }
+        }
+        return ResolvedStepSize(
+            size: try options.stepSize.resolved(automatic: size, for: problem.summary.train.name), limit: reason)
     }
 
     /// The curvature that the steepest row gives its minibatch, with a third more for the other rows; 0 if gradients are bounded.
@@ -105,18 +91,24 @@ extension RunPlan {
 
     /// The curvature that the steps of a network with the squared loss meet. It counts twice if
     /// workers race, because a delay of one step already halves the stable step size.
-    private func curvatureOfSteps(_ curvature: NetworkCurvature) -> Double {
+    private func curvature(of steps: StepFacts, _ curvature: NetworkCurvature) -> Double {
         let (facts, type) = (options.algorithm.facts, options.algorithm.type)
         let sharesModel =
-            type is any StaleAlgorithm.Type || facts.evaluates == .rank0 && !(type is any FederatedAlgorithm.Type)
+            steps.staleness != nil || facts.evaluates == .rank0 && !(type is any FederatedAlgorithm.Type)
         let usesAllRows = facts.automaticStep == .forGradients && !facts.options.contains(.batchSize)
         let batch = usesAllRows ? problem.rowCount : options.batchSize
-        return ((type as? any OvershootingAlgorithm.Type)?.curvatureFactor ?? (facts.isRacing ? 2 : 1))
+        return (steps.curvatureFactor ?? (facts.isRacing ? 2 : 1))
             * curvature.ofSteps(batchSize: batch, rowsOfModel: problem.rowCount / (sharesModel ? 1 : workers))
     }
 
+    /// The mean of B rows allows B times the step of one row, up to the step of the whole gradient.
+    private func usualStepSize(rowsInMean: Int?) -> Double {
+        let usual = stepSizeOfProblem
+        return rowsInMean.map { max(usual, min(usual * Double($0), problem.automaticStepSize)) } ?? usual
+    }
+
     /// The problem's `auto` for the kind of steps that the algorithm makes.
-    private var usualStepSize: Double {
+    private var stepSizeOfProblem: Double {
         let facts = options.algorithm.facts
         // A network's step size suits the usual batch. With noisier gradients, models that nobody waits for diverge.
         if facts.evaluates == .windows, capabilities.layers?.parameters.count ?? 1 > 1 {

@@ -13,7 +13,7 @@ public import Platform
 /// An epoch has one step for each feature, and `--order` orders the features. With one worker and gamma <= 1, no step
 /// increases f. Many workers on correlated features need a smaller gamma, and `auto` has it.
 @_documentation(visibility: internal)
-public struct CoordinateDescent: SharedAlgorithm, AutomaticStepChooser {
+public struct CoordinateDescent: SharedAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "coordinate-descent", summary: "workers update one feature at a time, without a lock",
         section: "6.3; Liu et al. 2014", isRacing: true, batchSize: 1
@@ -37,8 +37,10 @@ public struct CoordinateDescent: SharedAlgorithm, AutomaticStepChooser {
     static var usesRowOrder: Bool { false }
     var triesWorkerCounts: Bool { true }
 
+    func stepFacts(workers: Int) throws(InputError) -> StepFacts { StepFacts(ownSize: try automaticStepSize()) }
+
     /// 1, but at most d / (kappa tau), where kappa is the largest eigenvalue of the normalised columns (Bradley et al. 2011).
-    func automaticStepSize() throws(InputError) -> Double? {
+    private func automaticStepSize() throws(InputError) -> Double {
         let tau = min(workers, rows.columns) - 1
         // kappa is at most d.
         if tau <= 1 { return 1 }

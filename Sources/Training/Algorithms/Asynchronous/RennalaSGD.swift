@@ -10,7 +10,7 @@ public import Platform
 /// collected for an update that the run does not reach, belong to no update and no sample, and are counted as dropped.
 /// Gradients are sent and summed as whole vectors, also for sparse rows.
 @_documentation(visibility: internal)
-public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm, RowAveragingAlgorithm {
+public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
     public static let facts = AlgorithmFacts.server(
         name: "rennala-sgd",
         summary: "each step averages the first B gradients that are fresh",
@@ -35,9 +35,8 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm, RowAveragi
     public var gradientsPerUpdate: Int { batch }
     /// The sum of the collected gradients, and their number.
     public var serverStateCount: Int { plan.problem.parameterCount + 1 }
-    var rowsInMean: Int { batch }
     var store: GradientStore { .vectors }
-    func expectedStaleness(workers: Int) -> Double { 0 }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: 0, rowsInMean: batch) }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> OutgoingGradients {
         try makeGradients(for: worker)

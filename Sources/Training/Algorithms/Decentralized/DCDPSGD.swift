@@ -9,7 +9,7 @@ public import Platform
 /// Only Q(z) is sent, and a model changes by exactly that, so neighbours know each other's models exactly. The codec's
 /// errors stay in the models, so it should be unbiased and lose little.
 @_documentation(visibility: internal)
-public struct DCDPSGD: StatefulAlgorithm, OvershootingAlgorithm {
+public struct DCDPSGD: StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "dcd-psgd", summary: "dsgd that sends compressed changes of the models",
         section: "Tang et al. 2018a", settings: GraphSettings.facts,
@@ -31,6 +31,8 @@ public struct DCDPSGD: StatefulAlgorithm, OvershootingAlgorithm {
         let copies: [Vector]
         let change: Vector
     }
+
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
         State(copies: try NeighbourReplicas.makeCopies(for: worker, compressed), change: try worker.makeVector())

@@ -14,7 +14,7 @@ public import Platform
 /// to 1/2, the range of remainders here. Workers keep nothing from one step to the next. If neighbours are farther
 /// apart than theta, their estimates of each other are wrong by multiples of B.
 @_documentation(visibility: internal)
-public struct Moniqua: StatefulAlgorithm, OvershootingAlgorithm {
+public struct Moniqua: StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "moniqua", summary: "dsgd that sends quantized models modulo a number", section: "Lu, De Sa 2020",
         settings: GraphSettings.facts + [
@@ -47,6 +47,8 @@ public struct Moniqua: StatefulAlgorithm, OvershootingAlgorithm {
         /// x / B mod 1, the decoded q of a message, and the update to x.
         let phases, heard, change: Vector
     }
+
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
         try compressed.prepare(worker)

@@ -11,7 +11,7 @@ public import Platform
 /// Both means are weighted by rows, so that the fixed point is the minimum over all rows. With a codec, a client changes
 /// c_n by what the server decodes, so c stays their mean.
 @_documentation(visibility: internal)
-public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, OvershootingAlgorithm {
+public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts.federated(
         name: "scaffold", summary: "fedavg with a correction of each client's drift",
         section: "Karimireddy et al. 2020",
@@ -44,6 +44,8 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, OvershootingAlgor
         /// changes would leave an error in c that never fades.
         let inspected: (controls: [Vector], mean: any ClientMean)?
     }
+
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 2) }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
         let (plan, d) = (federation.plan, federation.plan.problem.parameterCount)

@@ -9,7 +9,7 @@ public import Platform
 ///
 /// On dense rows, and with options such as momentum, it runs as a single rank with its own vectors. All batches then have B rows.
 @_documentation(visibility: internal)
-public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, RowAveragingAlgorithm {
+public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "minibatch-sgd", summary: "serial SGD along mean gradients of `\(Setting.batchSize)` rows",
         section: "1.2.3",
@@ -24,7 +24,7 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, RowAveragingAlgo
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) { plan = run }
 
-    var rowsInMean: Int { plan.options.batchSize }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(rowsInMean: plan.options.batchSize) }
 
     // MARK: In shared memory
 

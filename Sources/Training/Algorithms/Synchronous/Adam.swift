@@ -9,7 +9,7 @@ public import Platform
 ///
 /// With its default settings it equals `gradient-aggregation` with `--optimizer adam` and plain messages.
 @_documentation(visibility: internal)
-public struct Adam: StatefulAlgorithm, AutomaticStepChooser {
+public struct Adam: StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "adam", summary: "data-parallel Adam: a step size for each parameter", section: "Kingma and Ba 2015",
         settings: AdamMoments.Settings.facts,
@@ -27,7 +27,7 @@ public struct Adam: StatefulAlgorithm, AutomaticStepChooser {
         plan = run
     }
 
-    func automaticStepSize() -> Double? { AdamMoments.usualStepSize }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(ownSize: AdamMoments.usualStepSize) }
 
     public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
     public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }

@@ -11,7 +11,7 @@ public import Platform
 /// The changes vanish at the optimum, however much the workers' data differ, and so does the error of a biased codec.
 /// The noise of minibatches does not vanish, so g_n is a moving average of them (Fatkhullin et al. 2023).
 @_documentation(visibility: internal)
-public struct EF21: StatefulAlgorithm, OvershootingAlgorithm {
+public struct EF21: StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "ef21", summary: "workers send compressed changes of their gradients",
         section: "6.1; Richtárik et al. 2021",
@@ -22,7 +22,7 @@ public struct EF21: StatefulAlgorithm, OvershootingAlgorithm {
     ).with(rule: "m_n = beta m_n + (1 - beta) g_n(x); e_n += Q(m_n - e_n); x -= gamma (1/N) sum_n e_n")
 
     /// An estimate keeps a large coordinate until the codec sends that coordinate again.
-    static let curvatureFactor = 8.0
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(curvatureFactor: 8) }
 
     private let beta: Float
     private let compressed: CompressedMean

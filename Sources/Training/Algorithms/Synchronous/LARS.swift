@@ -13,7 +13,7 @@ internal import SwitchModel
 /// The step size grows linearly with the N B rows of a step (Goyal et al. 2017). Large batches also need `--warm-up`,
 /// and usually `--momentum`.
 @_documentation(visibility: internal)
-public struct LARS: StatefulAlgorithm, AutomaticStepChooser {
+public struct LARS: StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "lars", summary: "large batches: each layer's step follows its norm",
         section: "6.6; You et al. 2017",
@@ -40,7 +40,7 @@ public struct LARS: StatefulAlgorithm, AutomaticStepChooser {
         layers = run.capabilities.layers?.ranges ?? [0..<run.problem.parameterCount]
     }
 
-    func automaticStepSize() -> Double? { 1 }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(ownSize: 1) }
 
     public func ranks(workers: Int) -> Int { reducer.ranks(workers: workers) }
     public var exchange: ExchangeShape { IterationStages.addTimes(of: plan, to: reducer.exchange) }

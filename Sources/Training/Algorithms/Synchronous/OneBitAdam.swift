@@ -11,7 +11,7 @@ public import Platform
 ///
 /// Error feedback needs a step that is linear in what is sent. Adam's step is linear only once v is fixed.
 @_documentation(visibility: internal)
-public struct OneBitAdam: StatefulAlgorithm, AutomaticStepChooser {
+public struct OneBitAdam: StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "one-bit-adam", summary: "adam that sends signs of the momentum after a warm-up",
         section: "6.1; Tang et al. 2021",
@@ -37,7 +37,7 @@ public struct OneBitAdam: StatefulAlgorithm, AutomaticStepChooser {
         weightDecay = run.options.stepRule.weightDecay
     }
 
-    func automaticStepSize() -> Double? { AdamMoments.usualStepSize }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(ownSize: AdamMoments.usualStepSize) }
 
     public func ranks(workers: Int) -> Int { compressed.ranks(workers: workers) }
 

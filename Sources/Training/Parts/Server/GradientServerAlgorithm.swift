@@ -5,7 +5,7 @@ internal import Platform
 
 /// An algorithm whose workers push gradients to a server, which applies them. With one server, the updates have a single
 /// order, which can be recorded and replayed.
-protocol GradientServerAlgorithm: ServerAlgorithm, StaleAlgorithm {
+protocol GradientServerAlgorithm: ServerAlgorithm, StepDescribing {
     /// How the step size depends on the staleness. Default: not at all.
     var delayed: DelayedStep { get }
     /// How the model is split over servers. Default: not at all.
@@ -31,9 +31,9 @@ extension GradientServerAlgorithm {
     func collectedGradients(in serverState: Vector) -> Int { 0 }
 
     /// A step size that falls with the staleness counts like a smaller staleness.
-    func expectedStaleness(workers: Int) -> Double {
+    func stepFacts(workers: Int) -> StepFacts {
         let tau = min(workers.multiplied(by: layout.pipelined) - 1, largestStaleness ?? .max)
-        return Double(tau) * Double(delayed.size(1, tau: UInt64(tau)))
+        return StepFacts(staleness: Double(tau) * Double(delayed.size(1, tau: UInt64(tau))))
     }
 
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64) {

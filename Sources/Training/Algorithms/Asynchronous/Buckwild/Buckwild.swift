@@ -6,7 +6,7 @@ public import Platform
 
 /// Asynchronous SGD without locks on low-precision parameters, with unbiased rounding of the updates.
 @_documentation(visibility: internal)
-public struct Buckwild: SharedAlgorithm, StaleAlgorithm {
+public struct Buckwild: SharedAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "buckwild", summary: "hogwild with parameters of 8 or 16 bits",
         section: "De Sa et al. 2015",
@@ -36,6 +36,8 @@ public struct Buckwild: SharedAlgorithm, StaleAlgorithm {
     }
 
     var triesWorkerCounts: Bool { true }
+
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: Double(workers - 1)) }
 
     /// Runs the loop of hogwild on low-precision parameters.
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {

@@ -4,7 +4,7 @@ internal import Platform
 
 /// Each worker copies the shared model, computes the gradient of a minibatch at its copy, and subtracts it from the shared
 /// model. It takes no lock, so a copy can mix versions, and an update can overwrite parts of another.
-struct GradientHogwild: SharedAlgorithm, StaleAlgorithm {
+struct GradientHogwild: SharedAlgorithm, StepDescribing {
     static var facts: AlgorithmFacts { Hogwild.facts }
 
     /// A trial would ask a host program for gradients that belong to no run.
@@ -23,6 +23,8 @@ struct GradientHogwild: SharedAlgorithm, StaleAlgorithm {
         try run.requireNativeClock(for: Self.facts)
         triesWorkerCounts = !run.capabilities.isHosted
     }
+
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: Double(workers - 1)) }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try GradientHogwildTrainer(run) }
 }

@@ -8,7 +8,7 @@ public import Platform
 
 /// Asynchronous SGD on relaxed atomic coordinates, without locks.
 @_documentation(visibility: internal)
-public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
+public struct Hogwild: InPlaceAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "hogwild", summary: "workers update a shared model without a lock",
         section: "4.1; Niu et al. 2011", theorem: .asynchrony,
@@ -48,7 +48,7 @@ public struct Hogwild: InPlaceAlgorithm, StaleAlgorithm {
 
     /// A worker spends about 0.6 of its time between a read and the write. Even if it were all of its time, the
     /// writes that others overwrite would keep the step stable.
-    func expectedStaleness(workers: Int) -> Double { 0.6 * Double(workers - 1) }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: 0.6 * Double(workers - 1)) }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try HogwildTrainer(self, run) }
 

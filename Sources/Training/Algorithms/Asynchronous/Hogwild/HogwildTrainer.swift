@@ -65,7 +65,7 @@ final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
         let members = plan.copies.map(\.members.count).filter { $0 > 0 }
         let period = try run.problem.mergePeriod(replicas: plan.replicas, rows: fewestRows * (members.min() ?? 1))
         // Only the workers of one replica make each other's gradients stale.
-        let step = try run.plan.resolvedStepSize(staleness: hogwild.expectedStaleness(workers: members.max() ?? 1))
+        let step = try run.plan.resolvedStepSize(staleness: hogwild.stepFacts(workers: members.max() ?? 1).staleness)
         let rows = period.rows(stepSize: workers[0].rowStep(step.size.during(epoch: 0)), costlyRows: .infinity)
         if hogwild.layout == .auto && rows < LayoutChoice.fewestDenseRows { return nil }
         ownStep = step

@@ -10,7 +10,7 @@ public import Platform
 ///
 /// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past model, too.
 @_documentation(visibility: internal)
-public struct DelayedSGD: StatefulAlgorithm, StaleAlgorithm {
+public struct DelayedSGD: StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "delayed-sgd", summary: "one worker applies gradients with prescribed delays",
         section: "4.2, eq. 4.1", theorem: .asynchrony,
@@ -62,7 +62,7 @@ public struct DelayedSGD: StatefulAlgorithm, StaleAlgorithm {
     }
 
     public var largestStaleness: Int? { law.largest }
-    func expectedStaleness(workers: Int) -> Double { law.mean }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: law.mean) }
 
     /// The number of models that are kept, with the newest one.
     private var history: Int {

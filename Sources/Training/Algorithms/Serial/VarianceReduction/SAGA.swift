@@ -12,7 +12,7 @@ public import Platform
 /// lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of its own rows, and
 /// they sum their gradients by messages.
 @_documentation(visibility: internal)
-public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, StaleAlgorithm {
+public struct SAGA: SharedAlgorithm, StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",
         section: "6.6; Defazio et al. 2014", options: VarianceReduction.options, batchSize: 1
@@ -26,13 +26,12 @@ public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, St
         rows = try LinearRows.of(run.problem, for: Self.facts.name, at: "\(Setting.algorithm)")
     }
 
-    func automaticStepSize() throws(InputError) -> Double? { try common.automaticStepSize() }
+    func stepFacts(workers: Int) throws(InputError) -> StepFacts { try common.stepFacts(workers: workers) }
 
     // MARK: In shared memory
 
     var sharesMemory: Bool? { common.sharesMemory }
     var triesWorkerCounts: Bool { true }
-    func expectedStaleness(workers: Int) -> Double { common.sharesMemory ? Double(workers - 1) : 0 }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
         try VarianceReducedTrainer(run, rows, refresh: .inStep)

@@ -11,7 +11,7 @@ public import Platform
 /// An epoch makes an extra pass over the rows for f'(s). On a linear model, workers share memory without a lock. With
 /// minibatches, `--partition`, `--collective`, a modelled clock or another model, they sum their gradients by messages.
 @_documentation(visibility: internal)
-public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, StaleAlgorithm {
+public struct SVRG: SharedAlgorithm, StatefulAlgorithm, StepDescribing {
     public static let facts = AlgorithmFacts(
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",
         section: "6.6; Johnson and Zhang 2013", options: VarianceReduction.options, batchSize: 1
@@ -27,13 +27,12 @@ public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AutomaticStepChooser, St
         common = try VarianceReduction(run)
     }
 
-    func automaticStepSize() throws(InputError) -> Double? { try common.automaticStepSize() }
+    func stepFacts(workers: Int) throws(InputError) -> StepFacts { try common.stepFacts(workers: workers) }
 
     // MARK: In shared memory
 
     var sharesMemory: Bool? { common.sharesMemory }
     var triesWorkerCounts: Bool { true }
-    func expectedStaleness(workers: Int) -> Double { common.sharesMemory ? Double(workers - 1) : 0 }
 
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer {
         try VarianceReducedTrainer(run, common.rows!, refresh: .beforeEpoch)

@@ -24,8 +24,12 @@ struct VarianceReduction: Sendable {
     /// Workers on a linear model share memory, unless one of `options` asks for messages.
     var sharesMemory: Bool { rows != nil && !plan.rulesOutSingleRowsInPlace }
 
+    func stepFacts(workers: Int) throws(InputError) -> StepFacts {
+        StepFacts(ownSize: try automaticStepSize(), staleness: sharesMemory ? Double(workers - 1) : 0)
+    }
+
     /// 1 / (3 L), with the L of the longest row (Defazio et al. 2014); nil if the model is not linear.
-    func automaticStepSize() throws(InputError) -> Double? {
+    private func automaticStepSize() throws(InputError) -> Double? {
         guard let rows else { return nil }
         var longest = 1e-30
         try rows.forEachRow { _, row in longest = max(longest, row.normSquared) }
