@@ -62,6 +62,18 @@ def tool() -> Path:
     return cached("tool", (TOOL_OPTIONS, texts), compile_into)
 
 
+def native_library() -> Path:
+    """Returns the library that shows a described machine to a program, for LD_PRELOAD."""
+    source = SOURCES.with_name("native.c")
+
+    def compile_into(folder: Path) -> None:
+        output(
+            "gcc", "-O2", "-shared", "-fPIC", str(source), "-o", f"{folder}/native.so"
+        )
+
+    return cached("native", source.read_bytes(), compile_into) / "native.so"
+
+
 def without_debug_info(program: Path) -> Path:
     """Returns a copy of the program, because Valgrind cannot read all debug information."""
 

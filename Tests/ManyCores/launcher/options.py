@@ -42,6 +42,7 @@ class Options:
     arguments: list[str]
     # The options of the Valgrind tool, with times in picoseconds.
     tool_arguments: list[str]
+    is_native: bool
     lists_top: bool
     json_path: str
 
@@ -85,6 +86,11 @@ def make_parser() -> argparse.ArgumentParser:
         nargs=argparse.REMAINDER,
         metavar="PROGRAM",
         help="The program and its arguments.",
+    )
+    add(
+        "--native",
+        action="store_true",
+        help="Only show the machine to the program and its children. Simulate nothing.",
     )
     add(
         "--top",
@@ -145,9 +151,10 @@ def parse_options() -> Options:
         shape=Shape(
             given.cores, values["per-l3"], values["per-node"], values["per-socket"]
         ),
-        program=Path(program).resolve(),
+        program=Path(program),
         arguments=given.command[1:],
         tool_arguments=tool_arguments,
+        is_native=given.native,
         lists_top=given.top,
         json_path=given.json,
     )
