@@ -125,9 +125,11 @@ func choice(
 public struct StepSearch: Sendable {
     /// Nil for as many as it needs.
     public let trials: Int?
+    /// Whether held-out training rows judge the trials.
+    public let byHeldOutRows: Bool
 }
 
-/// `step-size`, or `step-size:trials=K`.
+/// `step-size`, with the settings `trials=K` and `by=held-out`.
 func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits) -> DeclaredOption<StepSearch> {
     let choices = [Setting.stepSize.name]
     return declared(name, "option", help, verbs, traits, choices: choices, example: choices[0], takesHyphens: false) {
@@ -135,8 +137,10 @@ func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: Optio
         var settings = try NamedSettings(parsing: text, at: place)
         guard choices.contains(settings.name) else { throw InputError(at: place, unknown: text, expected: choices) }
         let trials = try settings.integer("trials", default: 0, in: 1...80)
+        let (judge, judges) = (settings.take("by") ?? "training", ["training", "held-out"])
+        guard judges.contains(judge) else { throw InputError(at: place, unknown: judge, expected: judges) }
         try settings.finish()
-        return StepSearch(trials: trials == 0 ? nil : trials)
+        return StepSearch(trials: trials == 0 ? nil : trials, byHeldOutRows: judge == judges[1])
     }
 }
 

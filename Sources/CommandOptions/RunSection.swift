@@ -4,13 +4,13 @@
 import Platform
 
 private let onePerCore = "N, the number of workers. Default: one per core."
+private let threads = "The number of threads. Default: by the size of the file."
 private let eight = "N, the number of workers. Default: 8."
 private let algorithms = """
     From `relaxed algorithms`, each with its own options: sgd,csgd:codec=qsgd:levels=4,bucket=64,epochs=2. Default:\u{20}
     """
 private let rowsPerBatch = "B, rows per minibatch. Default: 64; asgd, hogwild: 1."
-private let gamma =
-    "gamma: a number, auto, theory, or a schedule such as 0.1/t. Default: auto, falling for single rows."
+private let gamma = "gamma: a number, auto, pilot, theory, or a schedule such as 0.1/t. Default: "
 private let swept = "Run with each value of an option or setting; can be repeated. Short form: --step-size 0.01,0.1."
 private let shortened = "Make fewer iterations, so that all sizes together take about this long at most."
 private let repeated = "Repeat with this many seeds, or a list: 1,2,7."
@@ -42,7 +42,7 @@ public final class RunSection: OptionSection {
 
     public let workers = text(
         .workers, "count",
-        "N, the number of workers. staleness, advise and bench collectives take several: 1-8 means 1, 2, 4 and 8.",
+        "N, the number of workers, or all for one per core. staleness, advise and bench collectives take several: 1-8 means 1, 2, 4 and 8.",
         .problems.union([
             .predict, .simulate, .topology, .machine, .benchCollectives, .dataInfo, .generateQuadratic,
             .benchCodecs, .survey,
@@ -50,14 +50,14 @@ public final class RunSection: OptionSection {
         OptionTraits(
             otherNames: ["threads"], soughtAs: ["jobs", "np", "num-workers", "processes", "cores"],
             help: [
-                .train: "N. Default: one per core; for hogwild, the fastest.",
+                .train: "N, or all: one per core. Default: chosen for the job.",
                 .machine: onePerCore, .survey: "The most workers. Default: one per core.",
-                .benchCollectives: "N, or several: 2-16 means 2, 4, 8 and 16. Default: one per core.",
+                .benchCollectives: "N, or several: 2-16 means 2, 4, 8 and 16. Default: one per core; on the virtual clock, 8.",
                 .staleness: "N, or several: 1-8 means 1, 2, 4 and 8. Default: 1, 2, 4 and so on, and all cores.",
                 .advise: "N, or several: 2-16 means 2, 4, 8 and 16. Default: 8.",
                 .theory: eight, .topology: eight, .generateQuadratic: eight, .simulate: "N, the number of workers.",
-                .predict: "The number of threads. Default: one per core.",
-                .dataInfo: "The number of threads. Default: one per core.",
+                .predict: threads,
+                .dataInfo: threads,
                 .benchCodecs:
                     "N, the number of workers that encode at once and share the memory's bandwidth. Default: 1.",
             ]),
@@ -96,12 +96,12 @@ public final class RunSection: OptionSection {
     public let stepSize = text(
         .stepSize, "schedule",
         """
-        gamma: a number, auto, theory, or a schedule such as 0.1/t, 0.001*cosine or 0.001*linear. Default: auto; for \
-        single rows auto*0.3^epoch, stretched beyond 5 epochs.
+        gamma: a number, auto, pilot, theory, or a schedule such as 0.1/t, 0.001*cosine or pilot*linear. Default: pilot \
+        for train without --algorithm, otherwise auto.
         """, .training,
         OptionTraits(
             otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"],
-            help: [.train: gamma, .staleness: gamma]),
+            help: [.train: gamma + "pilot; with --algorithm, auto.", .staleness: gamma + "auto."]),
         example: "0.1")
 
     public let seed = CommandOptions.seed(
@@ -128,8 +128,12 @@ public final class RunSection: OptionSection {
         example: "epochs=1,2")
 
     public let tune = search(
-        "tune", "step-size[:trials=K]: search, to compare fairly.", .training,
+        "tune", "step-size[:trials=K,by=held-out]: compare fairly.", .training,
         OptionTraits(soughtAs: ["search", "lr-find"]))
+
+    public let withTrain = flag(
+        "with-train", "Also run what `relaxed train` runs by default, with each number of workers.", [.staleness],
+        OptionTraits(rare: true))
 
     public let jobs = count(
         "jobs", in: 1...4_096,

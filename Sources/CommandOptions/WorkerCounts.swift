@@ -11,7 +11,7 @@ extension GivenOptions {
         guard let text = self.workers else { return nil }
         var counts: [Int] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let ends = part.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false).map { Int($0) }
+            let ends = part.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false).map { Int(Self.spelledOut($0)) }
             guard let first = ends[0], let last = ends[ends.count - 1], first <= last, bounds.contains(first),
                 bounds.contains(last)
             else {
@@ -21,14 +21,22 @@ extension GivenOptions {
             }
             counts += Self.doubling(first...last)
         }
-        return counts
+        // `all` may be a count that is also listed.
+        var seen: Set<Int> = []
+        return text.contains("all") ? counts.filter { seen.insert($0).inserted } : counts
     }
 
     /// The worker count of --workers, for verbs that take a single count; nil without it.
     public func workerCount(in bounds: ClosedRange<Int> = 1...65_536) throws(InputError) -> Int? {
         try self.workers.map { text throws(InputError) in
-            try CountText.count(parsing: text, in: bounds, at: "\(Options.run.workers)")
+            try CountText.count(parsing: Self.spelledOut(text[...]), in: bounds, at: "\(Options.run.workers)")
         }
+    }
+
+    /// `all` stands for the number of usable cores.
+    private static func spelledOut(_ count: Substring) -> String {
+        guard count == "all", let machine = try? Topology.ofThisMachine() else { return String(count) }
+        return "\(machine.defaultWorkerCount)"
     }
 
     /// The lower bound and its doubles within the range, then the upper bound.

@@ -20,7 +20,6 @@ public final class Experiment {
     /// real clocks are made one after the other.
     public var mostAtOnce: Int
     private let scheduler: RunScheduler
-    private let machine: Topology
 
     /// Checks all runs, and starts none. Throws if one of them cannot work.
     public convenience init(_ requests: [RunRequest]) throws {
@@ -28,12 +27,12 @@ public final class Experiment {
         let machine = try Topology.ofThisMachine()
         try self.init(
             requests.map { try PreparedRun.all(of: $0, on: machine) }, on: machine,
-            team: WorkerTeam(placement: Placement(.physicalFirst, on: machine)))
+            team: WorkerTeam(placement: Placement(.physicalFirst, workers: machine.threads(evaluating: requests[0].problem), on: machine)))
     }
 
     /// Each of `series` has the seeds of one request. `team` is reused by the runs that have its placement.
     package init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
-        (scheduler, self.machine, mostAtOnce) = (RunScheduler(series, team: team), machine, team.count)
+        (scheduler, mostAtOnce) = (RunScheduler(series, on: machine, team: team), machine.defaultWorkerCount)
     }
 
     /// All runs, by request and seed.
@@ -58,25 +57,23 @@ public final class Experiment {
     ///
     /// Throws if the file has a finished run that this experiment would not make, because saving would lose that run.
     @discardableResult public func resume(from path: String) throws -> Int {
-        try resume(from: path, formerIdentity: nil)
+        unsafe access(path, F_OK) == 0 ? try resume(RunRecords.runs(in: path), of: path, formerIdentity: nil) : 0
     }
 
     /// `formerIdentity` returns the identity that earlier versions would have recorded for a run.
-    package func resume(from path: String, formerIdentity: ((_ index: Int) -> RunIdentity)?) throws -> Int {
-        guard unsafe access(path, F_OK) == 0 else { return 0 }
-        let stored = try RunRecords.runs(in: path)
+    package func resume(_ stored: [RunRecord], of path: String, formerIdentity: ((_ index: Int) -> RunIdentity)?) throws -> Int {
         var identities = runs.map(\.identity)
         if let formerIdentity, stored[0].identity?.isCanonical == false {
             identities = runs.indices.map(formerIdentity)
         }
         let found = try FinishedRuns.match(stored, to: identities, path: path)
-        try scheduler.take(found, on: machine)
+        try scheduler.take(found)
         return found.count { $0 != nil }
     }
 
     /// Takes a finished record or nil for each run. The runs at the places `skipping` will not be made.
     package func take(_ finished: [RunRecord?], skipping: Set<Int>) throws(InputError) {
-        try scheduler.take(finished, on: machine)
+        try scheduler.take(finished)
         scheduler.skipped = skipping
     }
 

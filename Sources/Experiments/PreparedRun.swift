@@ -1,9 +1,11 @@
 // Checks one run of an experiment, and makes it. The main thread prepares it, and any one thread may make it.
 
 internal import Collectives
+internal import Datasets
 public import Measurement
 internal import Messaging
 package import Platform
+internal import Reporting
 internal import Theory
 public import Training
 
@@ -18,9 +20,13 @@ public struct PreparedRun: Sendable {
         package var network: RunRecord.Network?
         /// Replaces the name of the training rows.
         package var dataName: String?
+        package var defaults: ChosenDefaults?
+        package var notes: [Note] = []
+        /// The defaults that a given step size would switch off. A user needs them to repeat the result of a pilot.
+        package var defaultsOfPilot: [(setting: Setting, value: String)] = []
     }
 
-    public let problem: any MinibatchProblem
+    public private(set) var problem: any MinibatchProblem
     /// `epochs` is the length of the run, even if that was given in rounds.
     public internal(set) var options: TrainingOptions
     /// N, the number of workers.
@@ -38,7 +44,7 @@ public struct PreparedRun: Sendable {
     package let isTuned: Bool
     /// The threads that evaluate. For algorithms in shared memory they are also the workers.
     package private(set) var placement: Placement
-    /// How the number of workers was chosen; nil if it was given, or is one for each core.
+    /// How the number of workers was chosen; nil unless a trial or an estimate has chosen it.
     package private(set) var workerChoice: RunRecord.WorkerChoice?
     package var origin = Origin()
     /// What other processes find a run by. `number` counts the runs of the variant with N workers.
@@ -55,6 +61,12 @@ public struct PreparedRun: Sendable {
     /// The search that has found the step size.
     private var tuning: StepSizeTuning?
 
+    /// Whether a pilot has yet to find the step size.
+    private(set) var awaitsPilot = false
+    private var pilot: PilotResult?
+    /// The first step size without a pilot; nil for `auto`.
+    private let safeStepSize: Double?
+
     // MARK: Preparing
 
     /// The runs of `request`, one for each seed. Throws if one of them cannot work, or if `stop` is requested.
@@ -69,14 +81,16 @@ public struct PreparedRun: Sendable {
             throw InputError(at: .workers, found: "\(request.workers)", expected: "at least 1")
         }
         guard request.tuningTrials ?? 1 >= 1 else { throw InputError(at: Setting("tune"), "needs at least one trial") }
+        if request.hasPilot && !(request.problem is any SampledProblem) {
+            throw InputError(at: "\(Setting.stepSize) pilot", "needs a built-in model; for your own, use \(Setting("tune")) step-size")
+        }
         // All seeds have the same number of workers.
-        let choice =
-            request.choosesWorkers
-            ? try WorkerCountTrial.choose(
-                for: request.problem, options: request.options(seed: first), cores: request.workers, place: place) : nil
+        let choice = try request.coresToChooseFrom.flatMap {
+            try WorkerCountTrial.choose(for: request.problem, options: request.options(seed: first), cores: $0, place: place)
+        }
         let workers = choice?.workers ?? request.workers
         let given = workers == request.workers ? request.team : nil
-        var team = try given ?? place(request.options.clock.kind.isVirtual ? nil : workers)
+        var team = try given ?? place(request.options.clock.kind.isVirtual ? machine.threads(evaluating: request.problem) : workers)
         if request.options.algorithm.facts.isSerial && !request.options.clock.kind.isModel {
             team = try team.startingAtFreeCPU(on: machine)
         }
@@ -86,8 +100,8 @@ public struct PreparedRun: Sendable {
             // To check thousands of runs takes seconds.
             if stop?.isRequested == true { throw CancellationError() }
             var run = try PreparedRun(request, seed: seed, workers: workers, identity, team: team, place: place)
-            run.workerChoice = choice
-            if request.tunesStepSize { run.tuner = runs.first?.tuner ?? run.makeTuner(for: request) }
+            (run.workerChoice, run.awaitsPilot) = (choice, request.hasPilot)
+            if request.tunesStepSize { run.tuner = try runs.first?.tuner ?? run.makeTuner(for: request) }
             runs.append(run)
         }
         return runs
@@ -116,6 +130,7 @@ public struct PreparedRun: Sendable {
         identity[.seed] = "\(seed)"
         (self.problem, self.options, self.workers, self.identity) = (problem, options, workers, identity)
         (self.needs, placement, isTuned) = (needs, team, request.tunesStepSize)
+        safeStepSize = options.stepSize.start
         label = request.label ?? options.algorithm.description
         (swept, varied) = (request.swept, request.swept.merging(request.ownOptions) { swept, _ in swept })
     }
@@ -126,7 +141,7 @@ public struct PreparedRun: Sendable {
         placement = try Placement(placement.policy, workers: choice.workers, on: machine)
     }
 
-    private func makeTuner(for request: RunRequest) -> StepSizeTuner {
+    private func makeTuner(for request: RunRequest) throws -> StepSizeTuner {
         var (own, annealed) = (options.stepSize, options)
         (own.start, annealed.stepSize) = (nil, StepSize(needs.stepSize, annealing: .cosine()))
         let other = try? RunNeeds(
@@ -134,15 +149,22 @@ public struct PreparedRun: Sendable {
         // Some algorithms leave shared memory to follow a schedule, and may then need threads that this run does not have.
         let takesCosine = other.map { [needs.rankThreads, placement.workers.count].contains($0.rankThreads) } ?? false
         let falling = takesCosine ? StepSize(nil, annealing: .cosine()) : own
-        return StepSizeTuner(
+        var tuner = StepSizeTuner(
             schedules: request.keepsSchedule || falling == StepSize(nil) ? [own] : [StepSize(nil), falling],
             near: needs.stepSize, seeds: request.seeds, budget: request.tuningTrials)
+        guard request.tunesByHeldOutRows else { return tuner }
+        if options.partition?.groupColumn != nil {
+            throw InputError(at: "\(Setting("tune")) with by=held-out", "cannot be combined with \(Setting.partition) by:COLUMN")
+        }
+        tuner.heldOut = try request.heldOut ?? RunRequest.holdingOut(problem, team: WorkerTeam(placement: placement))
+        return tuner
     }
 
     /// The run as a trial of the search.
     func trial(with stepSize: StepSize) -> PreparedRun {
         var trial = self
-        (trial.options, trial.tuner) = (options.watchingAllTheWay(on: problem), nil)
+        trial.problem = tuner?.heldOut ?? problem
+        (trial.options, trial.tuner) = (options.watchingAllTheWay(on: trial.problem), nil)
         trial.options.stepSize = stepSize
         return trial
     }
@@ -150,6 +172,34 @@ public struct PreparedRun: Sendable {
     mutating func use(_ tuning: StepSizeTuning) {
         options.stepSize = tuner?.schedules.first { $0.description == tuning.schedule } ?? options.stepSize
         (self.tuning, tuner, options.stepSize.start) = (tuning, nil, tuning.stepSize)
+    }
+
+    /// The run with this first step size; nil for `auto`.
+    package func starting(at stepSize: Double?) -> PreparedRun {
+        var run = self
+        run.options.stepSize.start = stepSize
+        return run
+    }
+
+    mutating func use(_ result: PilotResult, on machine: Topology) throws(InputError) {
+        (pilot, awaitsPilot, options.stepSize.start) = (result, false, result.stepSize ?? safeStepSize)
+        pilot?.wasDiscarded = nil
+        // The estimate of the fastest N depends on the step size.
+        guard result.stepSize != nil, let old = workerChoice, old.estimates != nil,
+            let choice = try WorkerCountTrial.choose(for: problem, options: options, cores: old.cores, place: { .unpinned(workers: $0) })
+        else { return }
+        try use(choice, on: machine)
+    }
+
+    /// The run with the step size `auto`, if `record` shows that the pilot's was too large. Other processes may have
+    /// freed their rows, so they cannot start again.
+    private func fallback(after record: RunRecord) -> PreparedRun? {
+        guard pilot?.stepSize != nil, pilot?.wasDiscarded == nil, options.clock.processes == nil, record.status != .interrupted,
+            record.status == .diverged || record.points[record.keptPoint].loss > 2 * record.points[0].loss
+        else { return nil }
+        var run = starting(at: safeStepSize)
+        run.pilot?.wasDiscarded = true
+        return run
     }
 
     /// Whether other runs on the machine change nothing in the results: the clock is virtual, and measures no times.
@@ -170,20 +220,45 @@ public struct PreparedRun: Sendable {
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> TrainingResult {
         // The other processes wait for this, and then call `follow`.
-        try options.clock.processes?.group.broadcast(ControlMessage(place))
-        let training = try training(team: team, stop: stop)
-        let figures = [workerChoice?.figure, tuning?.figure].compactMap(\.self)
-        func completed(_ record: RunRecord) -> RunRecord {
-            var record = labelled(record)
-            record.theory = theory
-            for figure in figures { record.add(figure) }
-            if tuner != nil { record.status = .interrupted }
-            return record
+        var message = ControlMessage(place)
+        message.add(pilot?.stepSize)
+        try options.clock.processes?.group.broadcast(message)
+        var result: TrainingResult
+        do {
+            let training = try training(team: team, stop: stop)
+            if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
+            result = try training.run(progress: progress)
         }
-        if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
-        var result = try training.run(progress: progress)
+        if let again = fallback(after: result.record) {
+            return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
+        }
         result.record = completed(result.record)
         return result
+    }
+
+    /// `record` with what was decided before the run, and with its notes.
+    private func completed(_ record: RunRecord) -> RunRecord {
+        var record = labelled(record)
+        (record.theory, record.defaults) = (theory, origin.defaults)
+        let repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.defaultsOfPilot).map { "\($0.0) \($0.1)" }
+        let figures = [workerChoice?.figure, tuning?.figure, pilot?.figure(repeatedBy: repeating.joined(separator: " "))]
+        for case let figure? in figures { record.add(figure) }
+        if tuner != nil || awaitsPilot { record.status = .interrupted }
+        record.notes = origin.notes + notes(on: record) + record.warnings
+        return record
+    }
+
+    private func notes(on record: RunRecord) -> [Note] {
+        var notes: [Note] = []
+        let hasThreads = !options.clock.kind.isVirtual && options.clock.processes == nil && options.replay == nil
+        for (worker, cpu) in zip(placement.workers, record.settings.cpus) where cpu == nil && hasThreads {
+            if let lost = worker.cpu { notes.append(Note("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")) }
+        }
+        if options.recordingCost == .always && record.staleness.counts == .mergeDelay {
+            notes.append(
+                Note("\(Setting.measureCost) has no effect: replicas count updates when they merge, which costs nothing; use layout=shared"))
+        }
+        return notes
     }
 
     /// Takes part in the run that process 0 makes. Only for the other processes.

@@ -19,6 +19,10 @@ public struct RunRequest {
     public var tunesStepSize = false
     /// The number of trials of that search, all with the first seed. Default: about 28, some with each seed.
     public var tuningTrials: Int?
+    /// Whether that search holds out a quarter of the training rows, and judges by their loss. Only for the library's problems.
+    public var tunesByHeldOutRows = false
+    /// Whether a pilot on a sample of the training rows may raise the step size. Only for the library's problems.
+    public var pilotsStepSize = false
     /// The name of the series in tables. Default: the algorithm with its settings.
     public var label: String?
     /// The values that a sweep has given to this series, by name. Tables have a column for each name.
@@ -30,7 +34,7 @@ public struct RunRequest {
     package var ownOptions: [String: String] = [:]
     /// What `problem` contributes to the identity, if that is known. To find it takes a pass over the rows.
     package var problemIdentity: RunIdentity?
-    /// The threads that evaluate. Default: one for each worker, but in virtual time one on each core.
+    /// The threads that evaluate. Default: one for each worker, but in virtual time as many as pay.
     package var team: Placement?
     /// Places this process's share of a number of ranks; nil if the process has all ranks.
     package var placeOwnRanks: ((Int) throws(InputError) -> Placement?)?
@@ -40,8 +44,10 @@ public struct RunRequest {
     package var survey: ProblemSurvey?
     /// Whether a search keeps the schedule of the options; nil to keep any but the algorithm's default.
     package var namesSchedule: Bool?
-    /// Whether a trial may give an algorithm in shared memory fewer workers.
-    package var choosesWorkers = false
+    /// The cores among which a trial may choose N for an algorithm in shared memory; nil to keep `workers`.
+    package var coresToChooseFrom: Int?
+    /// The problem with held-out training rows, if several requests share it.
+    package var heldOut: (any MinibatchProblem)?
 
     /// `seeds` defaults to the seed of the options.
     public init(problem: any MinibatchProblem, workers: Int, options: TrainingOptions, seeds: [UInt64]? = nil) {
@@ -58,6 +64,14 @@ public struct RunRequest {
         return options
     }
 
+    var hasPilot: Bool { pilotsStepSize && !tunesStepSize }
+
+    /// `problem` with a quarter of its training rows as the test rows.
+    package static func holdingOut(_ problem: any MinibatchProblem, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
+        if let sample = try (problem as? any SampledProblem)?.sample(share: 1, team: team) { return sample }
+        throw InputError(at: "\(Setting("tune")) with by=held-out", "needs a built-in model, and enough rows to hold some out")
+    }
+
     var keepsSchedule: Bool {
         namesSchedule ?? ![options.algorithm.facts.stepSize, options.usualStepSize].contains(options.stepSize)
     }
@@ -72,6 +86,10 @@ public struct RunRequest {
         identity["tune"] = tunesStepSize ? Setting.stepSize.name : nil
         identity["trials"] = tunesStepSize ? tuningTrials.map { "\($0)" } : nil
         identity[RunIdentity.keepsSchedule] = tunesStepSize && keepsSchedule ? "" : nil
+        identity["tune-by"] = tunesStepSize && tunesByHeldOutRows ? "held-out" : nil
+        if hasPilot {
+            identity[.stepSize] = (options.stepSize.start == nil ? "" : "pilot from ") + options.stepSize.description(calling: "pilot")
+        }
         if survey != nil { identity[.stepSize] = "theory" }
         return identity
     }

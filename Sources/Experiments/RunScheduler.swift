@@ -18,6 +18,7 @@ final class RunScheduler {
     /// The places of the runs that another program makes.
     var skipped: Set<Int> = []
     private let team: WorkerTeam
+    private let machine: Topology
     /// The time of a minibatch as the first run has measured it. Later runs use it, so that the comparison is fair.
     private var computeSeconds: [Minibatch: Double] = [:]
 
@@ -48,8 +49,8 @@ final class RunScheduler {
     }
 
     /// `team` is reused by the runs that have its placement.
-    init(_ series: [[PreparedRun]], team: WorkerTeam) {
-        (runs, self.team) = (series.flatMap(\.self), team)
+    init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
+        (runs, self.machine, self.team) = (series.flatMap(\.self), machine, team)
         records = Array(repeating: nil, count: runs.count)
         var ranges: [Range<Int>] = []
         for seeds in series {
@@ -61,10 +62,13 @@ final class RunScheduler {
 
     /// Takes over the records of an earlier process. The missing seeds get the number of workers and the step size that
     /// were chosen for the finished ones.
-    func take(_ finished: [RunRecord?], on machine: Topology) throws(InputError) {
+    func take(_ finished: [RunRecord?]) throws(InputError) {
         for case (let index, let record?) in finished.enumerated() {
             records[index] = runs[index].labelled(record)
             learn(from: record, of: index)
+            if runs[index].awaitsPilot, let pilot = record.pilot {
+                for other in seeds[index] { try runs[other].use(pilot, on: machine) }
+            }
             guard runs[index].tuner != nil, let tuning = record.tuning else { continue }
             for other in seeds[index] { runs[other].use(tuning) }
         }
@@ -91,13 +95,20 @@ final class RunScheduler {
             }
             try make(jobs, call)
         }
-        // Only a few series are tuned at a time, so that a long sweep has runs to save from its beginning.
-        var untuned = series.filter { runs[$0.lowerBound].tuner != nil && $0.contains(where: isMissing) }[...]
+        // Only a few series get their step sizes at a time, so that a long sweep has runs to save from its beginning.
+        var untuned = series.filter {
+            (runs[$0.lowerBound].tuner != nil || runs[$0.lowerBound].awaitsPilot) && $0.contains(where: isMissing)
+        }[...]
+        var pilot = Pilot(on: machine, team: team)
         while let first = untuned.first {
             let some = Array(
                 untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, mostAtOnce) : 1))
             untuned.removeFirst(some.count)
-            try tune(some, call)
+            for seeds in some where runs[seeds.lowerBound].awaitsPilot && !stop.isRequested {
+                guard let result = try pilot.search(for: runs[seeds.lowerBound], mostAtOnce: mostAtOnce, stop: stop) else { break }
+                for index in seeds { try runs[index].use(result, on: machine) }
+            }
+            try tune(some.filter { runs[$0.lowerBound].tuner != nil }, call)
             try makeMissing(some.flatMap(\.self))
         }
         try makeMissing(Array(runs.indices))
@@ -141,25 +152,15 @@ final class RunScheduler {
     }
 
     private func make(_ jobs: [Job], _ call: Call) throws {
-        let width = width(for: jobs.map(\.index), most: call.mostAtOnce)
+        let width = jobs.map { runs[$0.index] }.width(most: call.mostAtOnce)
         var together: [Job] = []
         for job in jobs where mayStart(job, call) {
             if width > 1 && run(job).isIndependentOfLoad { together.append(job) } else { try makeAlone(job, call) }
         }
-        if together.count > 1 { try makeTogether(together, width: min(width, together.count), call) }
+        if together.count > 1 { try makeTogether(together, width: width, call) }
         if let job = together.first, together.count == 1 || call.stop.isRequested, mayStart(job, call) {
             try makeAlone(job, call)
         }
-    }
-
-    /// How many of these runs fit side by side.
-    private func width(for indices: [Int], most: Int) -> Int {
-        guard indices.count > 1, let bytes = indices.map({ runs[$0].memoryBytes }).max(),
-            let workers = indices.map({ runs[$0].workers }).max()
-        else { return 1 }
-        return Self.width(
-            most, bytes: bytes, workers: workers, freeBytes: availableMemoryBytes(),
-            freeAddresses: availableAddressBytes())
     }
 
     /// How many runs of N `workers` that take `bytes` each fit side by side: 1 to `most`.
@@ -208,10 +209,7 @@ final class RunScheduler {
 
     private func makeTogether(_ jobs: [Job], width: Int, _ call: Call) throws {
         let tasks = jobs.map { run($0) }
-        let queue = Locked((next: 0, ended: [(index: Int, result: TrainingResult)](), failure: (any Error)?.none))
-        func collect() {
-            var ended: [(index: Int, result: TrainingResult)] = []
-            queue.withLock { swap(&ended, &$0.ended) }
+        try tasks.makeSideBySide(width: width, stop: call.stop) { ended in
             for (index, var result) in ended {
                 // The record names the placement that was asked for, as that of a single run does.
                 result.record.settings.placement = tasks[index].placement.policy.description
@@ -219,23 +217,5 @@ final class RunScheduler {
             }
             call.observer.progress(nil)
         }
-        // The threads are not pinned, so that they share the machine with other programs.
-        try WorkerTeam(placement: .unpinned(workers: width)).run(
-            { [stop = call.stop] _ in
-                do {
-                    let evaluator = try WorkerTeam(placement: .unpinned(workers: 1))
-                    while !stop.isRequested {
-                        let next = queue.withLock { queue in
-                            defer { queue.next += 1 }
-                            return queue.failure == nil ? queue.next : tasks.count
-                        }
-                        guard next < tasks.count else { return }
-                        let result = try tasks[next].make(team: evaluator, stop: stop)
-                        queue.withLock { $0.ended.append((next, result)) }
-                    }
-                } catch { queue.withLock { $0.failure = $0.failure ?? error } }
-            }, whileWaiting: collect, every: 0.02)
-        collect()
-        if let failure = queue.withLock({ $0.failure }) { throw failure }
     }
 }

@@ -15,7 +15,16 @@ extension RunRecord {
         public var ownLoss: Double?
         /// `>` or `<` if `inTimeToLoss` is only a bound, because a run had the loss before its first evaluation.
         public var bound: String?
+        /// In `speedUpOverFastest`: the algorithm of the single worker. `loss` is then the same for all algorithms.
+        public var baseline: String?
 
         package init(inUpdatesPerSecond: Double) { self.inUpdatesPerSecond = inUpdatesPerSecond }
+    }
+
+    /// The speed-up over the fastest single worker of any algorithm. Nil unless `relaxed staleness` also ran one worker.
+    @_documentation(visibility: internal)
+    public var speedUpOverFastest: SpeedUp? {
+        get { figures["speedUpOverFastest"] }
+        set { figures["speedUpOverFastest"] = newValue }
     }
 }

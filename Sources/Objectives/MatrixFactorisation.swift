@@ -121,7 +121,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
     }
 
     /// Adds share * gradient of one row, whose error is `derivative`, to `sums`, which has one number per parameter.
-    public func accumulate<Sum: BinaryFloatingPoint>(
+    @inlinable public func accumulate<Sum: BinaryFloatingPoint>(
         _ row: Int, derivative: Float, share: Sum, into sums: UnsafeMutablePointer<Sum>
     ) {
         let rating = unsafe ratings[row]
@@ -133,9 +133,9 @@ public struct MatrixFactorisation: Sendable, Equatable {
             unsafe sums[user + k] += e * b + decay * a
             unsafe sums[item + k] += e * a + decay * b
         }
-        for j in unsafe [shape.userBiases + Int(rating.user), shape.itemBiases + Int(rating.item)] {
-            unsafe sums[j] += e + decay * Sum(model[j].load(ordering: .relaxed))
-        }
+        let (b, c) = unsafe (shape.userBiases + Int(rating.user), shape.itemBiases + Int(rating.item))
+        unsafe sums[b] += e + decay * Sum(model[b].load(ordering: .relaxed))
+        unsafe sums[c] += e + decay * Sum(model[c].load(ordering: .relaxed))
     }
 }
 

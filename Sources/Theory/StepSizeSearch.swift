@@ -1,38 +1,41 @@
-// Searches a geometric grid of step sizes for the best one. Any thread may use it.
+// Searches a geometric ladder of step sizes for the best one. Any thread may use it.
 
-/// A search that widens its grid as long as the best step size is at the edge.
-struct StepSizeSearch {
-    /// The result of a run with one step size, compared with the previous ones.
-    enum Trial {
-        case better, worse
+/// The search of the pilot, of `--tune` and of `advise`. It widens its range until the best step size is well inside.
+///
+/// Step sizes are rungs of a ladder, with the first one at 0. The caller makes the trials, and says which is best.
+package struct StepSizeSearch: Sendable {
+    package enum Outcome: Sendable {
+        case usable
+        /// The run has failed, and larger step sizes would fail, too.
+        case tooLarge
         /// The loss decreases, but too slowly. Smaller step sizes would be even slower.
-        case slow
+        case tooSmall
     }
 
-    /// The ratio of neighbouring step sizes, a power of two.
-    let factor: Double
-    /// The largest ratio between a step size and the first one.
-    let reach: Double
+    private let rungs: ClosedRange<Int>
+    private let (below, above): (Int, Int)
 
-    /// Tries `size`, then larger step sizes, and smaller ones if none of these is better. The caller keeps the best.
-    func run(from size: Double, _ trial: (Double) throws -> Trial) rethrows {
-        var ratio = 1.0
-        var found = try trial(size)
-        if found == .better {
-            if try climb(from: 1, by: factor, { try trial($0 * size) }) { return }
-        }
-        // Stale gradients may require a much smaller step size.
-        while found == .worse && ratio > 1 / reach {
-            ratio /= factor
-            found = try trial(ratio * size)
-        }
-        if found == .better { _ = try climb(from: ratio, by: 1 / factor) { try trial($0 * size) } }
+    /// The search ends when so many rungs `below` and `above` the best one are no better.
+    package init(rungs: ClosedRange<Int>, below: Int, above: Int) {
+        (self.rungs, self.below, self.above) = (rungs, below, above)
     }
 
-    /// Tries the ratios after `start`. Returns whether one was better.
-    private func climb(from start: Double, by step: Double, _ trial: (Double) throws -> Trial) rethrows -> Bool {
-        var ratio = start * step
-        while (1 / reach...reach).contains(ratio), try trial(ratio) == .better { ratio *= step }
-        return ratio != start * step
+    /// The rungs that are needed now, the higher ones first; empty at the end. `best` is nil if no trial was usable.
+    package func next(after tried: [Int: Outcome], best: Int?) -> [Int] {
+        guard let (lowest, outcome) = tried.min(by: { $0.key < $1.key }) else { return [0, 1].filter(rungs.contains) }
+        let higher = best.map { (($0 + 1)..<($0 + 1 + above)).prefix { tried[$0] != .tooLarge } } ?? 0..<0
+        let lower = best == nil && outcome == .tooSmall ? [] : (0..<below).map { (best ?? lowest) - 1 - $0 }
+        return (Array(higher) + lower).filter { tried[$0] == nil && rungs.contains($0) }
+    }
+
+    /// Makes one trial after the other, and returns the best rung. `trial` also says whether it is the best so far.
+    @discardableResult package func run(_ trial: (_ rung: Int) throws -> (Outcome, isBest: Bool)) rethrows -> Int? {
+        var (tried, best) = ([Int: Outcome](), Int?.none)
+        while let rung = next(after: tried, best: best).first {
+            let (outcome, isBest) = try trial(rung)
+            tried[rung] = outcome
+            if isBest { best = rung }
+        }
+        return best
     }
 }

@@ -72,21 +72,27 @@ public struct TargetRuns {
         self.targetLoss = -.infinity
         let candidate = try Candidate.all(workers: workers)[0]
         var (start, least) = (Double.infinity, Double.infinity)
-        try Self.search.run(from: stepSize) { size in
+        try Self.search(from: stepSize) { size in
             let losses = try run(
                 candidate, workers: workers, size, clock: Self.free(), collective: "parameter-server", epochs: epochs,
                 progress
             ).points.map(\.loss)
             start = losses[0]
-            guard let found = losses.filter(\.isFinite).min(), found < least else { return .worse }
+            guard let found = losses.filter(\.isFinite).min(), found < least else { return .tooLarge }
             (least, stepSize) = (found, size)
-            return .better
+            return .usable
         }
         self.targetLoss = targetLoss ?? least + 0.01 * (start - least)
     }
 
-    /// Advice needs only the order of magnitude of a step size, so its grid is coarse.
-    private static let search = StepSizeSearch(factor: 4, reach: 256)
+    /// Advice needs only the order of magnitude of a step size, so its rungs are a factor of 4 apart. A trial is usable
+    /// only if it beats all earlier ones.
+    private static func search(from size: Double, _ trial: (Double) throws -> StepSizeSearch.Outcome) throws {
+        try StepSizeSearch(rungs: -4...4, below: 1, above: 1).run { rung in
+            let outcome = try trial(Double(sign: .plus, exponent: 2 * rung, significand: size))
+            return (outcome, outcome == .usable)
+        }
+    }
 
     /// The number of parameters of the trained model.
     var parameterCount: Int { problem.parameterCount }
@@ -119,13 +125,13 @@ public struct TargetRuns {
         let clock = try Self.free(straggler)
         // The result does not depend on the collective, so this uses the one with the fewest messages.
         let collective = candidate.collective == nil ? nil : "parameter-server"
-        try Self.search.run(from: candidate.stepShare(workers: workers) * stepSize) { size in
+        try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
             let least = best?.updates ?? limit
             let (found, isSlow) = try self.progress(
                 candidate, workers: workers, size, clock: clock, collective: collective,
                 isOver: { updates, _ in updates > least }, progress)
             if let found { best = found }
-            return found != nil ? .better : isSlow ? .slow : .worse
+            return found != nil ? .usable : isSlow ? .tooSmall : .tooLarge
         }
         // The search evaluates rarely, and linear interpolation then overestimates the time to the target. So repeat
         // the best run with a finer evaluation schedule.
@@ -159,13 +165,13 @@ public struct TargetRuns {
         _ candidate: Candidate, workers: Int, clock: ClockOptions, limit: Double
     ) throws -> Progress? {
         var best: Progress?
-        try Self.search.run(from: candidate.stepShare(workers: workers) * stepSize) { size in
+        try Self.search(from: candidate.stepShare(workers: workers) * stepSize) { size in
             let least = best?.seconds ?? limit
             let (found, isSlow) = try progress(
                 candidate, workers: workers, size, clock: clock, collective: candidate.collective,
                 isOver: { _, seconds in seconds > least }, { _ in })
             if let found { best = found }
-            return found != nil ? .better : isSlow ? .slow : .worse
+            return found != nil ? .usable : isSlow ? .tooSmall : .tooLarge
         }
         return best?.whole
     }

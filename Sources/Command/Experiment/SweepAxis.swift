@@ -61,7 +61,7 @@ struct SweepAxis {
             }
             if option.name == workers.name {
                 // `staleness` goes through its worker counts itself, because their defaults depend on the largest one.
-                guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-\d+/) != nil else { continue }
+                guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-(\d+|all)/) != nil else { continue }
                 let counts = try GivenOptions([name: list], for: verb).workerCounts() ?? []
                 list = counts.map { "\($0)" }.joined(separator: ",")
             } else if !list.contains(",") {
@@ -85,7 +85,7 @@ extension OptionFacts {
         let run = Options.run
         let fixed =
             [run.algorithm.facts, run.seed.facts, run.seeds.facts, run.sweep.facts, run.tune.facts, run.jobs.facts]
-            + [run.outerOptimizer.facts, Options.data.log.facts]
+            + [run.outerOptimizer.facts, run.withTrain.facts, Options.data.log.facts]
             + (Options.output.options + Options.files.options).map(\.facts)
         return verbs.contains(verb) && !fixed.contains { $0.name == name }
     }

@@ -47,7 +47,7 @@ package enum Checksum {
     }
 
     /// 2^64 divided by the golden ratio: an odd number with its set bits spread out.
-    fileprivate static let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
+    static let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
 }
 
 extension SparseDataset {
@@ -71,7 +71,7 @@ extension DenseDataset {
         ])
     }
 
-    private var valueBytes: UnsafeRawBufferPointer {
+    var valueBytes: UnsafeRawBufferPointer {
         if packing != nil, case .floats(let pages) = values {
             return unsafe UnsafeRawBufferPointer(
                 UnsafeBufferPointer(start: pages.buffer.pointer, count: rowCount * storedWidth))

@@ -53,7 +53,7 @@ extension DenseDataset {
         )
     }
 
-    private func copy(_ count: Int, row: (Int) -> Int) throws(InputError) -> DenseDataset {
+    func copy(_ count: Int, row: (Int) -> Int) throws(InputError) -> DenseDataset {
         return DenseDataset(
             name: name, columns: columns, labelName: labelName, classNames: classNames,
             values: try values.copy(count, width: storedWidth, row: row), packing: packing,

@@ -27,7 +27,7 @@ extension SparseDataset {
         return (try copy(rest), try copy(isHeld.indices.filter { isHeld[$0] }))
     }
 
-    private func copy(_ chosen: [Int]) throws(InputError) -> SparseDataset {
+    package func copy(_ chosen: [Int]) throws(InputError) -> SparseDataset {
         let from = unsafe rows
         let count = chosen.reduce(0) { unsafe $0 + from.rowOffsets[$1 + 1] - from.rowOffsets[$1] }
         let offsets = try PageBuffer<Int>(count: chosen.count + 1)

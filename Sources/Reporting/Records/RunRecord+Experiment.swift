@@ -40,11 +40,15 @@ extension RunRecords {
     }
 
     /// The runs in the record at `path`. Throws if it is not a record of runs.
-    package static func runs(in path: String) throws(InputError) -> [RunRecord] {
-        let runs = try StoredRecord(readingFrom: path).runs
+    package static func runs(in path: String) throws(InputError) -> [RunRecord] { try contents(of: path).runs }
+
+    /// The same, with the number of CPUs of the machine that has written the record.
+    package static func contents(of path: String) throws(InputError) -> (runs: [RunRecord], cpus: Int?) {
+        let record = try StoredRecord(readingFrom: path)
+        let runs = record.runs
         guard !runs.isEmpty, runs.allSatisfy({ $0.points.indices.contains($0.keptPoint) }) else {
             throw InputError(at: path, found: "a record without complete runs", expected: "a record of training runs")
         }
-        return runs
+        return (runs, record.content.machine?.onlineCPUs)
     }
 }

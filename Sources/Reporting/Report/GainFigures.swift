@@ -4,8 +4,9 @@ import Measurement
 import Platform
 
 extension RunGroup {
-    /// The speed-ups of the seeds that have one in time.
-    var speedUps: [RunRecord.SpeedUp] { runs.compactMap(\.speedUp).filter { $0.inTimeToLoss != nil } }
+    /// The speed-ups of the seeds that have one in time: over the fastest single worker, but in older records over
+    /// one of the same algorithm.
+    var speedUps: [RunRecord.SpeedUp] { runs.compactMap { $0.speedUpOverFastest ?? $0.speedUp }.filter { $0.inTimeToLoss != nil } }
 
     /// How many times as fast as one worker the runs reached a loss; nil if one has diverged.
     var speedUp: Estimate? { summary.divergedRuns > 0 ? nil : Estimate(any: speedUps.compactMap(\.inTimeToLoss)) }
@@ -29,7 +30,15 @@ extension ReportFigures {
             return curve
         }
         let counts = Set(curves.flatMap(\.points).map(\.x)).sorted()
-        curves.append(Figure.Curve("one worker", counts.map { Figure.Point($0, 1) }, color: 7, isDashed: true))
+        let baselines = groups.flatMap(\.speedUps).baselines
+        let fastest = StalenessSpeedUps.fastest(among: groups.flatMap(\.runs)).map {
+            " The fastest run is \($0.run.variantName) with N = \($0.run.settings.workers)."
+        }
+        let meaning =
+            baselines.isEmpty
+            ? "How many times as fast as one worker of the same algorithm N workers reach its final loss."
+            : "How many times as fast as the fastest single worker (\(baselines)) each run reaches one loss.\(fastest ?? "")"
+        curves.append(Figure.Curve(baselines.isEmpty ? "one worker" : "fastest single worker", counts.map { Figure.Point($0, 1) }, color: 7, isDashed: true))
         var (x, y) = (Figure.Axis("workers N", .logarithmic), Figure.Axis("speed-up in time to the loss", .logarithmic))
         x.tics = counts.count <= 12 ? counts : []
         y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }
@@ -37,7 +46,7 @@ extension ReportFigures {
         let marks = curves.flatMap(\.pointNames).joined()
         var figure = Figure(
             "speed-up", title: "Speed-up against the number of workers",
-            caption: "How many times as fast as one worker of the same algorithm N workers reach its final loss."
+            caption: meaning
                 + (curves.flatMap(\.points).contains { $0.low != nil } ? " Error bars are ± one standard error." : "")
                 + (isComplete ? "" : " Runs without a time, or with more workers than cores, are left out.")
                 + (marks.contains("!") ? " A run with \(StalenessSpeedUps.missNote)." : "")

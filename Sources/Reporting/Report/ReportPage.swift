@@ -91,8 +91,12 @@ extension ReportFigures {
     }
 
     var warningList: String {
-        let lines = warnings.map { "<li>\(HTML.escaped($0))</li>" }
-        return lines.isEmpty ? "" : "<ul class=\"warnings\">" + lines.joined() + "</ul>\n"
+        func list(_ texts: [String], _ name: String) -> String {
+            texts.isEmpty ? "" : "<ul class=\"\(name)\">" + texts.map { "<li>\(HTML.escaped($0))</li>" }.joined() + "</ul>\n"
+        }
+        // The warnings of single runs are among those of their series.
+        let notes = groups.flatMap { $0.runs[0].notes }.filter { !$0.isWarning }.map(\.description).distinct
+        return list(warnings, "warnings") + list(notes, "notes")
     }
 
     static func element(_ whole: Figure) throws -> String {
@@ -162,6 +166,7 @@ extension ReportFigures {
             h1, main > p, main > ul, .findings, .rest, .others, section:has(table, .timeline, .panels) { grid-column: 1 / -1 }
             .warnings { margin: 0; padding: 0.4rem 0.8rem 0.4rem 1.6rem; border-left: 4px solid #d55e00;
               background: #d55e0020; overflow-wrap: anywhere }
+            .notes { margin: 0; padding-left: 1.6rem; overflow-wrap: anywhere }
             .findings { margin: 0; padding-left: 1.5rem; font-size: 1.05rem } .findings li { margin: 0.2rem 0 }
             .rest { min-width: 0 } .rest > summary { cursor: pointer; font-weight: 600; margin-bottom: 0.5rem }
             .panels { display: flex; flex-wrap: wrap; gap: 0 32px }

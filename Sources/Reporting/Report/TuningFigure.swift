@@ -21,7 +21,8 @@ extension ReportFigures {
                 return curve
             }
         }
-        var (x, y) = (Figure.Axis("step size", .logarithmic), Figure.Axis("final training loss"))
+        let loss = tuned.map(\.search.lossName).distinct.joined(separator: " or ")
+        var (x, y) = (Figure.Axis("step size", .logarithmic), Figure.Axis("final " + loss))
         let sizes = tuned.flatMap(\.search.trials).map(\.stepSize).filter { $0.isNormal && $0 > 0 }
         if let least = sizes.min()?.exponent, let most = sizes.max()?.nextDown.exponent {
             let gap = (most - least) / 8 + 1
@@ -38,7 +39,7 @@ extension ReportFigures {
             y.most = Figure.top(of: y, from: low, to: min(top, worst + abs(worst) / 2 + (worst - low)), curves: curves)
         }
         return Figure(
-            "tuning", title: "Training loss against the step size",
+            "tuning", title: loss.prefix(1).uppercased() + loss.dropFirst() + " against the step size",
             caption: "The trials with the first seed. The table has the step sizes that were chosen.", x: x, y: y,
             .curves(curves))
     }

@@ -29,20 +29,24 @@ extension ReportFigures {
         if let asgd = largest(SurveyFacts.asgd), asgd.workers == hogwild.workers, let tau = asgd.summary.meanStaleness {
             sentence += " Under asgd, which has a lock, it misses \(text(tau))."
         }
-        return Finding(text: sentence, figure: only { $0.settings.algorithm != SurveyFacts.fastest }.stalenessByWorkers)
+        return Finding(text: sentence, figure: only { !$0.isOfTrain }.stalenessByWorkers)
     }
 
     private var bestWorkers: Finding? {
-        let own = groups.filter { $0.runs[0].settings.algorithm == SurveyFacts.fastest && $0.workers > 1 }
+        let own = groups.filter { $0.runs[0].isOfTrain && $0.workers > 1 }
             .filter { !$0.runs[0].workersTookTurns }
-        // A run that has missed the loss of one worker is no advice.
-        let gains = own.map { (group: $0, gain: $0.speedUps.missMark.isEmpty ? $0.speedUp?.mean ?? 0 : 0) }
+        func speedUps(_ group: RunGroup) -> [RunRecord.SpeedUp] { group.runs.compactMap(\.speedUp).filter { $0.inTimeToLoss != nil } }
+        let gains = own.map { group in
+            // A run that has missed the loss of one worker is no advice.
+            let isAdvice = speedUps(group).missMark.isEmpty && group.summary.divergedRuns == 0
+            return (group: group, gain: isAdvice ? Estimate(any: speedUps(group).compactMap(\.inTimeToLoss))?.mean ?? 0 : 0)
+        }
         // More workers must gain more than chance does.
         guard let top = gains.map(\.gain).max(),
             let (best, gain) = gains.filter({ $0.gain >= top / 1.05 }).min(by: { $0.group.workers < $1.group.workers })
         else { return nil }
-        let name = "\(SurveyFacts.fastest), the default of relaxed train"
-        let times = (best.speedUps.boundMark == ">" ? "at least " : "") + Quantity.number(gain, digits: 2)
+        let name = best.runs[0].settings.algorithm + (best.runs[0].network != nil && best.runs[0].defaults == nil ? "" : ", the default of relaxed train")
+        let times = (speedUps(best).boundMark == ">" ? "at least " : "") + Quantity.number(gain, digits: 2)
         let isUnknown = own.flatMap(\.runs).contains {
             $0.status != .diverged && $0.speedUp?.ownLoss == nil
                 && ($0.speedUp?.inTimeToLoss == nil || $0.speedUp?.bound != nil)
@@ -50,7 +54,7 @@ extension ReportFigures {
         let sentence =
             if gain > 1.05 {
                 "Use \(best.workers) workers for \(name): they reach the loss of one worker \(times) times as fast"
-                    + Quantity.some(best.speedUps.count, of: best.runs.count) + "."
+                    + Quantity.some(speedUps(best).count, of: best.runs.count) + "."
             } else if isUnknown {
                 "The runs were too short to time \(name). Use a larger \(Setting("budget"))."
             } else {
@@ -59,7 +63,14 @@ extension ReportFigures {
                         ? "at best, \(best.workers) workers take \(Quantity.number(1 / gain, digits: 2)) times as long to reach its loss."
                         : "more do not reach its loss.")
             }
-        return Finding(text: sentence, figure: speedUp)
+        return Finding(text: sentence + (fastestRun ?? ""), figure: speedUp)
+    }
+
+    private var fastestRun: String? {
+        guard let (run, gain) = StalenessSpeedUps.fastest(among: groups.flatMap(\.runs)) else { return nil }
+        let lead = ", \(Quantity.number(gain, digits: 2)) times as fast as the fastest single worker"
+        return " The fastest of all runs is \(run.variantName) with \(Quantity.plural(run.settings.workers, "worker"))"
+            + (run.settings.workers > 1 ? lead : "") + "."
     }
 
     private var spreadOfStaleness: Finding? {
@@ -68,7 +79,7 @@ extension ReportFigures {
             .map { Quantity.grouped($0) }
         let lost = Quantity.mean(ofSome: hogwild.runs.map(\.staleness.lostUpdateRate), Quantity.percent)
             .map { " Other workers overwrite \($0) of its changes." }
-        let shown = only { $0.settings.algorithm != SurveyFacts.fastest && $0.settings.workers == hogwild.workers }
+        let shown = only { !$0.isOfTrain && $0.settings.workers == hogwild.workers }
         return Finding(
             text:
                 "The tau of hogwild has a median of \(taus[0]), a 99th percentile of \(taus[1]) and a maximum of \(taus[2])."
@@ -110,6 +121,11 @@ extension ReportFigures {
             text: "A cache line passes from core to core in \(parts.listed("and")).",
             figure: latency.cpus.count > 2 ? latencies.first : nil)
     }
+}
+
+extension RunRecord {
+    /// Whether the run of a survey is the one that stands for `relaxed train`.
+    fileprivate var isOfTrain: Bool { !SurveyFacts.algorithms.contains(settings.algorithm) }
 }
 
 extension StoredRecord.BenchRow {

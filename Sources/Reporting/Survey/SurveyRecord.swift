@@ -18,9 +18,9 @@ package struct SurveyFacts: Codable, Sendable {
         }
     }
 
-    /// Hogwild on one shared model and asynchronous SGD, which have a tau, and Hogwild as `relaxed train` runs it.
-    package static let algorithms = [hogwild, asgd, fastest]
-    static let (hogwild, asgd, fastest) = ("hogwild", "asgd", "hogwild:layout=auto")
+    /// Hogwild on one shared model and asynchronous SGD, which have a tau.
+    package static let algorithms = [hogwild, asgd]
+    static let (hogwild, asgd) = ("hogwild", "asgd")
     /// From this share of the cores' time on, other programs change the figures more than chance does.
     private static let largeLoad = 0.1
 

@@ -149,13 +149,14 @@ package struct ExperimentTable {
             if !codecs.contains(text) { codecs.append(text) }
         }
         let isByTime = rows.contains { $0.isTuned && $0.runs[0].secondsToTarget != nil }
+        let judge = rows.lazy.compactMap { $0.runs[0].tuning }.first?.lossName ?? "training loss"
         let diverged = rows.count(where: \.hasDiverged)
         let parts: [String?] = [
             shared.settings.isEmpty ? nil : "all have " + shared.settings.map(\.description).joined(separator: ","),
             differ(\.settings.workers) ? nil : Quantity.plural(first.settings.workers, "worker"),
             differ(\.settings.batchSize) ? nil : "batch size \(Quantity.grouped(first.settings.batchSize))",
             seeds == [1] ? nil : "means of \(seeds.map { "\($0)" }.joined(separator: " or ")) seeds",
-            isTuned ? "step sizes tuned by " + (isByTime ? "the time to the target" : "the training loss") : nil,
+            isTuned ? "step sizes tuned by " + (isByTime ? "the time to the target" : "the " + judge) : nil,
             hidden == 0
                 ? nil
                 : "the best \(rows.count - hidden) of \(rows.count) lines"

@@ -1,6 +1,6 @@
 // Says why the figures of some runs cannot support a conclusion. Any thread may use it.
 
-import Measurement
+package import Measurement
 import Platform
 
 /// The warnings that the terminal, the record's summary and the page all show.
@@ -39,8 +39,26 @@ enum RunWarnings {
         return [
             few.map { "it made only \(Quantity.plural($0, "iteration"))" },
             silent == 0 ? nil : "its workers never communicated" + Quantity.some(silent, of: runs.count),
-            runs.first?.tuning?.warning,
-        ].compactMap(\.self)
+        ].compactMap(\.self) + onStepSize(of: runs)
+    }
+
+    /// What speaks against the step sizes that searches have found.
+    static func onStepSize(of runs: [RunRecord]) -> [String] {
+        runs.flatMap { [$0.tuning?.warning, overfitting($0), $0.pilot?.warning] }.compactMap(\.self).distinct
+    }
+
+    /// Says that the tuned step size has lost over a tenth of what a smaller one gained on the test rows.
+    private static func overfitting(_ run: RunRecord) -> String? {
+        guard let tuning = run.tuning,
+            let chosen = tuning.trials.first(where: { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }),
+            chosen.secondsToTarget == nil, let own = chosen.testLoss,
+            let best = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
+        else { return nil }
+        // Only built-in models have this figure, and only their rows can be held out.
+        let constant: Double? = run.figures["constantLoss"]
+        guard own - best > 0.1 * abs((constant ?? run.points[0].loss) - best) else { return nil }
+        return "the tuned step size overfits: a smaller one has a lower test loss"
+            + (constant == nil ? "" : "; use \(Setting("tune")) step-size:by=held-out")
     }
 
     /// A line for each text, with the contestants that it is about.
@@ -121,6 +139,9 @@ enum RunWarnings {
 }
 
 extension RunRecord {
+    /// The warnings on this run alone, for its record.
+    package var warnings: [Note] { RunWarnings.on(seeds: [self]).map(Note.init(warning:)) }
+
     /// Whether a search has found the step size.
     var isTuned: Bool { figures.all.contains { $0.name == "tuning" } }
 

@@ -66,9 +66,19 @@ package enum StalenessRemarks {
         return lines.map { "\($0): tuned step size \($1.joined(separator: ", "))\n" }.joined()
     }
 
-    /// A line on the runs of a sweep whose automatic step size was lowered; empty if there are none.
+    /// A line for each algorithm whose batch size was not the same for all N.
+    package static func batchSizes(of records: [RunRecord]) -> String {
+        records.map(\.variantName).distinct.map { name in
+            let own = records.filter { $0.variantName == name && $0.defaults?.isPlain != true }.map(\.settings)
+            let others = own.filter { $0.batchSize != own[0].batchSize }.map { "\($0.batchSize) at N = \($0.workers)" }
+            return others.isEmpty ? "" : "\(name): a worker's rows limit the batch size to \(others.distinct.joined(separator: ", "))\n"
+        }.joined()
+    }
+
+    /// A line on the runs of a sweep whose automatic step size was lowered for their delay; empty if there are none.
     package static func stepSizes(of records: [RunRecord]) -> String {
-        let limited = records.filter { $0.allFigures.contains { $0.name == "stepLimit" } }
+        struct Limit: Codable { let expectedStaleness: Double }
+        let limited = records.filter { ($0.figures["stepLimit"] as Limit?)?.expectedStaleness ?? 0 > 0 }
         guard let last = limited.max(by: { $0.settings.workers < $1.settings.workers }) else { return "" }
         let counts = Set(limited.map(\.settings.workers)).sorted()
         let which = counts.count == 1 ? "N = \(counts[0])" : "N = \(counts[0]) to \(last.settings.workers)"

@@ -3,14 +3,22 @@
 package import Measurement
 import Platform
 
-/// The speed-up of each run over the run of one worker that has the same identity otherwise.
+/// The speed-ups of each run: over one worker with the same identity otherwise, and over the fastest single worker.
 package struct StalenessSpeedUps {
-    /// The runs in the given order, each with its `speedUp`.
+    /// The runs in the given order, each with its `speedUp` and `speedUpOverFastest`.
     package private(set) var runs: [RunRecord]
 
     /// A run has reached one worker's final loss when it has made all but this share of that worker's progress. Runs
     /// that are equally good end slightly above or below each other, and half of them would never reach the exact loss.
     private static let slack = 0.01
+
+    /// A single worker with less than this share of the best one's progress does not lower the common goal.
+    private static let leastProgress = 0.8
+    /// Runs can race each other if they agree in these settings: those of the problem, and those of the clock.
+    private static let ofRace: [Setting] = [
+        RunIdentity.data, .objective, .l2, .noIntercept, .hidden, .activation, .factors, "problem", .modelIn, .seed,
+        .clock, .compute, .latency, .transferPerMb, .network, .ports, .straggler, .asParameters,
+    ]
 
     static let missNote = "! missed the loss of one worker, and is compared at its own last loss"
 
@@ -29,16 +37,47 @@ package struct StalenessSpeedUps {
         }
         runs = records
         for (index, baseline) in baselines.enumerated() {
-            runs[index].speedUp = baseline.flatMap { Self.speedUp(of: records[index], over: records[$0]) }
+            runs[index].speedUp = baseline.flatMap {
+                Self.speedUp(of: records[index], over: records[$0], at: Self.goal(of: records[$0]))
+            }
+        }
+        for race in Self.races(among: records) {
+            let fastest = Self.fastestSingle(among: race.map { records[$0] })
+            for index in race {
+                var speedUp = fastest.flatMap { Self.speedUp(of: records[index], over: $0.run, at: $0.loss) }
+                speedUp?.baseline = fastest?.run.variantName
+                runs[index].speedUpOverFastest = speedUp
+            }
         }
     }
 
-    private static func speedUp(of run: RunRecord, over single: RunRecord) -> RunRecord.SpeedUp? {
+    /// The places of the runs that can race each other, in the order of their first runs.
+    private static func races(among runs: [RunRecord], ignoring ignored: Setting? = nil) -> [[Int]] {
+        Dictionary(grouping: runs.indices) { index in ofRace.map { $0 == ignored ? nil : runs[index].identity?[$0] } }
+            .values.sorted { $0[0] < $1[0] }
+    }
+
+    /// The loss that counts as the final one of a run; nil if the loss did not fall.
+    private static func goal(of run: RunRecord) -> Double? {
+        let (first, last) = (run.points[0].loss, run.kept.loss)
+        return last < first && run.status != .diverged ? last + slack * (first - last) : nil
+    }
+
+    /// The lowest loss that all good single workers reach, and the one that reaches it first.
+    private static func fastestSingle(among runs: [RunRecord]) -> (run: RunRecord, loss: Double)? {
+        let singles = runs.filter { $0.settings.workers == 1 && $0.status != .interrupted && goal(of: $0) != nil }
+        func progress(_ run: RunRecord) -> Double { run.points[0].loss - run.kept.loss }
+        let most = singles.map(progress).max() ?? 0
+        guard let loss = singles.filter({ progress($0) >= leastProgress * most }).compactMap(goal).max() else { return nil }
+        func seconds(_ run: RunRecord) -> Double { run.crossing { $0.loss <= loss }?.seconds(at: loss) ?? .infinity }
+        return singles.min { seconds($0) < seconds($1) }.map { ($0, loss) }
+    }
+
+    private static func speedUp(of run: RunRecord, over single: RunRecord, at goal: Double?) -> RunRecord.SpeedUp? {
         guard single.updatesPerSecond > 0, run.updatesPerSecond > 0 else { return nil }
         var speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: run.updatesPerSecond / single.updatesPerSecond)
-        let (first, last) = (single.points[0].loss, single.points[single.keptPoint].loss)
-        guard last < first, single.status != .diverged, run.status != .interrupted else { return speedUp }
-        var loss = last + slack * (first - last)
+        guard var loss = goal, run.status != .interrupted else { return speedUp }
+        let first = single.points[0].loss
         speedUp.loss = loss
         guard run.status != .diverged else { return speedUp }
         if !run.evaluations.contains(where: { $0.loss <= loss }) {
@@ -58,40 +97,54 @@ package struct StalenessSpeedUps {
         return speedUp
     }
 
-    /// A table with a column for each N above 1, and the means over the seeds. It begins with an empty line. Empty if no
-    /// run can be compared.
+    /// For each race a table with a column for each N, and the means over the seeds. Each begins with an empty line.
     package var table: String {
-        let compared = runs.indices.filter { runs[$0].settings.workers > 1 && runs[$0].speedUp != nil }
-        let counts = Set(compared.map { runs[$0].settings.workers }).sorted()
-        if counts.isEmpty { return "" }
-        let marked = Set(runs.filter(\.workersTookTurns).map(\.settings.workers))
-        var table = TextTable(
-            [.text("speed-up over N = 1 at N")]
-                + counts.map { .number("\($0)" + (marked.contains($0) ? StalenessRemarks.turnsMark : "")) })
-        for (name, own) in series(compared) {
-            let columns = counts.map { count in own.filter { $0.settings.workers == count }.compactMap(\.speedUp) }
-            table.append(["\(name) updates/s"] + columns.map { Self.text(ofMean: $0.map(\.inUpdatesPerSecond)) })
-            let losses = own.compactMap { $0.speedUp?.loss }
-            if losses.isEmpty { continue }
-            let loss = QualityFields.lossText(own[0].points[0])(Double.mean(of: losses))
-            table.append(["  time to loss \(loss)"] + columns.map { Self.timeText($0.filter { $0.loss != nil }) })
-        }
-        let hasMisses = compared.compactMap { runs[$0].speedUp }.contains {
-            $0.ownLoss != nil && $0.inTimeToLoss != nil
-        }
-        return "\n" + table.rendered(width: Terminal.shortWidth) + (hasMisses ? Self.missNote + "\n" : "")
+        let compared = runs.filter { $0.speedUpOverFastest?.loss != nil }
+        let tables = Self.races(among: compared, ignoring: .seed).map { Self.table(of: $0.map { compared[$0] }) }.joined()
+        let hasMisses = compared.compactMap(\.speedUpOverFastest).contains { $0.ownLoss != nil && $0.inTimeToLoss != nil }
+        return tables + (hasMisses && !tables.isEmpty ? Self.missNote + "\n" : "")
     }
 
-    /// Groups runs that differ only in N and the seed.
-    private func series(_ indices: [Int]) -> [(name: String, runs: [RunRecord])] {
-        let members = Dictionary(grouping: indices.map { runs[$0] }, by: \.variantName)
-        return indices.map { runs[$0].variantName }.distinct.map { ($0 + ":", members[$0] ?? []) }
+    private static func table(of race: [RunRecord]) -> String {
+        let counts = Set(race.map(\.settings.workers)).sorted()
+        if counts == [1] { return "" }
+        let marked = Set(race.filter(\.workersTookTurns).map(\.settings.workers))
+        var table = TextTable(
+            [.text("speed-up at N")] + counts.map { .number("\($0)" + (marked.contains($0) ? StalenessRemarks.turnsMark : "")) })
+        let members = Dictionary(grouping: race, by: \.variantName)
+        for name in race.map(\.variantName).distinct {
+            let byCount = Dictionary(grouping: members[name] ?? [], by: \.settings.workers)
+            table.append([name] + counts.map { timeText((byCount[$0] ?? []).compactMap(\.speedUpOverFastest)) })
+        }
+        let all = race.compactMap(\.speedUpOverFastest)
+        let loss = QualityFields.lossText(race[0].points[0])(Double.mean(of: all.compactMap(\.loss)))
+        let winner = fastest(among: race).map { "; fastest: \($0.run.variantName), N = \($0.run.settings.workers)" }
+        let line = "in time to loss \(loss), over one worker of \(all.baselines)\(winner ?? "")"
+        return "\n" + table.rendered(width: Terminal.shortWidth) + line.wrapped() + "\n"
+    }
+
+    /// A run of the series that reached the common loss soonest with all its seeds, and their mean speed-up. More workers
+    /// must gain more than chance does. Nil if the evaluations were too far apart to tell.
+    static func fastest(among race: [RunRecord]) -> (run: RunRecord, speedUp: Double)? {
+        let series = Dictionary(grouping: race) { "\($0.variantName) \($0.settings.workers)" }.sorted { $0.key < $1.key }
+        var timed: [(run: RunRecord, speedUp: Double)] = []
+        for (_, seeds) in series where !seeds.contains(where: { $0.status == .diverged }) {
+            let reached = seeds.compactMap(\.speedUpOverFastest).filter { $0.loss != nil && $0.ownLoss == nil }
+            guard reached.count == seeds.count else { continue }
+            if reached.contains(where: { $0.inTimeToLoss == nil }) { return nil }
+            if reached.contains(where: { $0.bound == "<" }) { continue }
+            timed.append((seeds[0], Double.mean(of: reached.compactMap(\.inTimeToLoss))))
+        }
+        let top = timed.map(\.speedUp).max() ?? 0
+        return timed.filter { $0.speedUp >= top / 1.05 }.min {
+            ($0.run.settings.workers, $1.speedUp) < ($1.run.settings.workers, $0.speedUp)
+        }
     }
 
     private static func text(ofMean ratios: [Double]) -> String {
         if ratios.isEmpty { return "-" }
         let mean = Double.mean(of: ratios)
-        return Quantity.number(mean, digits: mean < 1 ? 2 : 3)
+        return (0.01..<1).contains(mean) ? Quantity.fixed(mean, decimals: 2) : Quantity.number(mean, digits: mean < 1 ? 1 : 3)
     }
 
     /// Says how many seeds reached the loss, unless all did.
@@ -108,6 +161,9 @@ extension [RunRecord.SpeedUp] {
         let bounds = Set(compactMap(\.bound))
         return bounds.count > 1 ? "~" : bounds.first ?? ""
     }
+
+    /// The algorithms of the single workers that these speed-ups are over.
+    var baselines: String { compactMap(\.baseline).distinct.listed("or") }
 
     var missMark: String { contains { $0.ownLoss != nil } ? "!" : "" }
 }

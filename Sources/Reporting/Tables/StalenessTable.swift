@@ -18,11 +18,12 @@ public struct StalenessTable: Sendable {
         self.marksTurns = marksTurns
         lossText = QualityFields.lossText(first?.points[0])
         let loss = first.map { RunColumn.loss(of: $0).header(for: $0) } ?? RunColumn.loss.header
+        let digits = "\(workers.max() ?? 1)".count + (marksTurns ? 1 : 0)
         table = RunningTable(
             [
-                .number("N", width: "\(workers.max() ?? 1)".count + (marksTurns ? 1 : 0)), .number("updates/s"),
+                .number("N", width: digits), .number("updates/s"),
                 .number(loss, width: 7),
-                .number("mean tau", width: 13), .number("interrupted"), .number("p50"), .number("p99", width: 5),
+                .number("mean tau", width: 13), .number("interrupted"), .number("p50"), .number("p99", width: min(5, max(3, 17 - digits - loss.count))),
                 .number("max", width: 7), .number("lost", width: 4),
             ], width: nil)
     }
@@ -62,7 +63,10 @@ public struct StalenessTable: Sendable {
         let interruption = Quantity.mean(ofSome: runs.map(\.parts?.interruption.meanUpdates)) {
             Quantity.fixed($0, decimals: 3)
         }
-        let lost = Quantity.mean(ofSome: runs.map(\.lostUpdateRate), Quantity.percent)
+        let lost = Quantity.mean(ofSome: runs.map(\.lostUpdateRate)) { share in
+            // The column has four characters.
+            share > 0 && share < 0.0005 ? "<.1%" : Quantity.fixed(100 * share, decimals: share < 0.0995 ? 1 : 0) + "%"
+        }
         let percentiles = Self.percentiles([0.5, 0.99, 1], of: runs.map(\.all.histogram))
         return table.line(
             head + [

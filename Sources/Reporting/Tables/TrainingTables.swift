@@ -70,7 +70,7 @@ public enum TrainingTables {
 
     /// A line if runs have ended above their start or a constant prediction, for tables that grow while the runs are made.
     package static func warning(on records: [RunRecord]) -> String {
-        let texts = [RunWarnings.poorEnd(records)] + records.map(\.tuning?.warning)
+        let texts = [RunWarnings.poorEnd(records)] + RunWarnings.onStepSize(of: records)
         return texts.compactMap(\.self).distinct.map { "warning: \($0)".wrapped() + "\n" }.joined()
     }
 
@@ -101,8 +101,10 @@ public enum TrainingTables {
     /// The lines on the settings, the end, the speed and the exchange of a run.
     private static func lines(of record: RunRecord) -> [String] {
         let settings = record.settings
+        // The line on the search has its own warning.
+        let doubts = RunWarnings.onStepSize(of: [record]).filter { $0 != record.tuning?.warning }
+        let warnings = ([RunWarnings.poorEnd([record])].compactMap(\.self) + doubts).map { Note(warning: $0).description }
         let lines = [
-            RunWarnings.poorEnd([record]).map { "warning: " + $0 },
             "\(settings.algorithm), \(settings.objective), step size \(settings.stepSize), order \(settings.order), "
                 + "batch \(settings.batchSize), seed \(settings.seed)",
             record.modelIn.map { "started from the model \($0.printable)" }, end(of: record), keptModel(of: record),
@@ -111,7 +113,7 @@ public enum TrainingTables {
                 "the clock has priced all messages as " + RunColumn.pricedBytes.format($0)
             },
         ]
-        return (lines + record.allFigures.map { $0.text.map(text) } + [exchange(of: record)]).compactMap(\.self)
+        return warnings + (lines + record.allFigures.map { $0.text.map(text) } + [exchange(of: record)]).compactMap(\.self)
     }
 
     private static func end(of record: RunRecord) -> String {

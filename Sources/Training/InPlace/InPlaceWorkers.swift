@@ -183,7 +183,8 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
     func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
         result.workers = workers.count
         result.placement.cpus = Array(result.placement.cpus.prefix(workers.count))
-        result.batchSize = batchSize
+        // A minibatch ends with the rows of its worker.
+        result.batchSize = min(batchSize, workers.reduce(1) { max($0, $1.schedule.partition.rowCount) })
         observation?.finish(workers, team: run.team)
         result.staleness = stalenessSummary
         if copies == nil, status != .diverged && status != .interrupted && seconds > 0 {

@@ -21,6 +21,12 @@ extension RunPlan {
         return servers.isPlain ? sparseRows.map(GradientStore.coordinates) ?? .vectors : .vectors
     }
 
+    /// The problem, if each gradient in `store` is that of one rating.
+    func singleRatings(in store: GradientStore) -> RatingsProblem? {
+        guard case .coordinates(let problem) = store, options.batchSize == 1 else { return nil }
+        return problem as? RatingsProblem
+    }
+
     /// The store for gradients that their own worker holds back.
     var storeOfDelayedGradients: GradientStore {
         guard let sparseRows, !options.stepRule.needsOptimizer else { return .vectors }

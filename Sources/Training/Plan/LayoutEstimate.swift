@@ -21,12 +21,16 @@ final class LayoutEstimate {
     private static let floatSeconds = 2.5e-10
     /// The seconds that each worker costs the coordinator: to start its thread, and to wake it during an epoch.
     private static let (startSeconds, epochSeconds) = (30e-6, 12e-6)
+    /// `stepShare` for the logistic loss and the step size `auto`.
+    private static let usualStepShare = 1.0 / 16
     /// `auto` only makes replicas that take at most this much memory, or as much as the rows.
     private static let mostBytes = 256 << 20
 
     private let problem: any InPlaceProblem
     private let epochs: Int
     private let hasDominantClass: Bool
+    /// The first step size times the curvature of a row's loss. The larger it is, the more often replicas merge.
+    private let stepShare: Double
     private let sample: FeatureSample
 
     /// Nil if the rows are dense, or if workers have no rows of their own.
@@ -36,6 +40,8 @@ final class LayoutEstimate {
         sample = try FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow)
         self.problem = problem
         (epochs, hasDominantClass) = (run.options.epochs, problem.hasDominantClass)
+        let factor = run.options.stepSize.start.map { $0 / problem.automaticInPlaceStepSize / Double(run.options.batchSize) }
+        stepShare = Self.usualStepShare * max(1, factor ?? 1) * 4 * (run.capabilities.linearRows?.curvature ?? 0.25)
     }
 
     /// The seconds that one worker takes for a row.
@@ -64,8 +70,8 @@ final class LayoutEstimate {
     }
 
     /// What merging a whole replica of a sparse model adds to the time of a row.
-    private static func mergingSecondsPerRow(_ problem: any InPlaceProblem, workers: Int) -> Double {
-        let rows = MergePeriod.usualRows(replicas: workers, rows: problem.rowCount / workers)
+    private static func mergingSecondsPerRow(_ problem: any InPlaceProblem, workers: Int, stepShare: Double = usualStepShare) -> Double {
+        let rows = MergePeriod.usualRows(replicas: workers, rows: problem.rowCount / workers, stepShare: stepShare)
         let parameters = Double(problem.parameterCount)
         if problem.parameterCount < ReplicaCopy.longestWhole { return floatSeconds * parameters / rows }
         let lines = parameters / Double(lineFloats)
@@ -99,7 +105,7 @@ final class LayoutEstimate {
             return (.frequent, split)
         }
         // After a merge, a replica must also return to its worker's cache.
-        let replicated = (alone + 3 * Self.mergingSecondsPerRow(problem, workers: workers)) / count
+        let replicated = (alone + 3 * Self.mergingSecondsPerRow(problem, workers: workers, stepShare: stepShare)) / count
         return replicated < split ? (.perCore, replicated) : (.frequent, split)
     }
 

@@ -30,6 +30,8 @@ extension RowLabels {
         return zip(own, tested).reduce(0) { $1.1 > 0 ? $0 - $1.1 * log($1.0) : $0 }
     }
 
+    func minorityShare(classes: Int) -> Double { 1 - (shares(of: classes).max() ?? 0) }
+
     private func mean(_ value: (_ label: Double) -> Double) -> Double {
         (0..<rowCount).reduce(0) { $0 + value(Double(label(ofRow: $1))) } / Double(rowCount)
     }

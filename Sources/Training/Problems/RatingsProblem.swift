@@ -26,7 +26,7 @@ public final class RatingsProblem: MinibatchProblem {
         counts = train.counts
     }
 
-    private init(
+    init(
         _ shape: MatrixFactorisation, train: RatingsDataset, test: RatingsDataset?, counts: (users: [Int], items: [Int])
     ) {
         self.shape = shape

@@ -100,6 +100,13 @@ public final class TrainingRun {
         try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
     }
 
+    /// The first step size of a run, with a number for `auto`.
+    package static func firstStepSize(
+        of problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions
+    ) throws(InputError) -> Double? {
+        try ResolvedPlan.resolve(problem, workers: workers, options).step.size.start
+    }
+
     /// Throws if `l2`, the weight of the penalty norm(w)^2 / 2, is negative or not finite.
     public static func check(penalty l2: Double) throws(InputError) {
         guard l2 >= 0, Float(l2).isFinite else {

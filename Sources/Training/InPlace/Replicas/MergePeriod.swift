@@ -140,10 +140,10 @@ final class MergePeriod: Sendable {
         replicas > 2 ? sparseDrift / (Double(replicas * replicas) * rowCurvature) : .infinity
     }
 
-    /// The approximate period on sparse rows at the default step size, for replicas with `rows` rows each.
-    static func usualRows(replicas: Int, rows: Int) -> Double {
-        // The default step size times the curvature of a row's logistic loss is 1 / 16.
-        max(Double(fewestRows), min(Double(rows / mergesPerEpoch), mostSteps(replicas: replicas, rowCurvature: 1 / 16)))
+    /// The approximate period on sparse rows, for replicas with `rows` rows each. `stepShare` is the step size times the
+    /// curvature of a row's loss.
+    static func usualRows(replicas: Int, rows: Int, stepShare: Double) -> Double {
+        max(Double(fewestRows), min(Double(rows / mergesPerEpoch), mostSteps(replicas: replicas, rowCurvature: stepShare)))
     }
 
     /// The weight with which a row's other coordinates add to a coordinate's curvature: 0 with 2 replicas, 0.1 with 8, and 1

@@ -72,6 +72,7 @@ extension GradientServerAlgorithm {
     {
         if let order = worker.schedule.replay { return ReplayLink(self, worker, gradients, order, over: communicator) }
         if let steps = gradients.steps { return SparseLink(self, worker, steps, over: communicator) }
+        if let ratings = plan.singleRatings(in: store) { return RatingLink(self, worker, ratings, over: communicator) }
         if !layout.isPlain { return StreamLink(self, worker, gradients, over: communicator) }
         return communicator.spansProcesses
             ? RemoteLink(self, worker, gradients, over: communicator)

@@ -171,6 +171,9 @@ public struct Algorithm: Sendable, CustomStringConvertible {
     /// Whether the user has asked for the fastest layout, even if that has no tau.
     package var asksForFastestLayout: Bool { tree["layout"]?.text == HogwildLayout.auto.rawValue }
 
+    /// Whether the workers always change one model in shared memory.
+    package var worksOnlyInPlace: Bool { !(type is any MessageAlgorithm.Type) }
+
     /// The value of each setting: as given, otherwise its default. Settings without either are left out.
     var values: [String: String] {
         let replaced = OuterStep.otherNames.filter { hosted == nil && tree[$0.key] != nil }.flatMap(\.value)

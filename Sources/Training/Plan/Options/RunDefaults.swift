@@ -4,30 +4,40 @@ public import Datasets
 internal import Measurement
 internal import Messaging
 
+/// How a problem holds its rows, as far as defaults depend on that. Models of other programs count as dense.
+package enum RowKind: Sendable {
+    case sparse, dense, ratings
+
+    package init(of problem: any MinibatchProblem) {
+        self = problem is RatingsProblem ? .ratings : problem.capabilities.sparseRows == nil ? .dense : .sparse
+    }
+
+    /// The kind that most files of this format give.
+    package init(_ format: DataFormat) { self = format == .ratings ? .ratings : format.isDense ? .dense : .sparse }
+}
+
 /// The defaults that depend on the data, on N, or on the algorithms that are compared.
 package struct RunDefaults: Sendable {
-    private let format: DataFormat
+    private let kind: RowKind
     private let compared: [Algorithm]
     /// What the user has chosen instead.
     package var batchSize, epochs: Int?
     package var order: RowOrder?
     package var keepsStepSize = false
 
-    package init(on format: DataFormat, comparing compared: [Algorithm]) {
-        (self.format, self.compared) = (format, compared)
-    }
+    package init(on kind: RowKind, comparing compared: [Algorithm]) { (self.kind, self.compared) = (kind, compared) }
 
-    package var usualEpochs: Int { format == .ratings ? 20 : 5 }
+    package var usualEpochs: Int { kind == .ratings ? 20 : 5 }
 
     /// The batch size if there are enough rows.
     package func batchSize(of algorithm: Algorithm) -> Int { batchSize ?? algorithm.facts.batchSize(among: compared) }
-    private func order(of algorithm: Algorithm) -> RowOrder { order ?? algorithm.facts.order(on: format) }
+    private func order(of algorithm: Algorithm) -> RowOrder { order ?? algorithm.facts.order(for: kind) }
 
-    /// The workers on `cores` cores: fewer if a worker would not have the rows of a minibatch. Two remain, so that a
+    /// `most` workers, or fewer if a worker would not have the rows of a minibatch. Two remain, so that a
     /// parallel algorithm stays parallel.
-    package func workers(of algorithms: [Algorithm], rows: Int, cores: Int) -> Int {
+    package func workers(of algorithms: [Algorithm], rows: Int, most: Int) -> Int {
         let needed = algorithms.map { max(batchSize(of: $0), $0.facts.isDataParallel ? order(of: $0).rowsPerBlock : 1) }
-        return min(cores, rows, max(2, rows / (needed.max() ?? 1)))
+        return min(most, rows, max(2, rows / (needed.max() ?? 1)))
     }
 
     /// Sets the order, the batch size, the epochs and the step size. `wanted` can replace the usual number of epochs.
@@ -42,7 +52,7 @@ package struct RunDefaults: Sendable {
         if keepsStepSize { return }
         let step =
             options.stepRule.optimizer.facts.ownStepSize.map { StepSize($0) }
-            ?? options.algorithm.facts.stepSize(on: format)
+            ?? options.algorithm.facts.stepSize(for: kind)
         (options.stepSize, options.epochsOfStepSize) = (
             step.stretched(from: usualEpochs, to: options.epochs), options.epochs
         )
@@ -82,7 +92,7 @@ package struct RunDefaults: Sendable {
 }
 
 extension TrainingOptions {
-    /// The options that `relaxed train` has by default for this problem and N `workers`.
+    /// The options that `relaxed train` has by default for this algorithm, this problem and N `workers`.
     ///
     /// Other defaults follow `batchSize` and `epochs`, and the algorithms that are `compared`, so give these here.
     public init(
@@ -90,9 +100,7 @@ extension TrainingOptions {
         epochs: Int? = nil, compared: [Algorithm] = []
     ) {
         self.init(algorithm)
-        let isSparse = problem is LinearProblem || problem is SoftmaxProblem
-        var defaults = RunDefaults(
-            on: problem is RatingsProblem ? .ratings : isSparse ? .libsvm : .csv, comparing: compared + [algorithm])
+        var defaults = RunDefaults(on: RowKind(of: problem), comparing: compared + [algorithm])
         (defaults.batchSize, defaults.epochs, limitsEvaluation) = (batchSize, epochs, true)
         defaults.fit(&self, rowsPerWorker: max(1, problem.rowCount / (algorithm.facts.isSerial ? 1 : max(1, workers))))
     }
@@ -115,14 +123,18 @@ extension AlgorithmFacts {
     }
 
     /// The default step size on data of this format.
-    public func stepSize(on format: DataFormat) -> StepSize {
+    public func stepSize(on format: DataFormat) -> StepSize { stepSize(for: RowKind(format)) }
+
+    package func stepSize(for kind: RowKind) -> StepSize {
         // An algorithm declares a number because `auto` does not suit it.
         if stepSize.start != nil { return stepSize }
-        if format == .ratings { return StepSize(nil, decay: 0.9) }
+        if kind == .ratings { return StepSize(nil, decay: 0.9) }
         // Steps along minibatches of dense rows need no decay.
-        return format.isDense && options.contains(.clock) && !stepsAlongRows ? StepSize(nil) : stepSize
+        return kind == .dense && options.contains(.clock) && !stepsAlongRows ? StepSize(nil) : stepSize
     }
 
     /// The default row order for this data format. Dense rows are long, so reading neighbours together gains nothing.
-    public func order(on format: DataFormat) -> RowOrder { format.isDense ? .shuffled : order }
+    public func order(on format: DataFormat) -> RowOrder { order(for: RowKind(format)) }
+
+    fileprivate func order(for kind: RowKind) -> RowOrder { kind == .dense ? .shuffled : order }
 }

@@ -17,6 +17,10 @@ package struct RunNeeds: Sendable {
     package let bytes: Int
     /// The first step size, with a number for `auto`.
     package let stepSize: Double
+    /// The updates or rounds that the run is to make; nil if they are not known in advance.
+    package private(set) var updates: Int?
+    /// Whether the workers change one model in shared memory.
+    package private(set) var isInPlace = false
 
     /// Throws what `TrainingRun.init` would throw, but touches no memory. `evaluators` threads evaluate.
     package init(problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions)
@@ -25,11 +29,12 @@ package struct RunNeeds: Sendable {
         let plan = try ResolvedPlan.resolve(problem, workers: workers, options)
         (epochs, stepSize) = (plan.run.options.epochs, plan.step.size.start ?? 1)
         switch plan.workers {
-        case .inPlace: (ranks, rankThreads, collective) = (plan.run.workers, nil, nil)
+        case .inPlace: (ranks, rankThreads, collective, isInPlace) = (plan.run.workers, nil, nil, true)
         case .replay(let own, _): (ranks, rankThreads, collective) = (own.rankCount, nil, own.exchange.name)
         case .ranks(let own):
             (ranks, collective) = (own.algorithm.ranks(workers: plan.run.workers), own.exchange.name)
             rankThreads = options.clock.kind.isVirtual ? nil : ranks
+            updates = own.counting == nil ? own.steps.total : nil
         }
         let team = try WorkerTeam(placement: .unpinned(workers: evaluators))
         let before = MemoryCount.bytes

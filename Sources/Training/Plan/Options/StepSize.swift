@@ -128,12 +128,15 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     }
 
     /// Parses the forms above. Throws an error at `--step-size` for any other text.
-    public init(parsing text: String) throws(InputError) {
+    public init(parsing text: String) throws(InputError) { try self.init(parsing: text, calling: "auto") }
+
+    /// Parses a schedule in which `word` stands for a number that is not known yet.
+    package init(parsing text: String, calling word: String) throws(InputError) {
         func refuse() -> InputError {
             InputError(
                 at: .stepSize, found: "\"\(text)\"",
                 expected:
-                    "a positive number or auto, alone or followed by *cosine, *linear, *cosine(FLOOR), *D^epoch, /t, "
+                    "a positive number, auto or pilot, alone or followed by *cosine, *linear, *cosine(FLOOR), *D^epoch, /t, "
                     + "/(1+Kt), /sqrt(t) or /sqrt(1+Kt)")
         }
         let compact = text.filter { !$0.isWhitespace }
@@ -147,7 +150,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
             }
             return number
         }
-        start = head == "auto" ? nil : try positive(head)
+        start = head == word ? nil : try positive(head)
         decay = 1
         power = .constant
         growth = 1
@@ -173,9 +176,12 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         growth = try positive(rest.dropFirst("1+".count).dropLast())
     }
 
-    public var description: String {
+    public var description: String { description(calling: "auto") }
+
+    /// The schedule with `word` in the place of a number that is not known yet.
+    package func description(calling word: String) -> String {
         if start == 1, let name = annealing?.hosted?.name { return name }
-        let head = (start.map { "\($0)" } ?? "auto") + (annealing.map { "*\($0)" } ?? "")
+        let head = (start.map { "\($0)" } ?? word) + (annealing.map { "*\($0)" } ?? "")
         let count = growth == 1 ? "t" : "1+\(growth)t"
         switch power {
         case .constant: return decay == 1 ? head : "\(head)*\(decay)^epoch"

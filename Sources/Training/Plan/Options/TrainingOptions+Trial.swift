@@ -1,5 +1,9 @@
 // Turns the options of a run into those of a trial, whose whole curve is judged. Any thread may use it.
 
+internal import Messaging
+package import Platform
+internal import SwitchModel
+
 extension TrainingOptions {
     /// The fewest evaluations of a trial. Without a target, they only show whether the loss has risen on the way.
     private var evaluationsOfTrial: Int { hasTarget ? 24 : 6 }
@@ -25,6 +29,30 @@ extension TrainingOptions {
             trial.epochsPerEvaluation = hasTarget ? 1 : max(1, epochs / wanted)
         }
         if trial.pausesDelayClients { (trial.evaluationsPerEpoch, trial.stepsPerEvaluation) = (0, nil) }
+        return trial
+    }
+
+    /// The same steps for a pilot on a sample of the rows: in at most `mostEpochs`, without measurements, and with a
+    /// result that depends neither on the run's seed nor on the machine.
+    package func forPilot(mostEpochs: Int, sendsMessages: Bool) throws(InputError) -> TrainingOptions {
+        var trial = TrainingOptions(algorithm)
+        (trial.batchSize, trial.order, trial.orderVariant) = (batchSize, order, orderVariant)
+        (trial.stepRule, trial.optimizerKinds, trial.exchange) = (stepRule, optimizerKinds, exchange)
+        (trial.startParameters, trial.searchesLine, trial.shareOfUsualBatch) = (startParameters, searchesLine, shareOfUsualBatch)
+        (trial.evaluationsPerEpoch, trial.trainLoss, trial.staleness, trial.probing) = (0, .never, .off, .off)
+        trial.epochs = min(epochs, mostEpochs)
+        trial.stepSize = stepSize
+        trial.stepRule.warmUpEpochs *= Double(trial.epochs) / Double(epochs)
+        if partition?.groupColumn == nil { trial.partition = partition }
+        guard sendsMessages else {
+            trial.maxSeconds = clock.kind.isModel ? nil : maxSeconds
+            trial.exchange.collective = nil
+            return trial
+        }
+        trial.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+        trial.clock.computeSeconds = 1
+        // Without a codec, all collectives give the same sum, and some do not work on this clock.
+        if exchange.codec == nil { trial.exchange.collective = nil }
         return trial
     }
 }

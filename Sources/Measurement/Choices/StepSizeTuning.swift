@@ -7,8 +7,11 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         package let stepSize: Double
         /// Such as `auto*cosine`; nil in records whose search kept the schedule of the run.
         package let schedule: String?
-        /// The training loss plus the penalty at the end of the run; nil if the run has diverged.
+        /// The training loss plus the penalty at the end of the run, or with `byHeldOutRows` their loss. Nil if the run
+        /// has diverged.
         package let objective: Double?
+        /// The final loss on the test rows, which plays no part in the choice; nil if it was not computed.
+        package let testLoss: Double?
         /// True if the objective rose to more than twice its initial value on the way; otherwise nil.
         package var blewUp: Bool?
         /// The time from which all evaluations met the target. A single lucky evaluation would not repeat with another seed.
@@ -16,9 +19,14 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         /// The mean `objective` of all seeds, if all were run and none has diverged.
         package var meanObjective: Double?
 
-        package init(stepSize: Double, schedule: String, _ record: RunRecord, isTarget: (TrainingPoint) -> Bool) {
-            let (values, all) = (record.points.compactMap(\.objective), record.evaluations)
-            let last = record.status == .diverged ? nil : record.points[record.keptPoint].objective
+        package init(
+            stepSize: Double, schedule: String, _ record: RunRecord, byHeldOutRows: Bool, isTarget: (TrainingPoint) -> Bool
+        ) {
+            func value(_ point: TrainingPoint) -> Double? { byHeldOutRows ? point.loss : point.objective }
+            let (values, all) = (record.points.compactMap(value), record.evaluations)
+            let kept = record.status == .diverged ? nil : record.points[record.keptPoint]
+            let last = kept.flatMap(value)
+            testLoss = record.test == nil || byHeldOutRows ? nil : kept?.loss
             (self.stepSize, self.schedule, objective) = (stepSize, schedule, last?.isFinite == true ? last : nil)
             blewUp = objective != nil && values.contains { $0 - values[0] > abs(values[0]) } ? true : nil
             let lastMiss = all.lastIndex { !isTarget($0) } ?? -1
@@ -35,6 +43,11 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
     package let schedule: String?
     /// The seed of the trials.
     package let seed: UInt64
+    /// True if the trials left out some training rows, and were judged on these; otherwise nil.
+    package var byHeldOutRows: Bool?
+
+    /// The loss that has ranked the trials.
+    package var lossName: String { byHeldOutRows == true ? "held-out loss" : "training loss" }
 
     package init(_ trials: [Trial], best: Trial, seed: UInt64) {
         (self.trials, stepSize, schedule, self.seed) = (trials, best.stepSize, best.schedule, seed)
@@ -53,7 +66,7 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
     package var figure: AlgorithmFigure {
         let sizes = trials.map(\.stepSize)
         let isByTime = trials.contains { $0.secondsToTarget != nil }
-        var text: FigureText = isByTime ? "the time to the target is the shortest" : "the training loss is the lowest"
+        var text: FigureText = isByTime ? "the time to the target is the shortest" : "the \(lossName) is the lowest"
         text += " of \(trials.count) trials with step sizes from \(.number(sizes.min() ?? 0, digits: 3))"
         text += " to \(.number(sizes.max() ?? 0, digits: 3))"
         if let warning { text += "; \(warning)" }

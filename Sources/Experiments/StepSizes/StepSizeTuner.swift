@@ -2,6 +2,7 @@
 
 internal import Glibc
 internal import Measurement
+internal import Theory
 internal import Training
 
 /// A search among the step sizes 2^k with each of some schedules. It asks for trials in batches, which can run side by side.
@@ -25,7 +26,11 @@ struct StepSizeTuner {
     /// How far the search goes from its start: a factor of 2^20.
     private static let reach = 40
 
+    private static let search = StepSizeSearch(rungs: -reach / 2...reach / 2, below: 2, above: 3)
+
     let schedules: [StepSize]
+    /// The problem of the trials, if they are judged on held-out training rows.
+    var heldOut: (any MinibatchProblem)?
     private let start: Int
     private let seeds: [UInt64]
     private let budget: Int?
@@ -63,10 +68,10 @@ struct StepSizeTuner {
     }
 
     mutating func add(_ record: RunRecord, of task: Task, isTarget: (TrainingPoint) -> Bool) {
-        if task.seed == 0 { firstObjective = record.points[0].objective ?? .infinity }
+        if task.seed == 0 { firstObjective = heldOut == nil ? record.points[0].objective ?? .infinity : record.points[0].loss }
         trials[task.candidate, default: [:]][task.seed] = StepSizeTuning.Trial(
             stepSize: stepSize(of: task.candidate).start ?? 0, schedule: schedules[task.candidate.schedule].description,
-            record, isTarget: isTarget)
+            record, byHeldOutRows: heldOut != nil, isTarget: isTarget)
     }
 
     /// Whether several trials have changed the loss, all by exactly as much.
@@ -86,7 +91,9 @@ struct StepSizeTuner {
         // If all finalists have diverged with some seed, the next best is the safer choice.
         let best = ranked.first { finalists.contains($0) && objective($0).isFinite } ?? ranked[0]
         let sorted = trials.keys.sorted { ($0.schedule, $0.power) < ($1.schedule, $1.power) }
-        return StepSizeTuning(sorted.map(summary), best: summary(best), seed: seeds[0])
+        var tuning = StepSizeTuning(sorted.map(summary), best: summary(best), seed: seeds[0])
+        tuning.byHeldOutRows = heldOut == nil ? nil : true
+        return tuning
     }
 
     private func all(_ candidate: Candidate) -> [StepSizeTuning.Trial] {
@@ -115,14 +122,15 @@ struct StepSizeTuner {
         return trials.keys.map { ($0, rank($0)) }.sorted { $0.1 < $1.1 }.map(\.0)
     }
 
-    /// What must be worse than a schedule's best step size: two below it, and three above it or one that is too large.
+    /// What must be worse than a schedule's best step size.
     private func neighbours(in schedule: Int) -> [Candidate] {
-        let own = ranked.filter { $0.schedule == schedule }
-        guard let best = own.first, let least = own.min(by: { $0.power < $1.power }) else {
-            return [0, 2].map { Candidate(schedule: schedule, power: start + $0) }
+        let own = ranked.filter { $0.schedule == schedule }.map {
+            (($0.power - start) / 2, isTooLarge($0) ? StepSizeSearch.Outcome.tooLarge : .usable)
         }
-        if isTooLarge(best) { return [-2, -4].map(least.moved) }
-        return [-2, -4].map(best.moved) + [2, 4, 6].map(best.moved).prefix { !isTooLarge($0) }
+        let best = own.first.flatMap { $1 == .usable ? $0 : nil }
+        return Self.search.next(after: Dictionary(uniqueKeysWithValues: own), best: best).map {
+            Candidate(schedule: schedule, power: start + 2 * $0)
+        }
     }
 
     /// The next trial within a budget: factors of 4 from the best so far, then finer ones and the other schedules.

@@ -1,0 +1,31 @@
+// Decides how many threads read data and evaluate models. Any thread may use it.
+
+internal import Glibc
+package import Platform
+package import Training
+
+extension Topology {
+    /// The threads that pay for reading these files: one for each MiB of text. Streams count as large.
+    package func threads(reading paths: [String?]) -> Int {
+        let bytes = paths.compactMap(\.self).map { path -> Double in
+            var file = stat()
+            guard path != "-" else { return 0x1p24 }
+            guard unsafe stat(path, &file) == 0 else { return 0 }
+            guard file.st_mode & S_IFMT == S_IFREG else { return 0x1p24 }
+            let isCompressed = [".gz", ".bz2", ".xz", ".zst", ".zip", ".npz"].contains(where: path.hasSuffix)
+            return Double(file.st_size) * (isCompressed ? 6 : 1)
+        }
+        return threads(wanted: (bytes.max() ?? 0) / 0x1p20)
+    }
+
+    /// The threads that pay for a pass over the rows of `problem`. Each gets about half a millisecond of work.
+    package func threads(evaluating problem: any MinibatchProblem) -> Int {
+        threads(wanted: Double(problem.rowCount) * (100 + problem.operationsPerRow) / 4e6)
+    }
+
+    /// Under `ulimit -v`, the stacks and the arenas of malloc get at most an eighth of the free addresses.
+    private func threads(wanted: Double) -> Int {
+        let affordable = (availableAddressBytes() ?? .max) / 8 / (72 << 20)
+        return max(1, min(defaultWorkerCount, affordable, Int(min(1e6, wanted).rounded(.up))))
+    }
+}

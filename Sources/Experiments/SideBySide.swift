@@ -1,0 +1,43 @@
+// Makes several runs at once, each on a thread of its own. The main thread uses it.
+
+internal import Platform
+internal import Training
+
+extension [PreparedRun] {
+    /// How many of these runs fit side by side: 1 to `most`.
+    func width(most: Int) -> Int {
+        guard count > 1, let bytes = map(\.memoryBytes).max(), let workers = map(\.workers).max() else { return 1 }
+        return RunScheduler.width(
+            most, bytes: bytes, workers: workers, freeBytes: availableMemoryBytes(), freeAddresses: availableAddressBytes())
+    }
+
+    /// Makes the runs, `width` at a time. The calling thread regularly gets those that have ended since the last call.
+    func makeSideBySide(
+        width: Int, stop: StopRequest, _ take: ([(index: Int, result: TrainingResult)]) -> Void
+    ) throws {
+        let queue = Locked((next: 0, ended: [(index: Int, result: TrainingResult)](), failure: (any Error)?.none))
+        func collect() {
+            var ended: [(index: Int, result: TrainingResult)] = []
+            queue.withLock { Swift.swap(&ended, &$0.ended) }
+            take(ended)
+        }
+        // The threads are not pinned, so that they share the machine with other programs.
+        try WorkerTeam(placement: .unpinned(workers: Swift.min(width, count))).run(
+            { _ in
+                do {
+                    let evaluator = try WorkerTeam(placement: .unpinned(workers: 1))
+                    while !stop.isRequested {
+                        let next = queue.withLock { queue in
+                            defer { queue.next += 1 }
+                            return queue.failure == nil ? queue.next : count
+                        }
+                        guard next < count else { return }
+                        let result = try self[next].make(team: evaluator, stop: stop)
+                        queue.withLock { $0.ended.append((next, result)) }
+                    }
+                } catch { queue.withLock { $0.failure = $0.failure ?? error } }
+            }, whileWaiting: collect, every: 0.02)
+        collect()
+        if let failure = queue.withLock({ $0.failure }) { throw failure }
+    }
+}

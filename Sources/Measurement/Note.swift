@@ -1,0 +1,22 @@
+// Defines what a command tells its user next to its results. Any thread may use these plain values.
+
+/// A remark on a run or on its data. The record stores it, and each front end shows it in its own way.
+public struct Note: Codable, Sendable, Hashable, CustomStringConvertible {
+    /// Whether the results may be poor or misleading. Otherwise the note only says what was done.
+    public let isWarning: Bool
+    /// One sentence. It names settings as the command does, and `Setting.respell` converts these names.
+    public let text: String
+
+    public init(_ text: String) { (self.text, isWarning) = (text, false) }
+    public init(warning text: String) { (self.text, isWarning) = (text, true) }
+
+    public var description: String { (isWarning ? "warning: " : "note: ") + text }
+}
+
+extension RunRecord {
+    /// The notes and warnings on this run and its data. Older records have none.
+    public var notes: [Note] {
+        get { figures["notes"] ?? [] }
+        set { figures["notes"] = newValue.isEmpty ? nil : newValue }
+    }
+}

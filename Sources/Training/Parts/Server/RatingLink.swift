@@ -1,0 +1,102 @@
+// Connects a worker to a server in shared memory, for steps along single ratings. The worker's thread uses it.
+
+internal import Datasets
+internal import Kernels
+internal import Messaging
+internal import Objectives
+
+/// A link that reads and changes only the parameters of one user and one item. Its results have the same bits as those
+/// of `SparseGradients`, whose loops over rows and runs would take longer than the lock.
+@safe final class RatingLink: ServerLink {
+    private let shape: MatrixFactorisation
+    private let ratings: UnsafePointer<Rating>
+    private let sampler: RowSampler
+    private let (weight, penalty): (Float, Float)
+    /// The user's factors, the item's factors and both biases, as they were read. It is the start of the worker's x.
+    private let copy: UnsafeMutablePointer<Float>
+    /// The rating whose gradient waits, and the one whose parameters are read next.
+    private var (current, next): (Rating, Rating)
+    private var error: Float = 0
+
+    /// `problem` must outlive the link.
+    init(
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ problem: RatingsProblem,
+        over communicator: Communicator
+    ) {
+        (shape, sampler) = (problem.shape, worker.sampler)
+        (weight, penalty) = (Float(worker.sampler.weight), Float(problem.shape.l2))
+        unsafe ratings = problem.train.rows
+        unsafe copy = worker.x.floats.baseAddress!
+        let first = problem.train[worker.sampler.nextRow()]
+        (current, next) = (first, first)
+        super.init(algorithm, worker, OutgoingGradients(), over: communicator)
+    }
+
+    private var floats: Int { 2 &* shape.factors &+ 2 }
+
+    override func pull(beforePorts: Bool) throws {
+        if hasRead { return }
+        read = try server.pull(floats: floats, when: mayRead) { unsafe readNext(from: $0.floats.baseAddress!) }
+        notePull()
+    }
+
+    override func computeGradient() throws {
+        (current, next) = unsafe (next, ratings[sampler.nextRow()])
+        let count = shape.factors
+        let product = unsafe factorProduct(atomics(copy), atomics(copy + count), count)
+        error = unsafe product + (copy[2 &* count] + copy[2 &* count &+ 1] + shape.mean) - current.value
+        worker.note(finite: error.isFinite)
+    }
+
+    override func push(below bound: UInt64) throws {
+        let (read, hasCondition) = (read, mayRead != nil)
+        var readsNow = true
+        let wait = worker.beginWait(for: server)
+        let (t, isUpdate) = try server.post(byteCount: 4 &* floats) { vector, t in
+            worker.endWait(wait)
+            let (x, isTaken) = unsafe (vector.floats.baseAddress!, t - read < bound)
+            if isTaken && error.isFinite { unsafe step(x, delayed.size(worker.stepSize(ofUpdate: t), tau: t - read)) }
+            if hasCondition { readsNow = pushMayRead }
+            if readsNow { unsafe readNext(from: x) }
+            return isTaken
+        }
+        record(read: read, t, isUpdate)
+        (self.read, hasRead) = (isUpdate ? t + 1 : t, readsNow)
+    }
+
+    @inline(__always) private func readNext(from x: UnsafeMutablePointer<Float>) {
+        let (user, item, count) = (Int(next.user), Int(next.item), shape.factors)
+        unsafe copy.update(from: x + user &* count, count: count)
+        unsafe (copy + count).update(from: x + (shape.itemFactors &+ item &* count), count: count)
+        unsafe copy[2 &* count] = x[shape.userBiases &+ user]
+        unsafe copy[2 &* count &+ 1] = x[shape.itemBiases &+ item]
+    }
+
+    @inline(__always) private func step(_ x: UnsafeMutablePointer<Float>, _ size: Float) {
+        let (user, item, count) = (Int(current.user), Int(current.item), shape.factors)
+        unsafe move(x + user &* count, from: copy, along: copy + count, size)
+        unsafe move(x + (shape.itemFactors &+ item &* count), from: copy + count, along: copy, size)
+        unsafe x[shape.userBiases &+ user].addProduct(-size, weight * (error + penalty * copy[2 &* count]))
+        unsafe x[shape.itemBiases &+ item].addProduct(-size, weight * (error + penalty * copy[2 &* count &+ 1]))
+    }
+
+    /// Steps the factors `x`, which were read as `own`, along the gradient that the factors `other` give them.
+    @inline(__always) private func move(
+        _ x: UnsafeMutablePointer<Float>, from own: UnsafePointer<Float>, along other: UnsafePointer<Float>,
+        _ size: Float
+    ) {
+        let (error, penalty, weight, count) = (error, penalty, weight, shape.factors)
+        func eight(_ floats: UnsafePointer<Float>) -> SIMD8<Float> {
+            unsafe UnsafeRawPointer(floats).loadUnaligned(as: SIMD8<Float>.self)
+        }
+        var k = 0
+        while k &+ 8 <= count {
+            let (a, b, old) = unsafe (eight(own + k), eight(other + k), eight(x + k))
+            let gradient: SIMD8<Float> = error * b + penalty * a
+            unsafe UnsafeMutableRawPointer(x + k).storeBytes(
+                of: old.addingProduct(-size, weight * gradient), as: SIMD8<Float>.self)
+            k &+= 8
+        }
+        for k in k..<count { unsafe x[k].addProduct(-size, weight * (error * other[k] + penalty * own[k])) }
+    }
+}
