@@ -1,5 +1,7 @@
 // Defines what a command needs from the process that runs it. The thread that runs the command uses it.
 
+import Measurement
+import Platform
 import Reporting
 import Training
 
@@ -16,6 +18,8 @@ protocol Console: Sendable {
     func flush() -> Int32?
     /// Prints `text` to standard error.
     func say(_ text: String)
+    /// Tells the user a note. Default: as a line of standard error.
+    func note(_ note: Note)
     /// Returns a request that is set when the user interrupts the command.
     func stopRequest() -> StopRequest
     /// Chooses whether the command continues after the reader of standard output has closed the pipe.
@@ -23,6 +27,8 @@ protocol Console: Sendable {
 }
 
 extension Console {
+    func note(_ note: Note) { say(note.description.printable + "\n") }
+
     /// The header of this command's records.
     func environment(seed: UInt64?, isReproducible: Bool = false) -> RunEnvironment {
         RunEnvironment(seed: seed, commandLine: commandLine, isReproducible: isReproducible)

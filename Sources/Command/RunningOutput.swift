@@ -5,6 +5,8 @@ import Glibc
 /// Standard output during runs. Text is written immediately, even to a pipe. If the reader closes the pipe, the process
 /// continues until `end`.
 final class RunningOutput {
+    /// The lines shown so far.
+    private(set) var lines = 0
     private var isOpen = true
     private var readerHasGone = false
 
@@ -12,6 +14,7 @@ final class RunningOutput {
 
     func show(_ text: String) {
         guard isOpen else { return }
+        lines += text.utf8.count { $0 == 10 }
         console.show(text)
         if let failure = console.flush() {
             isOpen = false

@@ -7,6 +7,7 @@ import CommandOptions
 import Datasets
 import Glibc
 import Messaging
+import Planning
 import Platform
 import Reporting
 import SwitchModel

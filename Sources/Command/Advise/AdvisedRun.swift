@@ -5,6 +5,7 @@ import Compression
 import Experiments
 import Measurement
 import Messaging
+import Planning
 import Platform
 import Reporting
 import SwitchModel
@@ -63,11 +64,11 @@ struct AdvisedRun {
         command = ShellCommand(["relaxed", "train"] + (data.map { [$0] } ?? []), texts)
 
         set(Options.output.quiet, "")
-        let plan = try CheckedVariant(GivenOptions(texts, for: .train), data: data)
+        let plan = try CheckedVariant(GivenOptions(texts, for: .train), data: data).request
         let machine = try Topology.ofThisMachine()
         let loaded =
             try rows.map { LoadedVariant(plan, on: machine, rows: $0) }
-            ?? LoadedVariant(plan, on: machine, team: team, workers: workers)
+            ?? LoadedVariant(plan, on: machine, team: team)
         guard let prepared = try loaded.series(workers: workers, team: team.placement).first?.first else { return nil }
         let record = try prepared.make(team: team, stop: StopRequest()).record
         let found = header.targetLoss == nil ? record.exchange?.secondsPerIteration : record.secondsToTarget

@@ -6,6 +6,7 @@ import Benchmarks
 import Collectives
 import CommandOptions
 import Messaging
+import Planning
 import Platform
 import Reporting
 import SwitchModel

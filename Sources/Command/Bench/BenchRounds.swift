@@ -3,6 +3,7 @@
 import Benchmarks
 import CommandOptions
 @_spi(Bench) import Measurement
+import Planning
 import Platform
 import Training
 

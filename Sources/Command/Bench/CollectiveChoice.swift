@@ -5,6 +5,7 @@ import Collectives
 import CommandOptions
 import Compression
 import Messaging
+import Planning
 import Platform
 import Reporting
 import SwitchModel

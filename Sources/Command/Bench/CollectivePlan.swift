@@ -6,6 +6,7 @@ import Collectives
 import CommandOptions
 import Compression
 import Messaging
+import Planning
 import Platform
 import Reporting
 import SwitchModel
@@ -81,7 +82,7 @@ struct CollectivePlan {
         }
     }
 
-    /// The counts of `--workers`, ascending. Without it: with `--clock mpi` as many as fit, otherwise nil.
+    /// The counts of `--workers`, ascending. Without it: with `--clock mpi` as many as fit, in virtual time 8, otherwise nil.
     private static func workerCounts(_ given: GivenOptions, _ collectives: [SweptCollective]) throws(InputError)
         -> [Int]?
     {
@@ -90,6 +91,10 @@ struct CollectivePlan {
             if let count = try? given.workerCount() { Optional([count]) } else {
                 try given.workerCounts().map { Set($0).sorted() }
             }
+        if counts == nil, given.clockKind == .virtual {
+            if case .explicit = try given.placementPolicy() { return nil }
+            return [max(WorkerCount.usual, try given.ranksOfNetwork())]
+        }
         guard let layout = given.processes else { return counts }
         let servers = collectives.map { $0.ranks(workers: 2) - 2 }.max() ?? 0
         let found = counts ?? [max(1, layout.capacity - servers)]

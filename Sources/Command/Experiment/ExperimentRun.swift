@@ -2,18 +2,19 @@
 
 import CommandOptions
 import Experiments
+import Glibc
 import Measurement
 import Messaging
+import Planning
 import Platform
 import Reporting
 import Training
 
 final class ExperimentRun {
-    /// The seeds of one algorithm at one point of the sweep, with the options and rows that they come from.
-    typealias Series = (loaded: LoadedVariant, runs: [PreparedRun])
-
     let experiment: Experiment
-    let series: [Series]
+    private let series: [ExperimentPlan.Series]
+    /// The notes that were printed.
+    private(set) var notes: Set<Note> = []
     private let stop: StopRequest
     private let grid: OptionGrid
     private let output: OutputPlan
@@ -29,11 +30,13 @@ final class ExperimentRun {
 
     /// Throws if there are too many runs, or if the record cannot be resumed. All series have equally many seeds.
     init(
-        _ grid: OptionGrid, _ series: [Series], team: WorkerTeam, environment: RunEnvironment,
+        _ grid: OptionGrid, _ variants: [CheckedVariant], _ planned: ExperimentPlan, environment: RunEnvironment,
         file: @escaping ([[RunRecord]]) -> RunRecords
     ) throws {
-        let (given, plan) = (grid.given, series[0].loaded.plan)
-        let experiment = Experiment(series.map(\.runs), on: series[0].loaded.machine, team: team)
+        let (given, plan, series) = (grid.given, variants[0], planned.series)
+        let seeds = plan.request.seeds.count
+        let experiment = Experiment(
+            series.map { loaded, runs in runs.map(variants[loaded.number].withTypedOptions) }, on: planned.machine, team: planned.team)
         let runs = experiment.runs
         try OptionGrid.check(runs: Double(runs.count))
         if given.jobs ?? 1 > 1 && !runs.contains(where: \.options.clock.kind.isVirtual) {
@@ -42,43 +45,47 @@ final class ExperimentRun {
                 "needs \(Options.clock.clock) virtual: runs on real clocks would disturb each other's times")
         }
         claim = try plan.output.recordFile.map { try FileClaim($0, isExclusive: given.resume != nil) }
-        var kept = try host?.plan(experiment, seeds: plan.seeds.count) ?? 0
-        if given.resume != nil {
-            guard let path = plan.output.recordFile else {
-                throw InputError(at: "\(Options.output.resume)", "needs \(Options.output.json) with an ordinary file")
-            }
-            kept = try experiment.resume(from: path) { index in
-                runs[index].formerIdentity(series[index / plan.seeds.count].loaded.plan.given)
+        var kept = try host?.plan(experiment, seeds: seeds) ?? 0
+        if let path = try plan.output.resumedRecord() {
+            kept = try experiment.resume(RunRecords.runs(in: path), of: path) { index in
+                runs[index].formerIdentity(variants[series[index / seeds].loaded.number].given)
             }
         }
-        if kept == runs.count, let option = CheckedVariant.fileOptions(given).first, !plan.variesWorkers {
+        if kept == runs.count, let option = CheckedVariant.fileOptions(given).first, !plan.request.variesWorkers {
             throw InputError(at: "\(option)", "needs a run, but \(Options.output.resume) has found it finished")
         }
         if kept > 0 && host == nil {
             plan.output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
         }
         // A host's model may have state, such as that of batch normalisation, so its runs never overlap.
-        experiment.mostAtOnce = host?.problem == nil && console.parts.isEmpty ? given.jobs ?? team.count : 1
+        experiment.mostAtOnce = host?.problem == nil && console.parts.isEmpty ? given.jobs ?? plan.request.placement.defaultWorkerCount(on: planned.machine) : 1
         stop = console.stopRequest()
         line = ProgressLine(isQuiet: plan.output.isQuiet || host != nil)
         host?.begin(runs)
         (self.experiment, self.series, self.grid, output) = (experiment, series, grid, plan.output)
         (self.environment, self.file, self.kept) = (environment, file, kept)
+        say(planned.notes)
     }
+
+    /// Prints each note once. Warnings stand next to the tables instead.
+    private func say(_ all: [Note]) { output.note(all.filter { !$0.isWarning && notes.insert($0).inserted }) }
 
     var records: [RunRecord] { experiment.records.compactMap(\.self) }
 
     /// Makes the missing runs. `show` gets all records in the order of the runs, each as early as possible.
     func run(
         evaluated: ((TrainingPoint) -> Void)? = nil, trained: @escaping (TrainedModel) -> Void = { _ in },
-        show: @escaping (LoadedVariant, PreparedRun, RunRecord) -> Void
+        show: @escaping (RunRecord) -> Void
     ) throws {
         var shown = 0
         func loaded(_ index: Int) -> LoadedVariant { series[index / series[0].runs.count].loaded }
         func showNext(skipsMissing: Bool) {
             line.clear()
             while shown < experiment.runs.count, skipsMissing || experiment.records[shown] != nil {
-                if let record = experiment.records[shown] { show(loaded(shown), experiment.runs[shown], record) }
+                if let record = experiment.records[shown] {
+                    say(record.notes)
+                    show(record)
+                }
                 shown += 1
             }
         }
@@ -108,7 +115,7 @@ final class ExperimentRun {
         let saved = output.recordFile.map { RecordFile($0, environment, arrange: file) }
         saved?.onFailure = { [self] error in
             line.clear()
-            Relaxed.say("warning: \(Relaxed.line(of: error)); the runs go on, and are saved once that is possible")
+            console.note(Note(warning: "\(Relaxed.line(of: error)); the runs go on, and are saved once that is possible"))
         }
         do { try experiment.run(savingTo: saved, stop: stop, observer) } catch {
             line.clear()
@@ -167,18 +174,29 @@ final class ExperimentRun {
     }
 }
 
-extension [ExperimentRun.Series] {
-    /// Removes the points of a sweep that repeat an earlier one, such as `1e-2` after `0.01`, and says so.
-    mutating func removeRepetitions(_ notes: inout Notes) {
-        var firsts: [String: [RunIdentity: [String: String]]] = [:]
-        removeAll { _, runs in
-            let (run, name) = (runs[0], "\(runs[0].label) \(runs[0].workers)")
-            let first = firsts[name]?[run.identity] ?? run.swept
-            firsts[name, default: [:]][run.identity] = first
-            for (key, value) in run.swept.sorted(by: <) where first[key] != value {
-                notes.add(["\(key) \(value) gives the same run as \(first[key] ?? ""), which is made once"])
-            }
-            return first != run.swept
+extension OutputPlan {
+    /// The file that `--resume` continues; nil without that option, and if there is no such file yet.
+    func resumedRecord() throws(InputError) -> String? {
+        guard given.resume != nil, !Processes.isFollower else { return nil }
+        guard let path = recordFile else {
+            throw InputError(at: "\(Options.output.resume)", "needs \(Options.output.json) with an ordinary file")
         }
+        return unsafe access(path, F_OK) == 0 ? path : nil
+    }
+}
+
+extension CheckedVariant {
+    /// The run with its options as if it had been typed alone, for its record.
+    fileprivate func withTypedOptions(_ run: PreparedRun) -> PreparedRun {
+        var (run, texts) = (run, given.texts(without: [Options.run.jobs.facts, Options.output.resume.facts]))
+        if request.isPart {
+            // A named algorithm would have other defaults.
+            texts[Setting.algorithm.name] = run.origin.defaults?.isPlain == true ? nil : run.options.algorithm.description
+            if texts.removeValue(forKey: Setting.seeds.name) != nil { texts[Setting.seed.name] = "\(run.options.seed)" }
+            if request.variesWorkers { texts[Setting.workers.name] = "\(run.workers)" }
+            if run.options.exchange.codec == nil { texts[Setting.codec.name] = nil }
+        }
+        run.origin.options = texts.isEmpty ? nil : texts
+        return run
     }
 }

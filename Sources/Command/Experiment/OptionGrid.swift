@@ -2,6 +2,7 @@
 // use it.
 
 import CommandOptions
+import Planning
 import Platform
 import Training
 
@@ -14,7 +15,7 @@ struct OptionGrid {
         /// The algorithms of --algorithm, without their options; nil without it.
         var algorithms: [Algorithm]?
         /// Nil if the variant has all algorithms of `given`, or the default ones.
-        var focus: CheckedVariant.Focus?
+        var focus: AlgorithmChoice.Focus?
         /// The algorithm as it was typed; nil without `focus`.
         var label: String?
         /// The values of the axes that apply to the algorithm, by name.
@@ -161,7 +162,7 @@ struct OptionGrid {
             variants.append(
                 Variant(
                     given: try GivenOptions(texts, for: verb), algorithms: listed.isEmpty ? nil : algorithms,
-                    focus: index.map { CheckedVariant.Focus(index: $0, own: Set(options.map(\.option.setting))) },
+                    focus: index.map { AlgorithmChoice.Focus(index: $0, own: Set(options.map(\.option.setting))) },
                     label: index.map { listed[$0].label },
                     swept: Dictionary(
                         uniqueKeysWithValues: zip(

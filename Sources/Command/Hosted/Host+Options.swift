@@ -4,6 +4,7 @@ import ArgumentParser
 import CommandOptions
 import Compression
 import Measurement
+import Planning
 import Platform
 import Reporting
 import Training

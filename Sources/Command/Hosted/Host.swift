@@ -157,16 +157,6 @@ package final class Host: Console {
         let text = try JSONOutput.text(of: HeadedRecord(environment: environment, body: file))
         reported.withLock { ($0.runs, $0.records) = (runs, text) }
     }
-
-    /// Says that a step size is only a guess; nil if none is.
-    func stepSizeNote(_ runs: [PreparedRun]) -> String? {
-        let guesses = runs.contains {
-            $0.options.stepSize.start == nil && !$0.options.stepRule.optimizer.facts.isAdaptive && !$0.isTuned
-        }
-        guard let problem, problem.facts.stepSize == nil, guesses else { return nil }
-        return "the default step size, at most \(problem.automaticStepSize), is a guess for this model; "
-            + "set \(Options.run.stepSize), or search for one with \(Options.run.tune)"
-    }
 }
 
 extension Console {

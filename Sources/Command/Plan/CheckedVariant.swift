@@ -1,41 +1,16 @@
-// Plans the runs of `train` and `staleness`: their algorithms, seeds, options and files. It runs on the main thread.
+// Checks the options of one variant of `train` or `staleness`. It runs on the main thread.
 
-import Collectives
 import CommandOptions
-import Compression
-import Datasets
-import Messaging
-import Objectives
+import Planning
 import Platform
+import Preparation
 import Training
 
 /// The options of one variant, checked as far as possible without data. `init` reads no data and writes nothing.
 struct CheckedVariant {
-    /// The only algorithm of --algorithm that the plan runs. The others still affect its defaults, as in any comparison.
-    struct Focus {
-        let index: Int
-        /// The options that were swept, or typed for this algorithm. They apply to it whatever it is compared with.
-        let own: Set<Setting>
-    }
-
     let given: GivenOptions
-    let data: DataPlan
     let output: OutputPlan
-    let seeds: [UInt64]
-    /// The algorithms of --algorithm; nil without it.
-    private let named: [Algorithm]?
-    /// The default algorithms that can use the given options. `staleness` runs all of them. `train` runs the one that
-    /// suits the format of the data.
-    private let standard: [Algorithm]
-    /// Notes on the default algorithms that `staleness` leaves out.
-    let leftOut: [String]
-    /// Whether the plan is for `staleness`, which runs each algorithm with several worker counts.
-    let variesWorkers: Bool
-    /// Whether the plan is one variant of an experiment with a sweep or with options for one algorithm.
-    let isPart: Bool
-    private let focus: Focus?
-    /// The variant's place in the grid; nil if the options come from elsewhere.
-    private(set) var variant: OptionGrid.Variant?
+    private(set) var request: VariantRequest
 
     /// The plans of all variants.
     static func all(of grid: OptionGrid, data path: String?, variesWorkers: Bool) throws(InputError) -> [CheckedVariant]
@@ -46,50 +21,36 @@ struct CheckedVariant {
                 at: option.description,
                 grid.swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
         }
-        return try grid.variants.enumerated().map { index, variant throws(InputError) in
-            var plan = try CheckedVariant(
-                variant.given, algorithms: variant.algorithms, data: path, variesWorkers: variesWorkers,
-                isPart: !grid.isPlain, focus: variant.focus,
-                isFirst: index == 0)
-            plan.variant = variant
-            return plan
+        var plans = try grid.variants.enumerated().map { index, variant throws(InputError) in
+            try CheckedVariant(variant, data: path, variesWorkers: variesWorkers, isPart: !grid.isPlain, isFirst: index == 0)
         }
+        guard grid.given.withTrain != nil else { return plans }
+        if !grid.isPlain { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
+        plans.append(plans[0])
+        plans[1].request.algorithms = try grid.given.algorithmChoice(nil, focus: nil, measuresStaleness: false)
+        plans[1].request.algorithms.keepFastestLayout()
+        return plans
+    }
+
+    /// The options of a command without a sweep.
+    init(_ given: GivenOptions, data path: String?) throws(InputError) {
+        try self.init(OptionGrid.Variant(given: given), data: path, variesWorkers: false, isPart: false, isFirst: true)
     }
 
     /// Throws if an option is invalid, as far as this can be checked without data. All variants write the same
     /// files, so only the first one checks that they are writable.
-    init(
-        _ given: GivenOptions, algorithms listed: [Algorithm]? = nil, data path: String?, variesWorkers: Bool = false,
-        isPart: Bool = false,
-        focus: Focus? = nil, isFirst: Bool = true
-    ) throws(InputError) {
+    private init(_ variant: OptionGrid.Variant, data path: String?, variesWorkers: Bool, isPart: Bool, isFirst: Bool) throws(InputError) {
+        let given = variant.given
         self.given = given
-        (self.variesWorkers, self.isPart, self.focus) = (variesWorkers, isPart, focus)
-        let inPlace = console.host?.problem == nil ? [Algorithm(Hogwild.self)] : []
-        let all = variesWorkers ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
-        standard = all.filter { SettingUse.missing([$0], given) == nil }
-        leftOut = (variesWorkers && given.algorithm == nil ? all : []).compactMap { algorithm in
-            SettingUse.missing([algorithm], given).map {
-                "\(algorithm.name) is left out, because it cannot use \($0.setting)"
-            }
+        let data = try DataPlan(given, path: path, mayChoose: !variesWorkers && given.algorithm == nil || given.withTrain != nil)
+        let named = try given.algorithm.map { text throws(InputError) in
+            if let listed = variant.algorithms { listed } else { try Algorithm.list(parsing: text) }
         }
-        data = try DataPlan(given, path: path)
-        named = try given.algorithm.map { text throws(InputError) in
-            if let listed { listed } else { try Algorithm.list(parsing: text) }
-        }
-        seeds = try Self.seeds(given)
-        if let named {
-            let own = focus?.own ?? []
-            try SettingUse.check(named, given, among: SettingUse.all.filter { !own.contains($0.setting) })
-            if let focus {
-                try SettingUse.check(
-                    [named[focus.index]], given, among: SettingUse.all.filter { own.contains($0.setting) })
-            }
-            try Self.checkOrder(named, given)
-        } else if standard.isEmpty, let use = SettingUse.missing(all.suffix(1), given) {
-            throw InputError(at: use.setting, "needs \(Options.run.algorithm) \(use.algorithmNames)")
-        }
-        if !variesWorkers { try Self.checkFiles(named ?? Array(standard.prefix(1)), given, seeds) }
+        let seeds = try Self.seeds(given)
+        request = VariantRequest(data, try given.algorithmChoice(named, focus: variant.focus, measuresStaleness: variesWorkers), seeds: seeds)
+        (request.variesWorkers, request.isPart) = (variesWorkers, isPart || given.withTrain != nil)
+        request.names = (variant.label, variant.swept, variant.own)
+        if !variesWorkers { try Self.checkFiles(named ?? [], given, seeds) }
         if given.nesterov != nil, given.momentum == 0 {
             throw InputError(at: "\(Options.run.nesterov)", "needs \(Options.run.momentum) above 0")
         }
@@ -106,22 +67,8 @@ struct CheckedVariant {
             throw InputError(
                 at: "\(Options.files.modelIn) -", "needs data from a file, because standard input has the model")
         }
-        // Checks the options before any data are read. These checks are the same for every format.
-        for algorithm in named == nil ? Array(standard.prefix(1)) : algorithms(for: .libsvm) {
-            _ = try options(of: algorithm, on: .libsvm)
-        }
-    }
-
-    // MARK: Algorithms
-
-    /// The algorithms to run on data of this format.
-    func algorithms(for format: DataFormat) -> [Algorithm] {
-        let all = compared(on: format)
-        return focus.map { [all[$0.index]] } ?? all
-    }
-
-    private func compared(on format: DataFormat) -> [Algorithm] {
-        named ?? (variesWorkers ? standard : [format.isDense ? standard[standard.count - 1] : standard[0]])
+        try request.fill(from: given, output)
+        try request.check()
     }
 
     /// The given options that name a file of a single run.
@@ -139,14 +86,6 @@ struct CheckedVariant {
             }
             if seeds.count > 1 { throw InputError(at: option.description, "needs one seed, not \(seeds.count)") }
         }
-    }
-
-    /// Throws if --order is given but no algorithm uses it: `gd` uses all rows in every step.
-    private static func checkOrder(_ algorithms: [Algorithm], _ given: GivenOptions) throws(InputError) {
-        guard given.order != nil, algorithms.allSatisfy({ $0.facts.name == GradientDescent.facts.name }) else { return }
-        throw InputError(
-            at: "\(Options.run.order)",
-            "cannot be combined with \(Options.run.algorithm) gd, which uses all rows in every step")
     }
 
     // MARK: Seeds
@@ -175,129 +114,6 @@ struct CheckedVariant {
         }
         return list
     }
-
-    // MARK: Runs
-
-    /// The options of each algorithm's first seed with N `workers`. `epochs` can replace the usual number of
-    /// epochs, depending on the batch size. The default batch size is at most `rowsPerWorker`.
-    func runOptions(
-        on format: DataFormat, workers: Int, rowsPerWorker: Int = .max,
-        epochs: (_ usual: Int, _ batchSize: Int) -> Int = { usual, _ in usual }
-    ) throws(InputError) -> [TrainingOptions] {
-        let replay = try given.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
-        var all: [TrainingOptions] = []
-        for algorithm in algorithms(for: format) {
-            var options = try options(of: algorithm, on: format)
-            defaults(on: format).fit(&options, rowsPerWorker: rowsPerWorker, epochs: epochs)
-            if variesWorkers { defaults(on: format).lengthenForStaleness(&options, workers: workers) }
-            options.replay = replay
-            if given.order == nil, let order = replay?.rowOrder { options.order = order }
-            if given.stepSize == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
-            options.seed = seeds[0]
-            options.faults =
-                try given.faults.map { text throws(InputError) in
-                    try Faults(parsing: text, ranks: workers, seed: seeds[0], option: "\(Options.run.faults)")
-                } ?? .none
-            options.clock = try given.clockOptions(
-                workers: workers, computing: algorithm.facts.isSerial ? 1 : nil, seed: seeds[0])
-            try options.check()
-            all.append(options)
-        }
-        return all
-    }
-
-    /// What the given options leave open.
-    func defaults(on format: DataFormat) -> RunDefaults {
-        var defaults = RunDefaults(on: format, comparing: compared(on: format))
-        (defaults.batchSize, defaults.epochs) = (given.batchSize, given.epochs)
-        (defaults.order, defaults.keepsStepSize) = (given.order.flatMap(RowOrder.init), given.stepSize != nil)
-        return defaults
-    }
-
-    /// Whether algorithms in shared memory may use fewer workers than cores. They may not if an option depends on the
-    /// number of workers, or asks for their staleness.
-    func choosesWorkers() throws(InputError) -> Bool {
-        if case .explicit = try given.placementPolicy() { return false }
-        let measures =
-            given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil
-            || given.measureCost != nil
-        return given.workers == nil && data.partition?.groupColumn == nil && given.clockKind == .native && !measures
-            && !stepsByTheory
-    }
-
-    /// Whether the step sizes come from the theorems.
-    var stepsByTheory: Bool { given.stepSize == "theory" }
-
-    /// The options of a run of `algorithm`, without those that depend on the seed or the number of workers.
-    private func options(of algorithm: Algorithm, on format: DataFormat) throws(InputError) -> TrainingOptions {
-        if given.earlyStop != nil && !data.hasTestRows {
-            throw InputError(
-                at: "\(Options.run.earlyStop)", "needs test rows: \(Options.data.test) or \(Options.data.holdOut)")
-        }
-        var options = TrainingOptions(algorithm)
-        let isRatings = format == .ratings
-        if isRatings && stepsByTheory {
-            throw InputError(
-                at: "\(Options.run.stepSize) theory", "cannot be used for ratings: the book has no theorem for them")
-        }
-        options.searchesLine = given.lineSearch != nil
-        options.startSpread = try given.start.flatMap(TrainingOptions.startSpread(parsing:))
-        options.rounds = given.rounds
-        (options.steps, options.stepsPerEvaluation) = (given.steps, given.evaluateEvery)
-        options.orderVariant = given.order.flatMap(OrderVariant.init)
-        if given.tune != nil && given.clockKind == .mpi {
-            throw InputError(
-                at: "\(Options.run.tune)",
-                "cannot be combined with \(Options.clock.clock) mpi; tune on the virtual clock, and give its step size here"
-            )
-        }
-        if given.tune != nil, let text = given.stepSize, !text.hasPrefix("auto") {
-            throw InputError(
-                at: "\(Options.run.tune)",
-                "cannot be combined with \(Options.run.stepSize) \(text); it can tune a schedule such as auto*cosine")
-        }
-        if let text = given.stepSize, !stepsByTheory {
-            options.stepSize = if let own = console.parts.stepSizes[text] { own } else { try StepSize(parsing: text) }
-        }
-        options.partition = data.partition
-        options.evaluationsPerEpoch = given.evaluationsPerEpoch ?? 1
-        options.trainLoss = given.trainLoss.flatMap(EvaluationTimes.init) ?? options.trainLoss
-        options.gradientNorm = given.gradientNorm.flatMap(EvaluationTimes.init) ?? .never
-        options.targetLoss = given.targetLoss
-        options.targetAccuracy = given.targetAccuracy
-        options.maxSeconds = given.maxSeconds
-        options.patience = given.earlyStop
-        options.limitsEvaluation =
-            given.evaluationsPerEpoch == nil && given.trainLoss == nil && given.targetLoss == nil
-            && given.targetAccuracy == nil && given.earlyStop == nil && options.gradientNorm == .never
-            && given.evaluateEvery == nil
-        options.staleness =
-            switch given.staleness {
-            case "off": .off
-            case "exact": .exact
-            default: .sampled(every: given.stalenessEvery)
-            }
-        options.needsStaleness = variesWorkers && !algorithm.asksForFastestLayout
-        options.countsStalenessTogether = variesWorkers && given.epochs == nil
-        // With `--quiet` and without `--json`, nobody would see the measured cost of recording.
-        options.recordingCost =
-            output.isQuiet && given.json == nil ? .never : given.measureCost == nil ? .whereCheap : .always
-        options.keepsUpdateLog = given.updateLog != nil
-        options.recordsOrder = given.recordOrder != nil
-        options.keepsComputeTrace = given.computeTrace != nil
-        options.keptEvents = output.keptEvents
-        options.optimizerKinds += console.parts.optimizers
-        try options.stepRule.set(optimizer: given.optimizer, of: options.optimizerKinds, momentum: given.momentum)
-        options.stepRule.isNesterov = given.nesterov != nil
-        options.stepRule.weightDecay = given.weightDecay ?? 0
-        options.stepRule.clipNorm = given.clipGradient
-        options.stepRule.warmUpEpochs = given.warmUp ?? 0
-        options.stepRule.warmUpSteps = given.warmUpSteps ?? 0
-        options.exchange = try given.exchangeOptions(of: algorithm, among: named ?? [], own: focus?.own ?? [])
-        defaults(on: format).fit(&options)
-        try options.check()
-        return options
-    }
 }
 
 extension GivenOptions {
@@ -307,31 +123,12 @@ extension GivenOptions {
             + SettingValue.list(parsing: self.faults ?? "", separator: "+").flatMap(\.paths)
     }
 
-    /// The options about messages between the workers of one of the `compared` algorithms.
-    ///
-    /// Some algorithms are the baselines of the others: see `AlgorithmFacts.takes`. Liars and the rule against them
-    /// apply to all, and so do the options in `own`.
-    func exchangeOptions(of algorithm: Algorithm, among compared: [Algorithm], own: Set<Setting> = [])
-        throws(InputError) -> ExchangeOptions
-    {
-        func takes(_ settings: Setting...) -> Bool {
-            !own.isDisjoint(with: settings) || algorithm.facts.takes(settings[0], among: compared)
-        }
-        var options = ExchangeOptions()
-        options.collective = self.collective
-        options.codec = try self.codec.map { text throws(InputError) in
-            if let own = console.parts.codecs[text] { own } else { try CodecConfiguration(parsing: text) }
-        }
-        if !takes(.codec) { options.codec = nil }
-        options.hasErrorFeedback = self.errorFeedback != nil
-        options.allowsBias = self.allowBias != nil
-        options.sendsZeros = self.denseMessages != nil
-        options.attack = try self.byzantine.map(ByzantineAttack.init(parsing:))
-        options.aggregate = try self.aggregate.map(AggregationRule.init(parsing:))
-        options.layerwise = self.overlap != nil ? .overlapping : self.layerwise.map { _ in .afterGradient }
-        if options.attack == nil && !takes(.aggregate) { options.aggregate = nil }
-        if !takes(.layerwise, .overlap) { options.layerwise = nil }
-        return options
+    /// The settings that differ from their defaults.
+    var settings: Set<Setting> { Set(texts(without: clockKind == .native ? [Options.clock.clock.facts] : []).keys.map { Setting($0) }) }
+
+    fileprivate func algorithmChoice(_ named: [Algorithm]?, focus: AlgorithmChoice.Focus?, measuresStaleness: Bool) throws(InputError) -> AlgorithmChoice {
+        try AlgorithmChoice(
+            named, focus: focus, given: settings, clock: clockKind, measuresStaleness: measuresStaleness, isHosted: console.host?.problem != nil)
     }
 
     func placementPolicy() throws(InputError) -> PlacementPolicy {

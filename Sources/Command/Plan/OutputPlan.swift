@@ -3,6 +3,8 @@
 import CommandOptions
 import Datasets
 import Glibc
+import Measurement
+import Planning
 import Platform
 import Reporting
 import SwitchModel
@@ -133,6 +135,7 @@ struct OutputPlan {
     // MARK: Notes
 
     func note(_ line: String) { given.note(line) }
+    func note(_ notes: [Note]) { if !isQuiet { notes.forEach(console.note) } }
     func note(_ lines: [String]) { for line in lines { note(line) } }
 
     /// Places the workers on this machine and prints any notes on the placement. Default: one worker per usable core.

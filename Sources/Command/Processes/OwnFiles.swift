@@ -4,6 +4,7 @@ import CommandOptions
 import Datasets
 import Messaging
 import Objectives
+import Planning
 import Platform
 
 extension DataPlan {

@@ -1,9 +1,10 @@
 // Checks that the processes of `--clock mpi` agree. The main thread uses it.
 
 import CommandOptions
-import Glibc
 import MPILink
+import Measurement
 import Messaging
+import Planning
 import Platform
 import Reporting
 
@@ -19,9 +20,9 @@ enum Processes {
     static func warnIfAlone(_ verb: Verb) {
         let count = Launcher.processCount()
         guard count > 1, Options.clock.clock.facts.verbs.contains(verb) else { return }
-        Relaxed.say(
-            "warning: without \(Options.clock.clock) mpi, each of the \(count) processes runs alone and writes its own "
-                + "results; files of the same name overwrite each other")
+        console.note(Note(
+            warning: "without \(Options.clock.clock) mpi, each of the \(count) processes runs alone and writes its own "
+                + "results; files of the same name overwrite each other"))
     }
 
     static func isAsked(by words: [String]) -> Bool {
@@ -39,9 +40,9 @@ enum Processes {
     /// Throws on all processes unless all have the same build, verb and options.
     static func requireSameCommand(_ verb: Verb, _ variants: [GivenOptions]) throws(InputError) {
         let build = "version \(RunEnvironment.version) with the build id \(String(Program.buildID, radix: 16))"
-        try requireSame([("the version", build), ("the verb", "`\(verb.rawValue)`")])
-        try requireSame([("sweep", Quantity.plural(variants.count, "set") + " of options")])
-        for given in variants { try requireSame(sharedOptions(given)) }
+        try group?.requireSame([("the version", build), ("the verb", "`\(verb.rawValue)`")])
+        try group?.requireSame([("sweep", Quantity.plural(variants.count, "set") + " of options")])
+        for given in variants { try group?.requireSame(sharedOptions(given)) }
     }
 
     /// Each option that affects other processes, as it was typed. Paths may differ between machines.
@@ -53,34 +54,6 @@ enum Processes {
         }
     }
 
-    /// Throws on all processes unless all have the same facts.
-    static func requireSame(_ facts: [(name: String, text: String)]) throws(InputError) {
-        guard let group else { return }
-        var message = ControlMessage(facts.count)
-        for (name, text) in facts {
-            message.add(text: name)
-            message.add(text: text)
-        }
-        let all = try group.share(message).map { message in
-            var message = message
-            return (0..<message.take(Int.self)).map { _ in (name: message.takeText(), text: message.takeText()) }
-        }
-        if let error = disagreement(all) { throw error }
-    }
-
-    /// The first difference between the facts of a process and those of process 0.
-    static func disagreement(_ all: [[(name: String, text: String)]]) -> InputError? {
-        for (process, facts) in all.enumerated() {
-            for name in (all[0] + facts).map(\.name) {
-                let texts = [facts, all[0]].map { $0.first { $0.name == name }?.text ?? "no \(name)" }
-                if texts[0] != texts[1] {
-                    return InputError(
-                        at: "process \(process)", found: texts[0], expected: "\(texts[1]), as in process 0")
-                }
-            }
-        }
-        return nil
-    }
 }
 
 extension GivenOptions {
@@ -105,13 +78,3 @@ extension GivenOptions {
     }
 }
 
-extension RankLayout {
-    /// Says if this process has fewer CPUs than busy threads; nil otherwise.
-    var bindingNote: String? {
-        let cpus = Affinity.processCPUCount
-        guard cpus <= ranksPerProcess else { return nil }
-        let isBound = cpus < sysconf(Int32(_SC_NPROCESSORS_ONLN))
-        return "process 0 has \(Quantity.plural(cpus, "CPU")) for \(Quantity.plural(ranksPerProcess, "rank")) and a "
-            + "polling thread, so they take turns" + (isBound ? "; try mpirun --bind-to none" : "")
-    }
-}

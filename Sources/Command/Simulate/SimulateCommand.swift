@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import CommandOptions
+import Planning
 import Platform
 import Reporting
 import SwitchModel

@@ -4,6 +4,7 @@ import ArgumentParser
 import CommandOptions
 import Experiments
 import Measurement
+import Planning
 import Platform
 import Reporting
 import Training
@@ -26,30 +27,19 @@ struct StalenessCommand: VerbCommand {
         if let log = given.log { return try show(log: log) }
         let grid = try arguments.grid()
         let plans = try CheckedVariant.all(of: grid, data: data, variesWorkers: true)
-        let (output, seeds) = (plans[0].output, plans[0].seeds)
-        let machine = try Topology.ofThisMachine()
-        var ranges = try plans.map { try WorkerRange($0, on: machine) }
+        let (output, seeds) = (plans[0].output, plans[0].request.seeds)
         let environment = console.environment(seed: seeds[0])
-        let team = try WorkerTeam(placement: ranges[0].cores)
-        var rows = ExperimentData(on: machine, team: team)
-        if Processes.isFollower { return try rows.follow(plans, team: team) { ranges[$0].counts[0] } }
-        var series: [ExperimentRun.Series] = []
-        var notes = Notes(output)
-        for (index, plan) in plans.enumerated() {
-            let loaded = try rows.load(plan, workers: ranges[index].counts[0])
-            series += try ranges[index].series(of: loaded, &notes).map { (loaded, $0) }
-        }
-        series.removeRepetitions(&notes)
-        let making = try ExperimentRun(grid, series, team: team, environment: environment) { groups in
+        var plan = try ExperimentPlan(plans.map(\.request), resuming: output.resumedRecord())
+        if Processes.isFollower { return try plan.follow(stop: console.stopRequest()) }
+        try plan.noteSmallSteps()
+        let making = try ExperimentRun(grid, plans, plan, environment: environment) { groups in
             let summary = seeds.count > 1 ? groups.compactMap(RunSummary.init(of:)) : nil
             let runs = StalenessSpeedUps(groups.flatMap(\.self)).runs
             return RunRecords(byWorkers: runs, summary: summary)
         }
-        notes.show()
         let display = StalenessDisplay(
-            output, series[0].loaded, workers: Set(ranges.flatMap(\.counts)).sorted(),
-            marksTurns: ranges.contains(where: \.takesTurns))
-        try making.run { _, _, record in display.show(record) }
+            output, plan.series[0].loaded, workers: Set(plan.series.map { $0.runs[0].workers }).sorted(), marksTurns: plan.takesTurns)
+        try making.run(show: display.show)
 
         let records = StalenessSpeedUps(making.records).runs
         let sorted = RunRecords(byWorkers: records)
@@ -58,13 +48,8 @@ struct StalenessCommand: VerbCommand {
         try output.writeCSV(StalenessRow.all(of: sorted.runs))
         if let path = given.stalenessOut { try StalenessFile.write(sorted, to: path) }
         // This comes last, because it ends the process if the reader of standard output has closed it.
-        display.end(records)
+        display.end(records, notes: making.notes.count)
         try making.end()
-    }
-
-    /// The default worker counts: 1, 2, the other powers of two below the number of cores, and all cores.
-    static func usualCounts(of cores: Int) -> [Int] {
-        Array(sequence(first: 1) { 2 * $0 }.prefix { $0 < max(2, cores) }) + [max(2, cores)]
     }
 
     /// Shows the staleness of another program's run, from its log of updates.
@@ -77,7 +62,8 @@ struct StalenessCommand: VerbCommand {
         var notes: [String] = []
         let staleness = try StalenessSummary(readingDelays: log, notes: &notes)
         output.note(notes)
-        let record = RunRecord(log: log, staleness)
+        var record = RunRecord(log: log, staleness)
+        record.notes = notes.map { Note($0) }
         if output.showsTables {
             var table = StalenessTable(first: nil, workers: [record.settings.workers])
             output.show(table.header + table.line(workers: record.settings.workers, [staleness]))
@@ -111,6 +97,8 @@ extension RunRecord {
 
 /// A table with a section for each algorithm and a line for each number of workers, then a plot of mean tau.
 private final class StalenessDisplay {
+    private static let screenLines = 40
+
     private let running: RunningOutput?
     private let isDetailed: Bool
     private let rows: any TrainingRows
@@ -128,7 +116,7 @@ private final class StalenessDisplay {
         self.marksTurns = marksTurns
         running = output.running()
         isDetailed = output.isDetailed
-        (rows, seeds) = (loaded.rows, loaded.plan.seeds.count)
+        (rows, seeds) = (loaded.rows, loaded.request.seeds.count)
         self.workers = workers
     }
 
@@ -159,7 +147,8 @@ private final class StalenessDisplay {
             }
             return
         }
-        let batch = first.varied?[Setting.batchSize.name] == nil ? ", batch size \(first.settings.batchSize)" : ""
+        var batch = first.varied?[Setting.batchSize.name] == nil ? ", batch size \(first.settings.batchSize)" : ""
+        if first.defaults?.isPlain == true { batch = " as in relaxed train" }
         if name != algorithm { running.show("\(name)\(batch)\(epochs(of: first))\n") }
         algorithm = name
         running.show(table?.line(runs) ?? "")
@@ -170,15 +159,15 @@ private final class StalenessDisplay {
         run.settings.options?[Options.run.epochs.facts.name] == nil ? ", \(run.settings.epochs) epochs" : ""
     }
 
-    /// Shows remarks and the plot after all runs.
-    func end(_ records: [RunRecord]) {
+    /// Shows remarks and the plot after all runs. `notes` lines of the screen have gone to notes.
+    func end(_ records: [RunRecord], notes: Int) {
         showPending()
         guard let running, let first = records.first else { return }
         if isDetailed { running.show("\n" + ComparisonTable(.shared, first: first).rendered(records)) }
         running.show(StalenessSpeedUps(records).table + TrainingTables.warning(on: records))
         running.show(TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }).wrapped())
         running.show((StalenessRemarks.text(on: records) + StalenessRemarks.stepSizes(of: records)).wrapped())
-        running.show(StalenessRemarks.tunedStepSizes(of: records).wrapped())
+        running.show((StalenessRemarks.batchSizes(of: records) + StalenessRemarks.tunedStepSizes(of: records)).wrapped())
         var curves: [(name: String, values: [Int: Double])] = []
         for name in records.map(\.variantName) where !curves.contains(where: { $0.name == name }) {
             let runs = records.filter { $0.variantName == name && $0.staleness.counts == .staleness }
@@ -192,9 +181,10 @@ private final class StalenessDisplay {
         }
         var drawing = TerminalPlot(curves)
         drawing.marked = Set(records.filter(\.workersTookTurns).map(\.settings.workers))
-        // The tables of 256 cores leave less room on the screen.
-        let plot = drawing.rendered("mean tau", height: workers.count > 8 ? 4 : 6)
-        if !plot.isEmpty { running.show("\n" + plot) }
+        // The plot takes what the tables have left of the screen, unless they need more than a screen anyway.
+        let room = Self.screenLines - notes - running.lines - 1
+        let plots = (3...6).reversed().map { "\n" + drawing.rendered("mean tau", height: $0) }
+        if let plot = plots.first(where: { room < 0 || $0.count(where: \.isNewline) <= room }), plot != "\n" { running.show(plot) }
         if !isDetailed {
             running.show(
                 "\(Options.output.details) shows distributions and who delayed whom; "

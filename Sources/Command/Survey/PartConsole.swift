@@ -2,6 +2,7 @@
 
 import ArgumentParser
 import FoundationEssentials
+import Measurement
 import Platform
 import Training
 
@@ -9,13 +10,13 @@ import Training
 final class PartConsole: Console {
     let commandLine: [String]
     private let stop: StopRequest
-    private let said = Locked("")
+    private let notes = Locked<[Note]>([])
     private let record = FileManager.default.temporaryDirectory.appending(path: "relaxed-\(UUID()).json").path
 
     private init(_ words: [String], stop: StopRequest) { (commandLine, self.stop) = (["relaxed"] + words, stop) }
 
     /// Runs the command `words` with `--json`. Runs that diverge or are interrupted still have a record.
-    static func run(_ words: [String], isQuiet: Bool, stop: StopRequest) throws -> (json: [UInt8], notes: [String]) {
+    static func run(_ words: [String], isQuiet: Bool, stop: StopRequest) throws -> (json: [UInt8], notes: [Note]) {
         var all = words
         all.insert(
             contentsOf: ["--json", "-"] + (isQuiet ? ["--quiet"] : []), at: all.firstIndex(of: "--") ?? all.count)
@@ -29,14 +30,14 @@ final class PartConsole: Console {
         } catch is ExitCode {
             // The record says how the runs have ended.
         }
-        let lines = part.said.withLock { $0 }.split(separator: "\n").map { String($0.trimmingPrefix("note: ")) }
-        return (Array(try Data(contentsOf: URL(filePath: part.record))), lines)
+        return (Array(try Data(contentsOf: URL(filePath: part.record))), part.notes.withLock { $0 })
     }
 
     func file(_ path: String) -> String { path == "-" ? record : path }
     func show(_ text: String) {}
     func flush() -> Int32? { nil }
-    func say(_ text: String) { said.withLock { $0 += text } }
+    func say(_ text: String) {}
+    func note(_ note: Note) { notes.withLock { $0.append(note) } }
     func stopRequest() -> StopRequest { stop }
     func outlivesReader(_ continues: Bool) {}
 }

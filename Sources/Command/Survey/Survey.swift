@@ -2,6 +2,8 @@
 
 import Benchmarks
 import CommandOptions
+import Measurement
+import Planning
 import Platform
 import Reporting
 import Training
@@ -33,7 +35,7 @@ struct Survey {
         let machine = try Topology.ofThisMachine()
         let (placement, notices) = try given.place(workers: given.workerCount(), on: machine)
         let (budget, most) = (given.budget ?? 300, placement.workers.count)
-        let counts = StalenessCommand.usualCounts(of: most)
+        let counts = WorkerCount.doubling(upTo: most)
         let workers = ["--workers", "\(max(2, most))"]
         let own = [Options.run.workers.facts.name] + Options.output.options.map(\.facts.name)
         let rows = given.all.filter { $0.option.verbs.contains(.staleness) && !own.contains($0.option.name) }
@@ -45,7 +47,7 @@ struct Survey {
         parts = [
             Part(name: "training", share: 0.55, rounds: budget >= 20 ? 5 : 1) { seconds, round in
                 // A round has three runs for each count. It leaves as much time again for evaluations.
-                ["staleness", "--algorithm", SurveyFacts.algorithms.joined(separator: ",")] + rows
+                ["staleness", "--algorithm", SurveyFacts.algorithms.joined(separator: ","), "--with-train"] + rows
                     + ["--workers", counts.map { "\($0)" }.joined(separator: ","), "--seed", "\(round + 1)"]
                     + limit(seconds / Double(6 * counts.count)) + (data.map { ["--", $0] } ?? [])
             },
@@ -69,7 +71,7 @@ struct Survey {
     mutating func measure(_ output: OutputPlan, save: (SurveyRecord) -> Void) throws -> SurveyRecord {
         let start = monotonicNanoseconds()
         func elapsed() -> Double { Double(monotonicNanoseconds() - start) / 1e9 }
-        var notes = Notes(output)
+        var shown: Set<Note> = []
         var loads: [Double] = []
         func completed(_ soFar: SurveyRecord, warnings: [String] = []) -> SurveyRecord {
             var whole = soFar
@@ -95,8 +97,7 @@ struct Survey {
                     try record.add(
                         result.json, of: .init(name: part.name, command: command, seconds: elapsed() - before))
                     save(completed(record, warnings: ["the survey got no further than the part \(part.name)"]))
-                    notes.add(result.notes)
-                    notes.show()
+                    output.note(result.notes.filter { shown.insert($0).inserted })
                 } catch let error as InputError where index == 0 && round == 0 {
                     throw error
                 } catch {

@@ -7,6 +7,7 @@ import Datasets
 import Measurement
 import Messaging
 import Objectives
+import Planning
 import Platform
 import Reporting
 import SwitchModel
@@ -34,7 +35,7 @@ struct TheoryCommand: VerbCommand {
             : Implementation.allCases.map(\.rawValue).joined(separator: ",")
         let algorithms = try Algorithm.list(parsing: given.algorithm ?? standard)
         try check(algorithms)
-        let workers = try given.workerCount(in: 1...4_096) ?? 8
+        let workers = try given.workerCount(in: 1...4_096) ?? WorkerCount.usual
         let (epochs, seed) = (given.epochs ?? 5, given.seed ?? 1)
         let plan = try DataPlan(given, path: data)
         if let partition = plan.partition, partition.hasUnequalSizes { throw DataPlan.lacksTheorem(for: partition) }
@@ -60,7 +61,7 @@ struct TheoryCommand: VerbCommand {
             (options.epochs, options.batchSize, options.seed) = (epochs, batchSize, seed)
             options.order = .shuffled
             options.partition = plan.partition
-            options.exchange = try given.exchangeOptions(of: algorithm, among: algorithms)
+            options.exchange = try given.exchangeOptions().applying(to: algorithm, among: algorithms)
             if algorithm.facts.options.contains(.clock) { options.clock.kind = .virtual(cost) }
             options.clock.computeSeconds = computeSeconds
             options.clock.straggler = straggler
@@ -95,6 +96,6 @@ struct TheoryCommand: VerbCommand {
                 at: "\(Options.run.partition)", found: algorithms.map(\.name).listed("and"),
                 expected: "an algorithm whose theorem has varsigma, such as dsgd")
         }
-        try SettingUse.check(algorithms, given, of: Options.exchange.options.map(\.facts.name))
+        try SettingUse.check(algorithms, given.settings.intersection(Options.exchange.options.map(\.facts.setting)), clock: .virtual)
     }
 }

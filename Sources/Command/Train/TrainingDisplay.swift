@@ -4,6 +4,7 @@ import CommandOptions
 import Experiments
 import Measurement
 import Messaging
+import Planning
 import Platform
 import Reporting
 import Training
@@ -49,14 +50,14 @@ final class TrainingDisplay {
     }
 
     /// Prints the data and the model, and the loss if it was not given.
-    func begin(_ rows: any TrainingRows, _ placement: Placement, _ processes: String) {
+    func begin(_ rows: any TrainingRows, _ placement: Placement, _ workers: String) {
         let source =
             given.modelIn == nil
             ? "chosen from the labels; \(Options.model.objective) changes it" : "from the saved model"
         let loss = given.objective == nil ? rows.lossName.map { "loss   \($0), \(source)\n" } : nil
         let reader =
-            processes.isEmpty && swept.isEmpty && runs.allSatisfy { $0.workerChoice == nil } ? "worker" : "thread"
-        running?.show(rows.description(placement: placement, reader: reader) + (loss ?? "") + processes + "\n")
+            given.workers != nil && swept.isEmpty && [.native, .wall].contains(given.clockKind) ? "worker" : "thread"
+        running?.show(rows.description(placement: placement, reader: reader) + (loss ?? "") + workers + "\n")
     }
 
     /// Returns the function that prints the evaluations of a run; nil if they are not shown.

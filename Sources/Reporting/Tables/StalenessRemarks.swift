@@ -55,10 +55,10 @@ package enum StalenessRemarks {
             + "asgd:read=asked makes them read before they queue"
     }
 
-    /// A line for each algorithm whose step size was tuned, with the step size at each N.
+    /// A line for each algorithm whose step size a search or a pilot has found, with the step size at each N.
     package static func tunedStepSizes(of records: [RunRecord]) -> String {
         var lines: [(name: String, steps: [String])] = []
-        for record in records where record.settings.options?["tune"] != nil {
+        for record in records where record.settings.options?["tune"] != nil || record.pilot != nil && record.speedUp != nil {
             if lines.last?.name != record.variantName { lines.append((record.variantName, [])) }
             let step = "\(record.settings.stepSize) (N = \(record.settings.workers))"
             if lines[lines.count - 1].steps.last != step { lines[lines.count - 1].steps.append(step) }

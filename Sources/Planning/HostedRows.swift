@@ -1,16 +1,15 @@
 // Presents a host program's problem as the data of `train` and `staleness`. The thread that runs the command uses it.
 
-import CommandOptions
-import Datasets
-import Measurement
-import Platform
-import Reporting
-import Training
+internal import Datasets
+internal import Measurement
+internal import Platform
+internal import Preparation
+internal import Reporting
+internal import Training
 
 struct HostedRows: TrainingRows {
     let problem: any MinibatchProblem
-    /// The defaults are those for dense rows.
-    let format = DataFormat.npy
+    let format: DataFormat? = nil
     let lossName: String? = nil
     /// The first evaluation shows whether there is an accuracy.
     let mayPredictClasses = true

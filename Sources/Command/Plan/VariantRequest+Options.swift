@@ -1,0 +1,140 @@
+// Translates the options of `train` and `staleness` into typed values. It runs on the main thread.
+
+import CommandOptions
+import Compression
+import Datasets
+import Messaging
+import Planning
+import Platform
+import Preparation
+import SwitchModel
+import Training
+
+extension VariantRequest {
+    /// Options that decide how rows are read, and those that decide the model.
+    private static let ofRows = Set(Options.data.options.map(\.facts.name) + [Setting.objective.name])
+    private static let ofModel = Set(Options.model.options.map(\.facts.name))
+
+    /// Sets all that the options say about the runs. Throws for values that cannot be read or combined.
+    mutating func fill(from given: GivenOptions, _ output: OutputPlan) throws(InputError) {
+        (problem, parts, stop) = (console.host?.problem, console.parts, console.host?.stop)
+        if given.earlyStop != nil && problem == nil && !data.hasTestRows {
+            throw InputError(at: .earlyStop, "needs test rows: \(Options.data.test) or \(Options.data.holdOut)")
+        }
+        (step, tuning) = (try Self.step(given), given.tune.map { ($0.trials, $0.byHeldOutRows) })
+        common = try Self.options(given, isQuiet: output.isQuiet, keptEvents: output.keptEvents)
+        (batchSize, epochs, order) = (given.batchSize, given.epochs, given.order.flatMap(RowOrder.init))
+        (modelIn, replay) = (given.modelIn, given.replay)
+        try fillWorkers(from: given)
+        checksRows = given.json != nil || console.host != nil || isPart
+        let texts = given.texts(without: [])
+        var rows = texts.filter { Self.ofRows.contains($0.key) }
+        // The reader groups the rows by this column.
+        rows[Setting.partition.name] = data.partition?.groupColumn
+        rows["scales"] = data.scalesAsNeeded ? "as needed" : nil
+        keys = (AnyHashable(rows), AnyHashable(rows.merging(texts.filter { Self.ofModel.contains($0.key) }) { $1 }))
+    }
+
+    private mutating func fillWorkers(from given: GivenOptions) throws(InputError) {
+        workers = try variesWorkers ? given.workerCounts() : given.workerCount().map { [$0] }
+        if variesWorkers && given.staleness == "off" { throw InputError(at: .staleness, found: "off", expected: "sampled or exact") }
+        if variesWorkers && data.hasOwnFile && workers?.count != 1 {
+            throw InputError(at: data.path ?? "", "needs one number of \(Options.run.workers): fewer workers would read fewer files")
+        }
+        watchesWorkers =
+            given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil || given.measureCost != nil
+        (placement, clock, processes) = (try given.placementPolicy(), given.clockKind, given.processes)
+        if processes != nil { placeOwnRanks = given.place(ranks:) }
+        ranksOfNetwork = try given.ranksOfNetwork()
+        addClock = { (options, workers, parameters) throws(InputError) in
+            let seed = options.seed
+            if let text = given.faults {
+                options.faults = try Faults(parsing: text, ranks: workers, seed: seed, option: "\(Options.run.faults)")
+            }
+            options.clock = try given.clockOptions(workers: workers, computing: options.algorithm.facts.isSerial ? 1 : nil, seed: seed)
+            // Messages take as long as those of a model with this many parameters.
+            guard let priced = given.asParameters, let parameters else { return }
+            try given.checkNetwork(scale: Double(priced) / Double(parameters))
+            try options.clock.price(parameters, as: priced)
+        }
+    }
+
+    private static func step(_ given: GivenOptions) throws(InputError) -> Step? {
+        if given.tune != nil && given.clockKind == .mpi {
+            throw InputError(
+                at: "\(Options.run.tune)",
+                "cannot be combined with \(Options.clock.clock) mpi; tune on the virtual clock, and give its step size here")
+        }
+        guard let text = given.stepSize else { return nil }
+        if given.tune != nil, !text.hasPrefix("auto") {
+            throw InputError(
+                at: "\(Options.run.tune)",
+                "cannot be combined with \(Options.run.stepSize) \(text); it can tune a schedule such as auto*cosine")
+        }
+        if text == "theory" { return .theory }
+        if let own = console.parts.stepSizes[text] { return .given(own) }
+        guard text.hasPrefix("pilot") else { return .given(try StepSize(parsing: text)) }
+        if given.replay != nil { throw InputError(at: .replay, "has its own step sizes, so it needs no pilot") }
+        return .pilot(schedule: text == "pilot" ? nil : try StepSize(parsing: text, calling: "pilot"))
+    }
+
+    private static func options(_ given: GivenOptions, isQuiet: Bool, keptEvents: Int) throws(InputError) -> TrainingOptions {
+        var options = TrainingOptions()
+        options.searchesLine = given.lineSearch != nil
+        options.startSpread = try given.start.flatMap(TrainingOptions.startSpread(parsing:))
+        options.rounds = given.rounds
+        (options.steps, options.stepsPerEvaluation) = (given.steps, given.evaluateEvery)
+        options.orderVariant = given.order.flatMap(OrderVariant.init)
+        options.evaluationsPerEpoch = given.evaluationsPerEpoch ?? 1
+        options.trainLoss = given.trainLoss.flatMap(EvaluationTimes.init) ?? options.trainLoss
+        options.gradientNorm = given.gradientNorm.flatMap(EvaluationTimes.init) ?? .never
+        options.targetLoss = given.targetLoss
+        options.targetAccuracy = given.targetAccuracy
+        options.maxSeconds = given.maxSeconds
+        options.patience = given.earlyStop
+        options.limitsEvaluation =
+            given.evaluationsPerEpoch == nil && given.trainLoss == nil && given.targetLoss == nil
+            && given.targetAccuracy == nil && given.earlyStop == nil && options.gradientNorm == .never
+            && given.evaluateEvery == nil
+        options.staleness =
+            switch given.staleness {
+            case "off": .off
+            case "exact": .exact
+            default: .sampled(every: given.stalenessEvery)
+            }
+        // With `--quiet` and without `--json`, nobody would see the measured cost of recording.
+        options.recordingCost =
+            isQuiet && given.json == nil ? .never : given.measureCost == nil ? .whereCheap : .always
+        options.keepsUpdateLog = given.updateLog != nil
+        options.recordsOrder = given.recordOrder != nil
+        options.keepsComputeTrace = given.computeTrace != nil
+        options.keptEvents = keptEvents
+        options.optimizerKinds += console.parts.optimizers
+        try options.stepRule.set(optimizer: given.optimizer, of: options.optimizerKinds, momentum: given.momentum)
+        options.stepRule.isNesterov = given.nesterov != nil
+        options.stepRule.weightDecay = given.weightDecay ?? 0
+        options.stepRule.clipNorm = given.clipGradient
+        options.stepRule.warmUpEpochs = given.warmUp ?? 0
+        options.stepRule.warmUpSteps = given.warmUpSteps ?? 0
+        options.exchange = try given.exchangeOptions()
+        return options
+    }
+}
+
+extension GivenOptions {
+    /// The options about messages between workers.
+    func exchangeOptions() throws(InputError) -> ExchangeOptions {
+        var options = ExchangeOptions()
+        options.collective = self.collective
+        options.codec = try self.codec.map { text throws(InputError) in
+            if let own = console.parts.codecs[text] { own } else { try CodecConfiguration(parsing: text) }
+        }
+        options.hasErrorFeedback = self.errorFeedback != nil
+        options.allowsBias = self.allowBias != nil
+        options.sendsZeros = self.denseMessages != nil
+        options.attack = try self.byzantine.map(ByzantineAttack.init(parsing:))
+        options.aggregate = try self.aggregate.map(AggregationRule.init(parsing:))
+        options.layerwise = self.overlap != nil ? .overlapping : self.layerwise.map { _ in .afterGradient }
+        return options
+    }
+}

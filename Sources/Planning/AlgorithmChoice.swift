@@ -1,0 +1,104 @@
+// Decides which algorithms run, and checks that they can use the settings. Any thread may use it.
+
+package import Platform
+internal import Reporting
+package import Training
+
+/// The algorithms of one variant: those that were named, or the defaults that can use the given settings.
+package struct AlgorithmChoice {
+    /// The only named algorithm that the variant runs. The others still affect its defaults, as in any comparison.
+    package struct Focus {
+        let index: Int
+        /// The settings that were swept, or given to this algorithm. They apply to it whatever it is compared with.
+        let own: Set<Setting>
+
+        package init(index: Int, own: Set<Setting>) { (self.index, self.own) = (index, own) }
+    }
+
+    /// Nil for the defaults.
+    package let named: [Algorithm]?
+    let focus: Focus?
+    /// A study of staleness runs all of these. Otherwise the one runs that suits the rows.
+    private var standard: [Algorithm]
+    let measuresStaleness: Bool
+    /// Notes on the default algorithms that such a study leaves out.
+    let leftOut: [String]
+
+    /// `given` has the settings that differ from their defaults. Throws if the algorithms cannot use one of them.
+    package init(
+        _ named: [Algorithm]?, focus: Focus?, given: Set<Setting>, clock: ClockKind, measuresStaleness: Bool, isHosted: Bool
+    ) throws(InputError) {
+        (self.named, self.focus, self.measuresStaleness) = (named, focus, measuresStaleness)
+        let inPlace = isHosted ? [] : [Algorithm(Hogwild.self)]
+        let all = measuresStaleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
+        standard = all.filter { SettingUse.missing([$0], given) == nil }
+        leftOut = (measuresStaleness && named == nil ? all : []).compactMap { algorithm in
+            SettingUse.missing([algorithm], given).map { "\(algorithm.name) is left out, because it cannot use \($0.setting)" }
+        }
+        guard let named else {
+            guard standard.isEmpty, let use = SettingUse.missing(all.suffix(1), given) else { return }
+            throw InputError(at: use.setting, "needs \(Setting.algorithm) \(use.algorithmNames)")
+        }
+        try SettingUse.check(named, given.subtracting(focus?.own ?? []), clock: clock)
+        if let focus { try SettingUse.check([named[focus.index]], given.intersection(focus.own), clock: clock) }
+        if given.contains(.order), named.allSatisfy({ $0.facts.name == GradientDescent.facts.name }) {
+            throw InputError(at: .order, "cannot be combined with \(Setting.algorithm) gd, which uses all rows in every step")
+        }
+    }
+
+    /// The algorithms to run on rows of this kind.
+    package func running(on kind: RowKind) -> [Algorithm] {
+        let all = compared(on: kind)
+        return focus.map { [all[$0.index]] } ?? all
+    }
+
+    func compared(on kind: RowKind) -> [Algorithm] {
+        named ?? (measuresStaleness ? standard : [kind == .dense ? standard[standard.count - 1] : standard[0]])
+    }
+
+    /// Spells out the layout that `hogwild` has by default, which a study of staleness would replace by one shared model.
+    package mutating func keepFastestLayout() {
+        for index in standard.indices where standard[index].name == Hogwild.facts.name {
+            standard[index].tree["layout"] = SettingValue(parsing: "auto")
+        }
+    }
+}
+
+extension SettingUse {
+    /// The first given setting that the algorithms cannot use; nil if they can use all.
+    fileprivate static func missing(_ algorithms: [Algorithm], _ given: Set<Setting>) -> SettingUse? {
+        all.first { given.contains($0.setting) && !$0.suits(algorithms) }
+    }
+
+    /// The names of all algorithms that can use the setting, for errors.
+    fileprivate var algorithmNames: String { Algorithm.builtIn.map { $0.facts }.filter(suits).map(\.name).listed("or") }
+
+    /// Throws if the algorithms cannot use a given setting.
+    package static func check(_ algorithms: [Algorithm], _ given: Set<Setting>, clock: ClockKind) throws(InputError) {
+        guard let use = missing(algorithms, given) else { return }
+        let other = (use.isForAll ? algorithms.filter { !use.suits($0.facts) }.prefix(1) : algorithms[...]).map(\.description)
+        if use.setting == .clock && clock == .mpi {
+            throw InputError(at: other.joined(), "needs shared memory, so it cannot run with \(use.setting) mpi")
+        }
+        throw InputError(
+            at: use.setting,
+            "cannot be combined with \(Setting.algorithm) \(other.joined(separator: ",")); it is for \(use.algorithmNames)")
+    }
+}
+
+extension ExchangeOptions {
+    /// The part of these options that applies to one of the `compared` algorithms.
+    ///
+    /// Some algorithms are the baselines of the others: see `AlgorithmFacts.takes`. Liars and the rule against them
+    /// apply to all, and so do the settings in `own`.
+    package func applying(to algorithm: Algorithm, among compared: [Algorithm], own: Set<Setting> = []) -> ExchangeOptions {
+        func takes(_ settings: Setting...) -> Bool {
+            !own.isDisjoint(with: settings) || algorithm.facts.takes(settings[0], among: compared)
+        }
+        var options = self
+        if !takes(.codec) { options.codec = nil }
+        if attack == nil && !takes(.aggregate) { options.aggregate = nil }
+        if !takes(.layerwise, .overlap) { options.layerwise = nil }
+        return options
+    }
+}

@@ -1,0 +1,190 @@
+// Turns the requests of `train` or `staleness` into checked runs. It prints nothing. The main thread uses it.
+
+internal import Datasets
+package import Experiments
+package import Measurement
+internal import Messaging
+package import Platform
+internal import Preparation
+internal import Reporting
+package import Training
+
+/// All runs of an experiment, with their data and with the notes on them.
+package struct ExperimentPlan {
+    /// The seeds of one algorithm at one point of the sweep, with the variant that they come from.
+    package typealias Series = (loaded: LoadedVariant, runs: [PreparedRun])
+
+    package let machine: Topology
+    /// The threads that have read the data.
+    package let team: WorkerTeam
+    /// Empty in the processes after process 0, which `follow`.
+    package var series: [Series] = []
+    /// Lines for the head of the output: why the workers are so many, and in how many processes they run.
+    package private(set) var head = ""
+    /// Whether some runs in real time have more workers than cores.
+    package private(set) var takesTurns = false
+    private var variants: [LoadedVariant]
+
+    /// Reads the data, and checks all runs. They get the defaults that those in the record `resumed` have had.
+    package init(_ requests: [VariantRequest], resuming resumed: String?) throws {
+        let (first, machine) = (requests[0], try Topology.ofThisMachine())
+        let stored = try resumed.map { try RunRecords.contents(of: $0) }
+        var bases = DefaultsBasis.candidates(for: stored?.runs ?? [], cpus: stored?.cpus, variesWorkers: first.variesWorkers, on: machine)
+        // Only process 0 has the record.
+        if let group = first.processes?.group { bases[0].isFormer = try group.share(ControlMessage(bases[0].isFormer))[0].first(Bool.self) }
+        var requests = requests
+        for index in requests.indices { requests[index].data.hasFormerDefaults = bases[0].isFormer }
+        (self.machine, team) = (machine, try WorkerTeam(placement: Self.readers(of: first, on: machine)))
+        variants = try LoadedVariant.all(of: requests, on: machine, team: team)
+        let finished = stored?.runs.filter { $0.status != .interrupted }.compactMap(\.identity) ?? []
+        for basis in bases {
+            try plan(for: basis)
+            if bases.count == 1 || Set(series.flatMap(\.runs).map(\.identity)).isSuperset(of: finished) { return }
+        }
+        try plan(for: bases[0])
+    }
+
+    /// The notes on all runs, each once.
+    package var notes: [Note] { series.flatMap { $0.runs[0].origin.notes }.distinct }
+
+    /// The workers of a single variant read, if the user has chosen them.
+    private static func readers(of request: VariantRequest, on machine: Topology) throws(InputError) -> Placement {
+        if !request.isPart, !request.variesWorkers, !request.clock.hasWorkersElsewhere, let workers = request.workers?.first {
+            return try Placement(request.placement, workers: workers, on: machine)
+        }
+        return try helpers(request.problem == nil ? request.data.readers(on: machine) : 1, for: request, on: machine)
+    }
+
+    /// Places threads that only read or evaluate. Processes take few, because they may share their machine.
+    private static func helpers(_ count: Int, for request: VariantRequest, on machine: Topology) throws(InputError) -> Placement {
+        let most = min(request.placement.defaultWorkerCount(on: machine), request.clock == .mpi ? WorkerCount.usual : .max)
+        return try Placement(request.placement, workers: min(count, most), on: machine)
+    }
+
+    private mutating func plan(for basis: DefaultsBasis) throws {
+        (series, head, takesTurns) = ([], "", false)
+        for index in variants.indices { variants[index].basis = basis }
+        guard variants[0].request.processes?.group.isLeader != false else { return }
+        var lines: [String] = []
+        var rowNotes: [AnyHashable: [String]] = [:]
+        for loaded in variants {
+            let (request, first) = (loaded.request, series.count)
+            let ofRows = rowNotes[request.keys.rows] ?? loaded.rows.notes
+            rowNotes[request.keys.rows] = ofRows
+            let own = try request.variesWorkers ? addRange(of: loaded) : addRuns(of: loaded, &lines)
+            // A limit on the cores has lowered the default.
+            let usesCores = request.workers == nil && !request.clock.hasWorkersElsewhere && machine.defaultWorkerCount < machine.usableCoreCount
+            let limits = usesCores ? try Placement(request.placement, on: machine).notices : []
+            add((machine.notices + limits + ofRows + own).distinct, to: first..<series.count)
+        }
+        // A table of several variants shows the workers if they differ.
+        head = Set(lines.filter { !$0.isEmpty }).count == 1 || variants[0].request.clock == .mpi ? lines.last { !$0.isEmpty } ?? "" : ""
+        removeRepetitions()
+    }
+
+    private mutating func add(_ notes: [String], to places: Range<Int>) {
+        let notes = notes.map { Note($0) }
+        for index in places { for seed in series[index].runs.indices { series[index].runs[seed].origin.notes += notes } }
+    }
+
+    /// The checked runs of a variant with N `workers`, by algorithm and seed.
+    private func runs(of loaded: LoadedVariant, workers: Int) throws -> [[PreparedRun]] {
+        let request = loaded.request
+        let evaluators = request.problem == nil ? machine.threads(evaluating: loaded.rows.problem) : 1
+        let placement =
+            if request.clock.hasWorkersElsewhere {
+                try Self.helpers(evaluators, for: request, on: machine)
+            } else if team.count == workers && team.placement.policy == request.placement { team.placement } else {
+                try Placement(request.placement, workers: workers, on: machine)
+            }
+        return try loaded.series(workers: workers, team: placement)
+    }
+
+    /// Adds the runs of `train`, and a line on their workers. Returns the notes on them.
+    private mutating func addRuns(of loaded: LoadedVariant, _ lines: inout [String]) throws -> [String] {
+        let (workers, own) = try loaded.chooseWorkers { try runs(of: loaded, workers: $0) }
+        series += own.map { (loaded, $0) }
+        // A trial explains its own choice.
+        let isUsed = own.contains { $0[0].workerChoice == nil && !$0[0].options.algorithm.facts.isSerial }
+        let line = workers.reason.map { "N      \(Quantity.plural(workers.count, "worker")), \($0); \(Setting.workers) sets N\n" }
+        lines.append((isUsed ? line : nil) ?? loaded.processLine(workers: workers.count))
+        return own.flatMap { $0[0].placement.notices } + loaded.notes(on: own.map { $0[0] })
+    }
+
+    /// Adds the runs of `staleness`, by algorithm, number of workers and seed. Returns the notes on them.
+    private mutating func addRange(of variant: LoadedVariant) throws -> [String] {
+        var (loaded, notes) = (variant, variant.request.algorithms.leftOut)
+        let request = variant.request
+        var counts = request.workers ?? loaded.groups.map { [$0.count] } ?? WorkerCount.doubling(upTo: loaded.cores)
+        if request.workers == nil, loaded.groups == nil, let most = try request.processes.map(loaded.mostWorkers) {
+            counts = WorkerCount.doubling(upTo: most).filter { $0 <= most }
+        }
+        if request.clock == .native { loaded.largest = counts.max() }
+        // A serial algorithm runs only once, because its result does not depend on the number of workers.
+        if loaded.algorithms.allSatisfy(\.facts.isSerial) { counts = [counts[0]] }
+        var (byCount, refusals) = ([Int: [[PreparedRun]]](), [(count: Int, error: InputError)]())
+        // The largest run is the most likely to be impossible, so it is checked first.
+        for count in counts.sorted(by: >) {
+            do { byCount[count] = try runs(of: loaded, workers: count) } catch let error as InputError where request.workers == nil {
+                refusals.append((count, error))
+            }
+        }
+        let most = byCount.keys.max() ?? 0
+        if let first = refusals.first {
+            if most < 2 { throw first.error }
+            notes.append("the runs with N = \(refusals.reversed().map { "\($0.count)" }.listed("and")) are left out: \(first.error)")
+        }
+        let all = counts.compactMap { byCount[$0] }
+        for (number, algorithm) in loaded.algorithms.enumerated() {
+            series += all.prefix(algorithm.facts.isSerial ? 1 : all.count).map { (loaded, $0[number]) }
+        }
+        notes += all.flatMap { $0[0][0].placement.notices } + loaded.notes(on: byCount[most, default: []].map { $0[0] })
+        guard request.clock == .native else { return notes }
+        takesTurns = takesTurns || all.contains { $0[0][0].placement.oversubscription > 1 }
+        let areFew = most > 1 && loaded.rows.rowCount < 1_000 * most
+        return notes + (areFew ? ["with under 1,000 rows each, workers may barely overlap, which lowers tau"] : [])
+    }
+
+    /// Removes the points of a sweep that repeat an earlier one, such as `1e-2` after `0.01`, and says so.
+    private mutating func removeRepetitions() {
+        var (firsts, notes) = ([String: [RunIdentity: [String: String]]](), [String]())
+        series.removeAll { _, runs in
+            let (run, name) = (runs[0], "\(runs[0].label) \(runs[0].workers)")
+            let first = firsts[name]?[run.identity] ?? run.swept
+            firsts[name, default: [:]][run.identity] = first
+            for (key, value) in run.swept.sorted(by: <) where first[key] != value {
+                notes.append("\(key) \(value) gives the same run as \(first[key] ?? ""), which is made once")
+            }
+            return first != run.swept
+        }
+        add(notes.distinct, to: 0..<1)
+    }
+
+    /// Adds a note if a pilot finds that the default step size is far too small, which hides what staleness costs.
+    package mutating func noteSmallSteps() throws {
+        let request = variants[0].request
+        guard request.step == nil, request.tuning == nil, request.parts.isEmpty, request.modelIn == nil, !variants.contains(where: \.hasPilot),
+            let run = series.map({ $0.runs[0] }).min(by: { ($0.needs.isInPlace ? 0 : $0.workers) < ($1.needs.isInPlace ? 0 : $1.workers) }),
+            // Trials with many workers would take about as long as the runs.
+            run.needs.isInPlace || run.workers <= WorkerCount.usual
+        else { return }
+        var pilot = Pilot(on: machine, team: team)
+        let result = try pilot.search(for: run, mostAtOnce: machine.defaultWorkerCount, stop: request.stop ?? StopRequest())
+        guard let factor = result?.factor.rounded(), factor >= 4 else { return }
+        add(["small steps hide what staleness costs; \(Setting.stepSize) pilot takes \(Int(factor)) x auto"], to: series.indices)
+    }
+
+    /// Takes part in each run that process 0 begins, until it has no more. Only for the other processes.
+    package func follow(stop: StopRequest) throws {
+        var (known, key) = ([PreparedRun](), (0, 0))
+        // If this fails, process 0 has ended, or it reports the error.
+        while var message = try? variants[0].request.processes?.group.receive(from: 0), let next = message.take(PreparedRun.Place?.self) {
+            if key != (next.variant, next.workers) {
+                key = (next.variant, next.workers)
+                known = try variants[next.variant].series(workers: next.workers, team: team.placement).flatMap(\.self)
+            }
+            let run = known[next.number]
+            try run.starting(at: message.take(Double?.self) ?? run.options.stepSize.start).follow(team: team, stop: stop)
+        }
+    }
+}

@@ -1,0 +1,115 @@
+// Says what the user should know about the data and the defaults of a variant. The main thread uses it.
+
+internal import Datasets
+package import Experiments
+package import Measurement
+internal import Messaging
+internal import Platform
+internal import Preparation
+internal import Reporting
+internal import SwitchModel
+internal import Training
+
+extension LoadedVariant {
+    /// What the user should know before the runs, of which `runs` has one seed for each algorithm.
+    func notes(on runs: [PreparedRun]) -> [String] {
+        var notes = processNotes(workers: runs.first?.workers ?? 1)
+        if let run = runs.first, let cost = run.options.clock.kind.cost, cost.links != nil {
+            let servers = runs.map { max(0, $0.ranks - ($0.options.algorithm.facts.isSerial ? 1 : $0.workers)) }
+            notes += cost.notes(workers: run.workers, servers: servers.max() ?? 0)
+        }
+        notes += partitionNotes(on: runs) + [batchSizeNote(runs), guessNote(runs)].compactMap(\.self)
+        if runs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
+            notes.append(
+                "\(rows.name) is sorted by label, so most blocks of rows have a single class; \(Setting.order) shuffled trains better")
+        }
+        return notes
+    }
+
+    /// Says if the default batch size was too large for the data; nil otherwise.
+    private func batchSizeNote(_ runs: [PreparedRun]) -> String? {
+        guard let options = runs.first(where: { $0.options.shareOfUsualBatch < 1 })?.options else { return nil }
+        let usual = request.defaults(on: kind).batchSize(of: options.algorithm)
+        return "the batch size is \(options.batchSize) instead of \(usual), because each worker has so few rows"
+    }
+
+    /// Says that the step size for a host's model is only a guess; nil if none is.
+    private func guessNote(_ runs: [PreparedRun]) -> String? {
+        let guesses = runs.contains {
+            $0.options.stepSize.start == nil && !$0.options.stepRule.optimizer.facts.isAdaptive && !$0.isTuned
+        }
+        guard let problem = request.problem, problem.facts.stepSize == nil, guesses else { return nil }
+        return "the default step size, at most \(problem.automaticStepSize), is a guess for this model; "
+            + "set \(Setting.stepSize), or search for one with \(Setting("tune"))"
+    }
+
+    /// A warning if the epochs give the run too few updates to learn much; nil otherwise.
+    package func fewUpdates(in run: PreparedRun) -> Note? {
+        guard let updates = run.needs.updates, updates < 20, run.options.steps == nil, run.options.rounds == nil else { return nil }
+        let remedies = [
+            "more \(Setting.epochs)", run.workers > 1 && groups == nil && !run.options.algorithm.facts.isSerial ? "fewer \(Setting.workers)" : nil,
+            run.options.batchSize > 1 ? "a smaller \(Setting.batchSize)" : nil,
+        ]
+        return Note(warning: "the run makes only \(Quantity.plural(updates, "update")); use \(remedies.compactMap(\.self).listed("or"))")
+    }
+
+    /// Says that a falling default step size has started again with `--model-in`, and how to continue it instead. Nil
+    /// if it has not.
+    package func restartNote(_ run: PreparedRun, _ record: RunRecord) -> Note? {
+        guard record.modelIn != nil, request.step == nil, request.tuning == nil, let last = record.points.last, last.epoch > 0,
+            let start = (try? StepSize(parsing: record.settings.stepSize))?.start
+        else { return nil }
+        let epochs = request.defaults(on: kind).usualEpochs
+        var usual = run.options.algorithm.facts.stepSize(for: kind)
+        usual.start = start
+        let next = usual.continued(afterEpochs: epochs, updates: Double(epochs) * Double(last.updates) / last.epoch)
+        guard next != usual else { return nil }
+        return Note(
+            "with \(Setting.modelIn) the step size starts again at \(start), which can raise the loss; "
+                + "\(Setting.stepSize) '\(next)' continues a run of \(epochs) epochs that began with this step size")
+    }
+
+    /// Notes on values that a partition mixes or lacks, and on runs that cannot weight workers by their rows.
+    private func partitionNotes(on runs: [PreparedRun]) -> [String] {
+        guard let rule = request.data.partition, let first = runs.first else { return [] }
+        var notes = runs.compactMap { run in
+            try? TrainingRun.whyWorkersCountEqually(problem: rows.problem, workers: run.workers, options: run.options)
+        }
+        if let groups {
+            let column = TextLines.shown(groups.column)
+            if groups.values.last == .some(nil) {
+                notes.append("the rows without a value in column \(column) go to worker \(groups.count - 1)")
+            }
+            if groups.count > 256 && request.clock == .native {
+                notes.append(
+                    "each of the \(Quantity.grouped(groups.count)) values of column \(column) gets a thread; "
+                        + "\(Setting.clock) virtual needs only one, and is much faster")
+            }
+            if groups.heldOutValues > 0 {
+                notes.append(
+                    "no worker has the \(Quantity.plural(groups.heldOutValues, "value")) of column \(column) "
+                        + "whose rows are all held out")
+            }
+        } else if case .column(let column) = rule.base, let note = mixingNote(column, workers: first.workers) {
+            notes.append(note)
+        }
+        return notes
+    }
+
+    /// Nil if each value of the column has exactly one worker, and each worker one value.
+    private func mixingNote(_ column: String, workers: Int) -> String? {
+        // The run reports these errors.
+        guard let values = try? rows.problem.values(ofColumn: column),
+            let mixing = try? ColumnMixing(values, workers: workers)
+        else { return nil }
+        let effects = [
+            mixing.mixedWorkers > 0 ? "mixes values on \(mixing.mixedWorkers) of \(workers) workers" : nil,
+            mixing.splitValues > 0
+                ? "splits \(Quantity.grouped(mixing.splitValues)) of \(Quantity.plural(mixing.values, "value")) between workers"
+                : nil,
+        ].compactMap(\.self)
+        if effects.isEmpty { return nil }
+        return "\(Setting.partition) column:\(column.printable) \(effects.listed("and"))"
+            + (mixing.values <= RowGroups.limit ? "; by:\(column.printable) gives each value its own worker" : "")
+    }
+}

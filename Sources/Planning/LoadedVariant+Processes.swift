@@ -1,0 +1,98 @@
+// The part of planning that only runs with `--clock mpi`. The main thread of each process uses it.
+
+internal import Datasets
+internal import Glibc
+internal import Measurement
+package import Messaging
+package import Platform
+internal import Preparation
+internal import Reporting
+internal import Training
+
+extension LoadedVariant {
+    /// Throws on all processes unless their rows fit together. Returns each process's rows if it has a file of its own.
+    func filesOfProcesses() throws(InputError) -> [ProblemSummary.Rows]? {
+        guard let group = request.processes?.group else { return nil }
+        let (problem, train) = (rows.problem, rows.problem.summary.train)
+        let model = (
+            "model", "a model of \(Quantity.plural(problem.parameterCount, "parameter")) (\(problem.summary.objective))"
+        )
+        guard request.data.hasOwnFile else {
+            let checksum = String(problem.dataChecksum &+ (groups?.checksum ?? 0), radix: 16)
+            let data = "data with \(Quantity.plural(train.rows, "row")) and the checksum \(checksum)"
+            try group.requireSame([("data", data), model])
+            return nil
+        }
+        try group.requireSame([model])
+        return try group.share(ControlMessage((train.rows, train.nonzeros))).map {
+            let (rows, nonzeros) = $0.first((Int, Int).self)
+            return ProblemSummary.Rows(name: train.name, rows: rows, features: train.features, nonzeros: nonzeros)
+        }
+    }
+
+    /// Notes for process 0 about runs with up to `workers` workers.
+    func processNotes(workers: Int) -> [String] {
+        guard let layout = request.processes else { return [] }
+        var notes = request.stop == nil ? [layout.bindingNote].compactMap(\.self) : []
+        let used = layout.process(of: workers - 1) + 1
+        if files != nil, used < layout.group.count {
+            let last = layout.group.count - 1
+            notes.append(
+                "no worker runs in "
+                    + (used == last
+                        ? "process \(last), so its file is" : "processes \(used) to \(last), so their files are")
+                    + " not used")
+        }
+        return notes
+    }
+
+    /// A line on the processes, for the head of the output.
+    func processLine(workers: Int) -> String {
+        guard let layout = request.processes else { return "" }
+        let count = layout.group.count
+        let all = files.map { $0.prefix(layout.process(of: workers - 1) + 1).reduce(0) { $0 + $1.rows } }
+        return "mpi    \(Quantity.plural(workers, "worker")) in \(count) process\(count == 1 ? "" : "es")"
+            + (all.map { "; their files have \(Quantity.grouped($0)) rows in all" } ?? "") + "\n"
+    }
+}
+
+extension ProcessGroup {
+    /// Throws on all processes unless all have the same facts.
+    package func requireSame(_ facts: [(name: String, text: String)]) throws(InputError) {
+        var message = ControlMessage(facts.count)
+        for (name, text) in facts {
+            message.add(text: name)
+            message.add(text: text)
+        }
+        let all = try share(message).map { message in
+            var message = message
+            return (0..<message.take(Int.self)).map { _ in (name: message.takeText(), text: message.takeText()) }
+        }
+        if let error = Self.disagreement(all) { throw error }
+    }
+
+    /// The first difference between the facts of a process and those of process 0.
+    package static func disagreement(_ all: [[(name: String, text: String)]]) -> InputError? {
+        for (process, facts) in all.enumerated() {
+            for name in (all[0] + facts).map(\.name) {
+                let texts = [facts, all[0]].map { $0.first { $0.name == name }?.text ?? "no \(name)" }
+                if texts[0] != texts[1] {
+                    return InputError(
+                        at: "process \(process)", found: texts[0], expected: "\(texts[1]), as in process 0")
+                }
+            }
+        }
+        return nil
+    }
+}
+
+extension RankLayout {
+    /// Says if this process has fewer CPUs than busy threads; nil otherwise.
+    package var bindingNote: String? {
+        let cpus = Affinity.processCPUCount
+        guard cpus <= ranksPerProcess else { return nil }
+        let isBound = cpus < sysconf(Int32(_SC_NPROCESSORS_ONLN))
+        return "process 0 has \(Quantity.plural(cpus, "CPU")) for \(Quantity.plural(ranksPerProcess, "rank")) and a "
+            + "polling thread, so they take turns" + (isBound ? "; try mpirun --bind-to none" : "")
+    }
+}

@@ -1,0 +1,190 @@
+// Reads the data of a variant and prepares its runs. The main thread uses it.
+
+internal import Datasets
+package import Experiments
+internal import Measurement
+internal import Messaging
+package import Platform
+package import Preparation
+internal import Theory
+internal import Training
+
+/// A variant with its data and everything else that its runs share.
+package struct LoadedVariant {
+    package private(set) var request: VariantRequest
+    package private(set) var rows: any TrainingRows
+    /// Its place among the variants of the experiment.
+    package internal(set) var number = 0
+    let machine: Topology
+    var basis: DefaultsBasis
+    /// The rows of each process, if each has a file of its own.
+    private(set) var files: [ProblemSummary.Rows]?
+    /// With `--partition by:COLUMN`: the rows of each worker. They determine the number of workers.
+    let groups: RowGroups?
+    /// For `staleness`: the largest number of workers, if the defaults of all runs follow it.
+    var largest: Int?
+    private var start: StartingModel?
+    private var survey: ProblemSurvey?
+    private var heldOut: (any MinibatchProblem)?
+    /// What the rows and the model contribute to the identity of a run.
+    private var problemIdentity = RunIdentity()
+
+    /// Uses rows that were already read.
+    package init(_ request: VariantRequest, on machine: Topology, rows: any TrainingRows) {
+        // A run reports a column that the rows lack.
+        self.init(request, machine, rows, try? rows.groups(of: request.data))
+    }
+
+    private init(_ request: VariantRequest, _ machine: Topology, _ rows: any TrainingRows, _ groups: RowGroups?) {
+        (self.request, self.machine, self.rows, self.groups) = (request, machine, rows, groups)
+        basis = DefaultsBasis(cores: machine.defaultWorkerCount)
+        identify()
+    }
+
+    /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take long.
+    package init(_ request: VariantRequest, on machine: Topology, team: WorkerTeam) throws {
+        let input = try request.data.open()
+        let start = try request.modelIn.map { path throws(InputError) in try StartingModel(path, for: input) }
+        try start?.check(request.data)
+        for algorithm in request.algorithms.running(on: RowKind(input.format)) {
+            var options = try request.options(of: algorithm, on: RowKind(input.format))
+            if let workers = request.workers?.first { try request.addClock(&options, workers, nil) }
+            try options.check()
+        }
+        let rows = try request.data.read(input, like: start, team: team)
+        try start?.check(rows)
+        self.init(request, machine, rows, try rows.groups(of: request.data))
+        (self.start, files) = (start, try filesOfProcesses())
+        try prepareSteps(team: team)
+    }
+
+    /// Shares the rows of `other`, whose request reads the data in the same way.
+    init(_ request: VariantRequest, sharing other: LoadedVariant, isSameModel: Bool, team: WorkerTeam) throws {
+        self = other
+        self.request = request
+        try start?.check(request.data)
+        if !isSameModel {
+            (rows, survey, heldOut) = (try rows.withModel(of: request.data, like: start), nil, nil)
+            identify()
+        }
+        try prepareSteps(team: team)
+    }
+
+    private mutating func identify() {
+        problemIdentity = RunIdentity(of: rows.problem, groups: groups?.checksum ?? 0, checksRows: request.checksRows)
+        // The checksum covers these two, but errors and names of series can say more with them.
+        problemIdentity[.label] = rows.format == .csv ? rows.networkRecord?.label : nil
+        problemIdentity[.holdOut] = request.data.holdOut.map {
+            switch $0 {
+            case .every(let count): "\(count)"
+            case .share(let share): RunIdentity.number(100 * share) + "%"
+            }
+        }
+    }
+
+    /// Computes what the theorems or a search need, unless an earlier variant has.
+    private mutating func prepareSteps(team: WorkerTeam) throws {
+        let seed = request.seeds[0]
+        if request.stepsByTheory && survey == nil {
+            survey = try ProblemSurvey(rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
+        }
+        if request.tuning?.byHeldOutRows == true && heldOut == nil { heldOut = try RunRequest.holdingOut(rows.problem, team: team) }
+    }
+
+    // MARK: Defaults
+
+    var kind: RowKind { RowKind(of: rows.problem) }
+    var algorithms: [Algorithm] { request.algorithms.running(on: kind) }
+    private var rowsOfAllProcesses: Int { files?.reduce(0) { $0 + $1.rows } ?? rows.rowCount }
+
+    /// Nil unless the variant asks for a good built-in model, and leaves the algorithm open.
+    var plain: PlainDefaults? {
+        let choice = request.algorithms
+        guard choice.named == nil, !choice.measuresStaleness, request.problem == nil, !basis.isFormer else { return nil }
+        return PlainDefaults(rows.problem, rows: rowsOfAllProcesses, isDense: kind == .dense && algorithms[0].facts.isDataParallel)
+    }
+
+    /// A saved model has seen the rows that a pilot would hold out, so by default it continues without one.
+    var hasPilot: Bool {
+        if case .pilot = request.step { return true }
+        return request.step == nil && plain != nil && request.tuning == nil && request.parts.isEmpty && start == nil
+    }
+
+    /// The options of each algorithm's first seed with N `workers`.
+    func runOptions(workers: Int) throws(InputError) -> [TrainingOptions] {
+        let replay = try request.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
+        var defaults = request.defaults(on: kind)
+        if let rows = plain?.rowsPerUpdate { defaults.batchSize = request.batchSize ?? max(1, (rows + workers / 2) / workers) }
+        let most = request.workers?.max() ?? largest ?? workers
+        let rowsPerWorker = algorithms.allSatisfy(\.facts.isSerial) ? rows.rowCount : max(1, rowsOfAllProcesses / most)
+        return try algorithms.map { algorithm throws(InputError) in
+            var options = try request.options(of: algorithm, on: kind)
+            defaults.fit(&options, rowsPerWorker: rowsPerWorker, epochs: epochs)
+            if request.variesWorkers { defaults.lengthenForStaleness(&options, workers: workers) }
+            // The large steps of a pilot leave noise in the model unless they fall.
+            if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel, algorithm.facts.batchSize > 1 {
+                options.stepSize.annealing = .linear()
+            }
+            options.replay = replay
+            if request.order == nil, let order = replay?.rowOrder { options.order = order }
+            if request.step == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
+            try request.addClock(&options, workers, rows.problem.parameterCount)
+            try options.check()
+            return options
+        }
+    }
+
+    private func epochs(usual: Int, batchSize: Int) -> Int {
+        if let plain { return hasPilot ? plain.epochs(usual: usual) : usual }
+        return largest.map { rows.problem.epochsForStaleness(workers: min($0, cores), batchSize: batchSize, usual: usual) } ?? usual
+    }
+
+    // MARK: Runs
+
+    /// Returns the checked runs with N `workers`, by algorithm and seed. The threads of `team` evaluate.
+    package func series(workers: Int, team: Placement) throws -> [[PreparedRun]] {
+        try groups?.require(workers: workers)
+        if request.common.targetAccuracy != nil && !rows.mayPredictClasses {
+            throw InputError(at: Setting("target-accuracy"), "needs a model that predicts classes; use \(Setting.targetLoss)")
+        }
+        return try runOptions(workers: workers).enumerated().map { index, options in
+            var runs = try PreparedRun.all(of: runRequest(options, workers: workers, team: team), on: machine, stop: request.stop)
+            for seed in runs.indices {
+                runs[seed].place = (number, workers, index * runs.count + seed)
+                describe(&runs[seed])
+            }
+            return runs
+        }
+    }
+
+    private func runRequest(_ options: TrainingOptions, workers: Int, team: Placement) -> RunRequest {
+        var run = RunRequest(problem: rows.problem, workers: workers, options: options, seeds: request.seeds)
+        (run.options.files, run.options.rowGroups, run.options.mostComparedWorkers) = (files, groups, largest ?? 1)
+        if request.variesWorkers, request.workers?.contains(1) ?? true { run.options.probing = .forSpeedUp }
+        run.options.isOnlyRun = algorithms.count == 1 && request.seeds.count == 1 && !request.variesWorkers && !request.isPart
+        run.problemIdentity = problemIdentity
+        run.problemIdentity?["code"] = request.parts.fingerprint(of: options)
+        (run.placement, run.placeOwnRanks) = (request.placement, request.placeOwnRanks)
+        (run.team, run.coresToChooseFrom) = (team, coresToChooseFrom)
+        (run.tunesStepSize, run.tuningTrials) = (request.tuning != nil, request.tuning?.trials)
+        (run.tunesByHeldOutRows, run.heldOut) = (request.tuning?.byHeldOutRows == true, heldOut)
+        (run.namesSchedule, run.pilotsStepSize) = (request.step != nil, hasPilot)
+        run.survey = request.stepsByTheory ? survey : nil
+        if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
+        (run.label, run.swept, run.ownOptions) = (request.names.label, request.names.swept, request.names.own)
+        return run
+    }
+
+    /// Adds what the record says about the origin of the run.
+    private func describe(_ run: inout PreparedRun) {
+        (run.origin.modelIn, run.origin.network) = (start?.path, rows.networkRecord)
+        run.origin.dataName = files == nil ? nil : request.data.path
+        if basis.isFormer { return }
+        run.origin.defaults = ChosenDefaults(cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, isPlain: plain != nil)
+        guard plain != nil else { return }
+        if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs {
+            run.origin.defaultsOfPilot.append((.epochs, "\(run.options.epochs)"))
+        }
+        if let scaling = rows.chosenScaling { run.origin.defaultsOfPilot.append((.standardise, scaling.rawValue)) }
+    }
+}

@@ -1,0 +1,65 @@
+// Describes a modelled network in words. Any thread may use it.
+
+internal import Platform
+internal import Reporting
+package import SwitchModel
+
+extension NetworkCost {
+    /// The network in a few words, such as `10 Gbps, latency 50 us`.
+    package var summary: String {
+        func text(_ latency: Double, _ transfer: Double) -> String {
+            "\(Quantity.bitRate(8e6 / transfer)), latency \(Quantity.seconds(latency))"
+        }
+        let others = text(latencySeconds, secondsPerMegabyte)
+        guard let links else { return others }
+        let within = text(links.within.latencySeconds, links.within.secondsPerMegabyte)
+        func rates(_ transfers: [Double]) -> String {
+            let (slowest, fastest) = (transfers.max() ?? 0, transfers.min() ?? 0)
+            return Quantity.bitRate(8e6 / slowest)
+                + (slowest == fastest ? "" : " to \(Quantity.bitRate(8e6 / fastest))")
+        }
+        let access = links.accesses
+        let parts: [String?] = [
+            links.groups.isEmpty ? nil : "\(within) within \(Quantity.plural(links.groups.count, "group"))",
+            links.pairCount == 0 ? nil : "\(Quantity.plural(links.pairCount, "one-way link")) of their own",
+            "\(others) otherwise",
+            links.site.map { "each group shares \(Quantity.bitRate(8e6 / $0)) to the outside" },
+            access.isEmpty
+                ? nil
+                : "\(Quantity.plural(access.count, "rank")) with \(rates(access.map(\.up))) up and "
+                    + "\(rates(access.map(\.down))) down",
+        ]
+        return "\(baseName(links.name)) (\(parts.compactMap(\.self).joined(separator: "; ")))"
+    }
+
+    /// Notes on a network file that does not name the ranks of a run: its servers, ranks that count from 1, or ranks that the run lacks.
+    package func notes(workers: Int, servers: Int) -> [String] {
+        guard let links = placingServers(after: workers).links else { return [] }
+        let name = baseName(links.name)
+        let named = links.namedRanks
+        var notes: [String] = []
+        if let link = links.serverLink, !named.isSuperset(of: workers..<workers + servers) {
+            notes.append(
+                "servers that \(name) does not name get the commonest link of the workers: "
+                    + "\(Quantity.bitRate(8e6 / link.secondsPerMegabyte)), latency \(Quantity.seconds(link.latencySeconds))"
+            )
+        }
+        if named == Set(1..<workers + 1) {
+            notes.append("\(name) names ranks 1 to \(workers), but the workers are ranks 0 to \(workers - 1)")
+        } else if let last = named.max(), last >= workers + servers {
+            notes.append(
+                "\(name) names ranks up to \(last), but the run has \(Quantity.plural(workers, "worker"))"
+                    + (servers == 0 ? "" : "; servers take the ranks from \(workers) on"))
+        }
+        // A server with rates that no worker has was given them on purpose.
+        let ofWorkers = Set((0..<workers).compactMap(links.rates))
+        if let server = (workers..<workers + servers).first(where: {
+            links.rates(of: $0).map(ofWorkers.contains) == true
+        }) {
+            notes.append(
+                "an access line of \(name) covers the server (rank \(server)), so it is as slow as a worker; "
+                    + "to avoid that, end the line's ranks at \(workers - 1)")
+        }
+        return notes
+    }
+}

@@ -1,0 +1,42 @@
+// Chooses how a built-in model is trained if no algorithm is named. Any thread may use it.
+
+internal import Training
+
+/// The data decide how a model is trained, and the cores only how fast.
+struct PlainDefaults {
+    /// A worker pays if it gets so many rows and operations in each update, and so many operations in an epoch.
+    private static let fewest = (rows: 16, operations: 2e5, ofEpoch: 2e7)
+    /// Beyond the cores of a usual last-level cache, summing gradients takes about four times as long.
+    private static let nearWorkers = 8
+    /// The most epochs for data that are too small for the usual ones.
+    private static let mostEpochs = 40
+
+    private let rows: Int
+    private let operationsPerRow: Double
+    /// The rows of all workers in one update; nil if each update has a single sparse row.
+    let rowsPerUpdate: Int?
+
+    /// `rows` counts those of all processes.
+    init(_ problem: any MinibatchProblem, rows: Int, isDense: Bool) {
+        (self.rows, operationsPerRow) = (rows, problem.operationsPerRow)
+        // An epoch has about 300 updates. A multiple of 64 has many divisors.
+        rowsPerUpdate = isDense ? min(rows, 4_096, max(64, rows / 300 / 64 * 64)) : nil
+    }
+
+    /// The most workers that pay and get equally many rows; nil for sparse rows. A given `batchSize` is that of each worker.
+    func workers(cores: Int, batchSize: Int?) -> Int? {
+        guard let rowsPerUpdate else { return nil }
+        return (1...cores).last { workers in
+            let (own, cost) = (batchSize ?? rowsPerUpdate / workers, workers > Self.nearWorkers ? 4 : 1)
+            return (batchSize == nil ? own * workers == rowsPerUpdate : own * workers <= rowsPerUpdate)
+                && own >= cost * Self.fewest.rows && Double(own) * operationsPerRow >= Double(cost) * Self.fewest.operations
+                && Double(rows / workers) * operationsPerRow >= Self.fewest.ofEpoch
+        } ?? 1
+    }
+
+    /// More than the `usual` epochs if these would make few updates.
+    func epochs(usual: Int) -> Int {
+        let wanted = rowsPerUpdate.map { 200 * $0 } ?? 4_000
+        return max(usual, min(Self.mostEpochs, wanted / rows))
+    }
+}

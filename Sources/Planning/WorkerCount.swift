@@ -1,0 +1,123 @@
+// Chooses N, the number of workers, and says why. The main thread uses it.
+
+internal import Datasets
+internal import Experiments
+internal import Messaging
+internal import Platform
+internal import Preparation
+internal import Reporting
+internal import Training
+
+/// The default number of workers of `train`.
+package struct WorkerCount {
+    /// More workers make fewer or staler updates from the same rows, so a larger machine would give a poorer model.
+    package static let usual = 8
+
+    var count: Int
+    /// Nil if the user has chosen the count, or if another line of the output explains it.
+    var reason: String?
+
+    /// The default counts of `staleness`: 1, 2, the other powers of two below the number of cores, and all cores.
+    package static func doubling(upTo cores: Int) -> [Int] {
+        Array(sequence(first: 1) { 2 * $0 }.prefix { $0 < max(2, cores) }) + [max(2, cores)]
+    }
+}
+
+extension LoadedVariant {
+    /// The length of a list of CPUs; nil for a named placement.
+    private var listedCPUs: Int? {
+        if case .explicit(let cpus) = request.placement { cpus.count } else { nil }
+    }
+
+    /// The cores that the workers can use. The virtual clock has the same number on every machine.
+    var cores: Int { listedCPUs ?? (request.clock == .virtual && !basis.isFormer ? WorkerCount.usual : basis.cores) }
+
+    /// `most` workers, or fewer if a worker would not have the rows of a minibatch.
+    private func withRows(_ most: Int) -> Int {
+        var defaults = request.defaults(on: kind)
+        if let rows = plain?.rowsPerUpdate { defaults.batchSize = request.batchSize ?? max(1, rows / most) }
+        return defaults.workers(of: algorithms, rows: rows.rowCount, most: most)
+    }
+
+    /// The cores among which a trial may choose N for algorithms in shared memory. Nil if something else decides N.
+    var coresToChooseFrom: Int? {
+        let isFree =
+            request.workers == nil && !request.variesWorkers && listedCPUs == nil && groups == nil && request.clock == .native
+            && !request.watchesWorkers && !request.stepsByTheory
+        return isFree ? withRows(request.problem == nil || basis.isFormer ? cores : min(cores, WorkerCount.usual)) : nil
+    }
+
+    /// The first rule that applies decides.
+    private func wantedWorkers() throws -> WorkerCount {
+        if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each listed CPU") }
+        var wanted = WorkerCount(count: cores, reason: "one for each core")
+        if basis.isFormer {
+            wanted.reason = "as in the record"
+        } else if request.ranksOfNetwork > min(cores, WorkerCount.usual) {
+            return WorkerCount(count: request.ranksOfNetwork, reason: "the ranks that the network names")
+        } else if request.clock == .virtual {
+            wanted.reason = "the default in virtual time"
+        } else if algorithms.allSatisfy(\.facts.isSerial) {
+            return WorkerCount(count: machine.threads(evaluating: rows.problem))
+        } else if !describesWorkers, let count = plain?.workers(cores: cores, batchSize: request.batchSize) {
+            let rows = request.batchSize.map { $0 * count } ?? plain?.rowsPerUpdate ?? 0
+            return WorkerCount(count: count, reason: "as many as pay for updates of \(Quantity.plural(rows, "row"))")
+        } else if cores > WorkerCount.usual, request.problem != nil || !algorithms.allSatisfy({ $0.worksOnlyInPlace || $0.facts.isSerial }) {
+            wanted = WorkerCount(count: WorkerCount.usual, reason: "as more often learn less per epoch")
+        }
+        let fitting = withRows(wanted.count)
+        return fitting < wanted.count ? WorkerCount(count: fitting, reason: "as the data have too few rows for \(wanted.count)") : wanted
+    }
+
+    /// Whether a setting is about several workers, so that it would do nothing with one.
+    private var describesWorkers: Bool {
+        let exchange = request.common.exchange
+        return request.clock != .native || request.data.partition != nil || exchange.collective != nil || exchange.attack != nil
+            || exchange.aggregate != nil || exchange.layerwise != nil
+    }
+
+    /// N and the checked runs. If the settings refuse the default N, as a graph or a rank can, another N takes its place.
+    func chooseWorkers(_ prepare: (_ workers: Int) throws -> [[PreparedRun]]) throws -> (WorkerCount, [[PreparedRun]]) {
+        if let count = try request.workers?.first ?? groups?.count ?? request.processes.map(mostWorkers) {
+            return (WorkerCount(count: count), try prepare(count))
+        }
+        let wanted = try wantedWorkers()
+        do { return (wanted, try prepare(wanted.count)) } catch let error as InputError where listedCPUs == nil {
+            for count in alternatives(to: wanted.count) where refusal(workers: count) == nil {
+                guard let series = try? prepare(count) else { continue }
+                return (WorkerCount(count: count, reason: "as the run is not possible with \(wanted.count)"), series)
+            }
+            throw error
+        }
+    }
+
+    /// Fewer workers come first, and a worker for each core last.
+    private func alternatives(to wanted: Int) -> [Int] {
+        let (most, first) = (256, refusal(workers: wanted))
+        // More workers cannot help if there is too little memory, or if the refusal is not about N.
+        let needsMore = first != nil && first != refusal(workers: most)
+        let others = Array(stride(from: min(wanted - 1, WorkerCount.usual), through: 2, by: -1)) + Array(stride(from: wanted + 1, through: needsMore ? most : 0, by: 1))
+        return (basis.isFormer ? [cores] : others + [withRows(basis.cores), basis.cores]).filter { $0 != wanted }
+    }
+
+    /// A quick check that takes no pass over the rows.
+    private func refusal(workers: Int) -> InputError? {
+        do { _ = try ranks(workers: workers) } catch { return error }
+        return nil
+    }
+
+    /// The most ranks that an algorithm needs for N `workers`.
+    private func ranks(workers: Int) throws(InputError) -> Int {
+        try runOptions(workers: workers).map { options throws(InputError) in
+            try TrainingRun.rankCount(problem: rows.problem, workers: workers, options: options) ?? workers
+        }.max() ?? workers
+    }
+
+    /// As many workers as fit into the processes next to the servers of the algorithms.
+    func mostWorkers(in layout: RankLayout) throws -> Int {
+        let all = layout.capacity
+        // Some algorithms refuse N = `all` but accept N - 1, which they need anyway because of their server.
+        if all > 1, (try? ranks(workers: all - 1)) == all { return all - 1 }
+        return max(1, all - max(0, try ranks(workers: all) - all))
+    }
+}
