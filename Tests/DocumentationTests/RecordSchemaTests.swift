@@ -31,6 +31,10 @@ import Training
         let layout: RunRecord.Layout?
         let mostUsefulWorkers, varsigmaSampledRows: Int?
         let tuning: StepSizeTuning?
+        let pilot: PilotResult?
+        let defaults: ChosenDefaults?
+        let notes: [Note]?
+        let speedUpOverFastest: RunRecord.SpeedUp?
     }
     /// Only machines with two CPUs have this figure of benchmarks, and only disturbed ones have warnings.
     private struct Probed: Decodable {

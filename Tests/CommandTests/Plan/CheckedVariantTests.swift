@@ -1,5 +1,6 @@
 import CommandOptions
 import Datasets
+import Planning
 import Platform
 import Testing
 import Training
@@ -47,7 +48,7 @@ struct CheckedVariantTests {
 
     @Test func `the default algorithm can use the options that are given`() throws {
         func chosen(_ texts: [String: String], _ isDense: Bool) throws -> [String] {
-            try CheckedVariant(GivenOptions(texts, for: .train), data: "data").algorithms(for: isDense ? .csv : .libsvm)
+            try CheckedVariant(GivenOptions(texts, for: .train), data: "data").request.algorithms.running(on: isDense ? .dense : .sparse)
                 .map(\.name)
         }
         #expect(try chosen([:], false) == ["hogwild"] && chosen([:], true) == ["gradient-aggregation"])

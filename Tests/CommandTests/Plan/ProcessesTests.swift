@@ -1,6 +1,8 @@
 import CommandOptions
 import MPILink
 import Platform
+import Messaging
+import Planning
 import Testing
 
 @testable import Command
@@ -17,7 +19,7 @@ import Testing
 
     @Test func `processes may differ in paths and output, but in nothing else`() throws {
         func difference(_ first: [String: String], _ second: [String: String]) throws -> String? {
-            Processes.disagreement(
+            ProcessGroup.disagreement(
                 try [first, first, second].map { Processes.sharedOptions(try GivenOptions($0, for: .train)) })?
                 .description
         }

@@ -21,6 +21,10 @@ import Testing
         #expect(outcome.code == 0 && outcome.output.contains("1. With 2 workers"), "\(outcome.output)\(outcome.errors)")
         #expect(outcome.output.split(separator: "\n").allSatisfy { $0.count <= 80 })
         let record = try record("mine.json")
+        let train = try workspace.runs("train data.csv --label class --ignore price")[0]
+        let timed = try StoredRun.all(in: workspace.text("mine.json")).filter { $0["defaults.isPlain"] == true }
+        #expect(timed.map { $0["settings.batchSize"] } == [64, 32] && timed.allSatisfy { $0.text("identity.step-size") == train["identity.step-size"] })
+        #expect(outcome.output.contains("gradient-aggregation, the default"))
         let rows = try #require(record["rows"] as? [[String: Any]])
         #expect(
             (record["runs"] as? [Any])?.count == 6 && rows.count { $0["algorithm"] != nil } == 15 && rows.count == 22)

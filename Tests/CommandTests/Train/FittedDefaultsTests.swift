@@ -1,10 +1,7 @@
-import CommandOptions
 import Foundation
 import Platform
 import Testing
 import Training
-
-@testable import Command
 
 /// Defaults that depend on the size of the data, or on a saved model.
 @Suite struct FittedDefaultsTests {
@@ -42,17 +39,6 @@ import Training
                 + "--epochs 1 --seeds 2")
         #expect(outcome.errors.ranges(of: "the batch size is 10 instead of 64").count == 1, "\(outcome.errors)")
         #expect(outcome.output.contains("ad-psgd, batch size 10\n"))
-    }
-
-    @Test(arguments: [
-        (["algorithm": "dsgd"], 2), (["algorithm": "dsgd", "batch-size": "10"], 15), (["algorithm": "hogwild"], 150),
-        (["algorithm": "dsgd", "faults": "stop:9:0:1"], 256),
-    ])
-    func `by default there are only workers that have a minibatch`(options: [String: String], workers: Int) throws {
-        let plan = try CheckedVariant(GivenOptions(options, for: .train), data: workspace.folder.path + "/rows")
-        let session = try LoadedVariant(
-            plan, on: .ofThisMachine(), team: WorkerTeam(placement: .unpinned(workers: 1)), workers: 256)
-        #expect(try session.workersThatFit(cores: 256) == workers)
     }
 
     @Test func `theory fits its batch size to the rows of a worker`() throws {

@@ -1,6 +1,5 @@
+import Planning
 import Testing
-
-@testable import Command
 
 /// What the commands do and say about large numbers of workers.
 @Suite struct ManyWorkersTests {
@@ -11,7 +10,7 @@ import Testing
         (128, [1, 2, 4, 8, 16, 32, 64, 128]),
     ])
     func `a sweep takes the powers of two and all cores`(cores: Int, counts: [Int]) {
-        #expect(StalenessCommand.usualCounts(of: cores) == counts)
+        #expect(WorkerCount.doubling(upTo: cores) == counts)
     }
 
     @Test func `a sweep on the virtual clock says what it leaves out and what limits tau`() throws {

@@ -26,7 +26,7 @@ import Testing
         struct List: Decodable { let runs: [RunRecord] }
         let list: List = try decode(workspace.relaxed(line + " --json -").output)
         #expect(list.runs.map { ($0.speedUp?.inUpdatesPerSecond ?? 0).rounded() } == [1, 4])
-        #expect(try workspace.relaxed(line).output.contains("asgd: updates/s"))
+        #expect(try workspace.relaxed(line).output.contains("over one worker of asgd; fastest: asgd, N = 4"))
     }
 
     @Test func `a column of delays has a fitted law`() throws {
@@ -68,7 +68,7 @@ import Testing
 
     @Test func `a log whose updates do not fit into memory is refused before they are parsed`() throws {
         let outcome = try workspace.shell(
-            "{ echo worker,readVersion,writeVersion; yes '' | head -c 14000000; } > log; ulimit -v 1000000; relaxed staleness --log log"
+            "{ echo worker,readVersion,writeVersion; yes '' | head -c 20000000; } > log; ulimit -v 1000000; relaxed staleness --log log"
         )
         #expect(outcome.code == 2 && outcome.errorLines.count == 1 && outcome.errors.contains("a long file"))
     }

@@ -39,10 +39,30 @@ import Testing
         #expect(four.loss == 1.01 && speedUps.runs[1].speedUp?.inTimeToLoss == 1)
         #expect(
             cells(speedUps.table) == [
-                "speed-up over N = 1 at N|4|8*|16", "asgd: updates/s|3.50|0.40|9.00",
-                "time to loss 1.01000|2.49|4.96!|-",
+                "speed-up at N|1|4|8*|16", "asgd|1.00|2.49|4.96!|-",
+                "in time to loss 1.01000, over one worker of asgd; fastest: asgd, N = 4",
                 "! missed the loss of one worker, and is compared at its own last loss",
             ])
+    }
+
+    @Test func `an algorithm that gains from its workers can still lose to one worker of another`() throws {
+        let runs = try [("asgd", 1, 12.0, 1.0), ("asgd", 8, 5, 1), ("hogwild", 1, 2, 1), ("hogwild", 8, 4, 1), ("gd", 1, 9, 1.45)].map {
+            name, workers, seconds, last in
+            try run(workers, rate: 1 / seconds, seconds: seconds, [1.5, 1.48, last]) { $0.settings.algorithm = name }
+        }
+        let speedUps = StalenessSpeedUps(runs)
+        #expect(abs((speedUps.runs[1].speedUp?.inTimeToLoss ?? 0) - 2.4) < 1e-9)
+        #expect(
+            Array(cells(speedUps.table)[1...4]) == [
+                "asgd|0.17|0.40", "hogwild|1.00|0.50", "gd|0.15!|-", "in time to loss 1.01000, over one worker of hogwild; fastest: hogwild, N = 1",
+            ])
+    }
+
+    @Test(arguments: [(0.0001, "<.1%"), (0.034, "3.4%"), (0.0996, "10%"), (0.47, "47%")])
+    func `lost changes fit their column`(share: Double, text: String) throws {
+        let run = try knownRun { $0.staleness.lostUpdateRate = share }
+        var table = StalenessTable(first: run, workers: [1, 256])
+        #expect(table.line([run]).hasSuffix(" \(text)\n") && table.header.prefix { $0 != "\n" }.count <= 80)
     }
 
     @Test func `each layout has its own run of one worker`() throws {
@@ -82,8 +102,8 @@ import Testing
         #expect(speedUps.runs.map(\.speedUp?.inUpdatesPerSecond) == [1, 1, 1, 2, 1.5, 4, nil, nil])
         #expect(
             cells(speedUps.table).dropFirst() == [
-                "asgd, batch-size 1: updates/s|3.00", "time to loss 1.01000|2.50!",
-                "asgd, batch-size 8: updates/s|1.50", "time to loss 1.01000|1.50",
+                "asgd, batch-size 1|1.00|2.50!", "asgd, batch-size 8|0.10|0.15",
+                "in time to loss 1.01000, over one worker of asgd, batch-size 1; fastest: asgd,", "batch-size 1, N = 1",
                 "! missed the loss of one worker, and is compared at its own last loss",
             ])
         #expect(StalenessSpeedUps([other]).table.isEmpty)

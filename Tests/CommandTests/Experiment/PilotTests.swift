@@ -1,0 +1,82 @@
+import Foundation
+import Testing
+
+/// `--step-size pilot`, and tuning by held-out rows. `Bench/Defaults` has larger data.
+@Suite struct PilotTests {
+    private let workspace = try! Workspace()
+
+    /// Rows with one feature each, which decides the label. `auto` hardly moves so rare a feature.
+    private static func rareFeatures(_ rows: Range<Int>) -> String {
+        rows.map { "\($0 % 2) \(1 + $0 % 100):0.3 101:\(Double($0) / 1e5)\n" }.joined()
+    }
+
+    /// Labels that the features do not predict, but that a model can learn by heart.
+    private static func noise(_ rows: Range<Int>, seed: Int) -> String {
+        rows.map { "\(($0 * $0 * seed + $0) % 211 % 2) \($0 + 1):1\n" }.joined()
+    }
+
+    private func gain(_ run: StoredRun) -> Double { 1 - (run.lastPoint["loss"] as? Double ?? .nan) / (run["constantLoss"] ?? 0) }
+
+    @Test(arguments: ["rows --test test --standardise none", "table.csv --label class --ignore price --hold-out 5"])
+    func `the plain command gains most of what is possible, and auto does not`(data: String) throws {
+        try workspace.write("rows", Self.rareFeatures(0..<1_000))
+        try workspace.write("test", Self.rareFeatures(1_000..<1_200))
+        try workspace.write("table.csv", tableRows(400))
+        let output = try workspace.relaxed("train \(data) --json run").output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let run = try StoredRun.all(in: workspace.text("run"))[0]
+        #expect(gain(run) > 0.85)
+        #expect(try gain(workspace.runs("train \(data) --step-size auto")[0]) < 0.8)
+        let options = try #require(output.firstMatch(of: /to repeat:((?: --\S+ \S+)+)/), "\(output)").1
+        let again = try workspace.runs("train \(data)\(options.replacing("'", with: ""))")[0]
+        #expect(gain(again) == gain(run) && again.json["pilot"] == nil)
+    }
+
+    @Test(arguments: ["asgd", "dsgd", "fedavg", "signed-momentum"])
+    func `a named algorithm gets a pilot on request, whatever the seed, the test rows and the jobs`(algorithm: String) throws {
+        try workspace.write("rows", Self.rareFeatures(0..<400))
+        try workspace.write("test", Self.noise(0..<50, seed: 3))
+        let line = "train rows --algorithm \(algorithm) --workers 2 --batch-size 8 --epochs 2 --clock virtual --compute 1ms"
+        let trials = try ["--jobs 1", "--jobs 3 --seed 5 --test test"].map { more -> [Double?] in
+            let trials: [[String: Any]]? = try workspace.runs("\(line) --step-size pilot \(more)")[0]["pilot.trials"]
+            return (trials ?? []).map { $0["heldOutLoss"] as? Double }
+        }
+        #expect(trials[0].count > 1 && trials[0] == trials[1])
+        #expect(try workspace.runs(line)[0].json["pilot"] == nil)
+    }
+
+    @Test func `repeated rows do not reward learning by heart`() throws {
+        try workspace.write("rows", String(repeating: Self.noise(0..<200, seed: 3), count: 5))
+        let run = try workspace.runs("train rows")[0]
+        #expect(run["pilot.rows"] == 1_000 && run["pilot.stepSize", as: Double.self] == nil)
+    }
+
+    @Test func `a run that fails with the pilot's step size is repeated with auto`() throws {
+        // These test rows have the opposite labels, so the better the model fits, the higher their loss.
+        try workspace.write("rows", Self.rareFeatures(0..<1_000))
+        try workspace.write("test", (0..<100).map { "\(1 - $0 % 2) \(1 + $0):0.3\n" }.joined())
+        let output = try workspace.relaxed("train rows --test test --standardise none --json run").output
+        let run = try StoredRun.all(in: workspace.text("run"))[0]
+        #expect(output.contains("repeated with") && run["pilot.wasDiscarded"] == true)
+        #expect(run.text("settings.stepSize").hasPrefix("0.22"))
+    }
+
+    @Test func `staleness keeps auto, and says if that is far too small`() throws {
+        try workspace.write("rare", Self.rareFeatures(0..<1_000))
+        try workspace.write("noise", Self.noise(0..<200, seed: 3))
+        let outcome = try workspace.relaxed("staleness rare --workers 1 --json -")
+        #expect(outcome.errors.contains("--step-size pilot takes"))
+        #expect(try StoredRun.all(in: outcome.output).allSatisfy { $0.text("settings.stepSize").hasPrefix("0.22") })
+        #expect(try !workspace.relaxed("staleness noise --workers 1").errors.contains("pilot"))
+    }
+
+    @Test func `tuning says when it overfits, and held-out rows prevent that`() throws {
+        try workspace.write("rows", Self.noise(0..<200, seed: 3))
+        try workspace.write("test", Self.noise(0..<200, seed: 7))
+        let line = "train rows --test test --algorithm sgd,minibatch-sgd --batch-size 2 --epochs 2 --json run --tune step-size"
+        for (judge, overfits) in [("", true), (":by=held-out", false)] {
+            let head = try workspace.relaxed(line + judge).output.components(separatedBy: "-----")[0]
+            #expect(head.contains("step-size:by=held-out") == overfits, "\(head)")
+            #expect(try StoredRun.all(in: workspace.text("run")).allSatisfy { (gain($0) < -0.2) == overfits })
+        }
+    }
+}
