@@ -4,6 +4,7 @@ internal import Collectives
 internal import Datasets
 public import Measurement
 internal import Messaging
+internal import Objectives
 package import Platform
 internal import Reporting
 internal import Theory
@@ -191,12 +192,22 @@ public struct PreparedRun: Sendable {
         try use(choice, on: machine)
     }
 
-    /// The run with the step size `auto`, if `record` shows that the pilot's was too large. Other processes may have
+    /// The run with the step size `auto`, if `result` shows that the pilot's was too large. Other processes may have
     /// freed their rows, so they cannot start again.
-    private func fallback(after record: RunRecord) -> PreparedRun? {
-        guard pilot?.stepSize != nil, pilot?.wasDiscarded == nil, options.clock.processes == nil, record.status != .interrupted,
-            record.status == .diverged || record.points[record.keptPoint].loss > 2 * record.points[0].loss
-        else { return nil }
+    private func fallback(after result: TrainingResult, team: WorkerTeam) throws -> PreparedRun? {
+        let record = result.record
+        guard pilot?.stepSize != nil, pilot?.wasDiscarded == nil, options.clock.processes == nil else { return nil }
+        if record.status != .diverged {
+            // A falling step size can freeze a model that has blown up. The test rows only raise that suspicion.
+            guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else { return nil }
+            let evaluator = try problem.makeEvaluator(team: team)
+            func loss(_ x: [Float]) throws -> Double {
+                var gradient: [Double] = []
+                return try evaluator.evaluate(x.span, .training, gradient: &gradient).train?.loss ?? .nan
+            }
+            let start = options.startParameters ?? problem.initialParameters(seed: options.seed)
+            guard try loss(result.parameters) > loss(start) else { return nil }
+        }
         var run = starting(at: safeStepSize)
         run.pilot?.wasDiscarded = true
         return run
@@ -229,7 +240,7 @@ public struct PreparedRun: Sendable {
             if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
             result = try training.run(progress: progress)
         }
-        if let again = fallback(after: result.record) {
+        if let again = try fallback(after: result, team: team) {
             return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
         }
         result.record = completed(result.record)

@@ -9,7 +9,7 @@ struct PlainDefaults {
     /// Beyond the cores of a usual last-level cache, summing gradients takes about four times as long.
     private static let nearWorkers = 8
     /// The most epochs for data that are too small for the usual ones.
-    private static let mostEpochs = 40
+    private static let mostEpochs = 20
 
     private let rows: Int
     private let operationsPerRow: Double
@@ -36,7 +36,7 @@ struct PlainDefaults {
 
     /// More than the `usual` epochs if these would make few updates.
     func epochs(usual: Int) -> Int {
-        let wanted = rowsPerUpdate.map { 200 * $0 } ?? 4_000
+        let wanted = rowsPerUpdate.map { 1_500 * $0 } ?? 4_000
         return max(usual, min(Self.mostEpochs, wanted / rows))
     }
 }

@@ -14,7 +14,7 @@ package struct Pilot {
     private static let sampleRows = 2_000.0...100_000.0
     /// With a dominant class, the sample grows until it has so many rows of the others.
     private static let fewestRareRows = 400.0
-    private static let mostEpochs = 40
+    private static let mostEpochs = 20
     /// A step size is better if it gains this share of the best constant's loss.
     private static let margin = 0.01
     private static let rungs = 0...14

@@ -51,13 +51,14 @@ import Testing
     }
 
     @Test func `a run that fails with the pilot's step size is repeated with auto`() throws {
-        // These test rows have the opposite labels, so the better the model fits, the higher their loss.
-        try workspace.write("rows", Self.rareFeatures(0..<1_000))
-        try workspace.write("test", (0..<100).map { "\(1 - $0 % 2) \(1 + $0):0.3\n" }.joined())
-        let output = try workspace.relaxed("train rows --test test --standardise none --json run").output
+        // The sample lacks the long row, along which a larger step overshoots.
+        let rows = (0..<8_000).map { $0 % 200 == 0 ? "1.5 3:60\n" : "\($0 % 2 * 2 - 1).5 1:\($0 % 2) 2:\(Double($0) / 1e5)\n" }
+        try workspace.write("rows", rows.joined())
+        let line = "train rows --objective squared --standardise none --workers 1 --epochs 1"
+        let output = try workspace.relaxed(line + " --json run").output
         let run = try StoredRun.all(in: workspace.text("run"))[0]
-        #expect(output.contains("repeated with") && run["pilot.wasDiscarded"] == true)
-        #expect(run.text("settings.stepSize").hasPrefix("0.22"))
+        #expect(output.contains("so it was repeated") && run["pilot.wasDiscarded"] == true)
+        #expect(try gain(run) == gain(workspace.runs(line + " --step-size auto*0.3^epoch")[0]))
     }
 
     @Test func `staleness keeps auto, and says if that is far too small`() throws {
