@@ -14,7 +14,8 @@ let tests: [SwiftSetting] = [
 let strict = tests + [.strictMemorySafety()]
 
 /// Settings for targets that only declare options, check them and print. To optimise them takes four times as long.
-/// Their loops that are timed belong in Benchmarks, and those that grow with the data in DataTools or Prediction.
+/// Their loops that are timed belong in Benchmarks, and those that grow with the data in Datasets, DataTools or
+/// Prediction.
 let cold = strict + [.unsafeFlags(["-Onone"])]
 
 /// Settings for targets with hot loops. They are compiled for AVX2, FMA (x86-64-v3) and AES, because Swift's default,
@@ -141,6 +142,10 @@ let package = Package(
             dependencies: ["Measurement", "SwitchModel", "Graphs", "Platform", "CPlatformShims"],
             swiftSettings: strict),
         .target(
+            name: "Preparation",
+            dependencies: ["Training", "Messaging", "Objectives", "Measurement", "Datasets", "Reporting", "Platform"],
+            swiftSettings: cold),
+        .target(
             name: "Experiments",
             dependencies: ["Theory", "Training", "Collectives", "Messaging", "Measurement", "Reporting", "Platform"],
             swiftSettings: strict),
@@ -148,7 +153,7 @@ let package = Package(
             name: "RelaxedSGD",
             dependencies: [
                 "Experiments", "Theory", "Training", "Collectives", "Messaging", "Graphs", "SwitchModel", "Compression",
-                "Objectives", "Datasets", "Measurement", "Reporting", "Kernels", "Platform",
+                "Objectives", "Datasets", "Measurement", "Reporting", "Preparation", "Kernels", "Platform",
             ],
             swiftSettings: strict),
         .target(
@@ -159,7 +164,7 @@ let package = Package(
             ],
             swiftSettings: strict),
         .target(
-            name: "DataTools", dependencies: ["Datasets", "Kernels", "Platform", "Reporting"],
+            name: "DataTools", dependencies: ["Preparation", "Datasets", "Kernels", "Platform", "Reporting"],
             swiftSettings: strict),
         .target(
             name: "Prediction", dependencies: ["Objectives", "Datasets", "Kernels", "Platform", "Reporting"],
@@ -169,7 +174,7 @@ let package = Package(
             dependencies: [
                 "Benchmarks", "DataTools", "Prediction", "Theory", "Training", "Collectives", "Messaging", "Graphs",
                 "SwitchModel", "Compression", "Objectives", "Measurement", "Datasets", "Kernels", "Platform",
-                "Reporting", "Experiments", "CommandOptions", "MPILink",
+                "Reporting", "Experiments", "CommandOptions", "MPILink", "Preparation",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ],
             swiftSettings: cold),
@@ -247,7 +252,7 @@ let package = Package(
             name: "CommandTests",
             dependencies: [
                 "TestSupport", "relaxed", "Command", "Training", "Measurement", "Objectives", "Datasets", "Platform",
-                "Benchmarks", "CommandOptions", "Compression", "Reporting", "SwitchModel",
+                "Benchmarks", "CommandOptions", "Compression", "Reporting", "SwitchModel", "Preparation",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: tests),
         .testTarget(

@@ -110,10 +110,11 @@ public final class DataSection: OptionSection {
         OptionTraits(rare: true, refusals: untested), example: "x")
 
     public let standardise = choice(
-        .standardise, "which", ["by-kind", "all", "none"],
+        .standardise, "which", ["by-kind", "log", "all", "none"],
         """
-        How to scale the columns of dense rows: by-kind (measurements to mean 0 and standard deviation 1, pixels to \
-        0...1, categories not at all), all (every column to mean 0 and standard deviation 1) or none. Default: by-kind.
+        How to scale columns: by-kind (measurements to mean 0 and standard deviation 1, pixels to 0...1), log (heavy \
+        tails get a logarithm first), all (categories, too) or none. Default: by-kind; log for sparse tables with \
+        classes; for LIBSVM none, unless train chooses the algorithm and step size.
         """, .problems, OptionTraits(rare: true, otherNames: ["standardize"], soughtAs: ["normalize", "scale"]))
 
     public var rules: [OptionRule] {

@@ -143,7 +143,7 @@ public final class ToolSection: OptionSection {
         "Output format: libsvm or csv. Default: csv if FILE ends in .csv, otherwise libsvm.", [.dataConvert])
 
     public let like = file(
-        "like", "Use the category and class numbers of this file, such as the training data.", [.dataConvert])
+        "like", "Use the category and class numbers of this table or model.", [.dataConvert])
 
     // For `relaxed data generate`.
     public let rows = count(

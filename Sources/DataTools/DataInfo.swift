@@ -2,6 +2,7 @@
 
 package import Datasets
 package import Platform
+import Preparation
 package import Reporting
 
 /// The figures of a data set: lines and tables of text, and the same figures as JSON.
@@ -279,24 +280,4 @@ package struct DataInfo {
     }
 
     private static func more(_ count: Int, _ noun: String) -> String { count > 0 ? "and \(count) more \(noun)\n" : "" }
-}
-
-extension DenseColumn.Kind {
-    fileprivate var name: String {
-        switch self {
-        case .numeric: "numeric"
-        case .indicator: "indicator"
-        case .pixel: "pixel"
-        }
-    }
-}
-
-extension [DenseColumn] {
-    fileprivate var countsByKind: [String: Int] { reduce(into: [:]) { $0[$1.kind.name, default: 0] += 1 } }
-
-    /// The number of columns of each kind, such as `5 indicator, 8 numeric`.
-    package var kinds: String {
-        countsByKind.sorted { $0.key < $1.key }.map { "\(Quantity.grouped($0.value)) \($0.key)" }
-            .joined(separator: ", ")
-    }
 }

@@ -62,6 +62,24 @@ public import Platform
         return result
     }
 
+    /// Like `evaluate(_:onSample:)`. The AUC is only for two classes.
+    package func evaluate(_ parameters: Span<Float>, figures: EvaluationFigures) -> Evaluation {
+        var result = evaluate(parameters, onSample: figures.contains(.sample))
+        guard figures.contains(.auc), objective.predictionsPerRow == 2, result.accuracy != nil else { return result }
+        let slices = figures.contains(.sample) ? slices().map(SampledRows.head) : slices()
+        let pairs = Locked([[Float]](repeating: [], count: slices.count))
+        unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
+            var scores = [Float](repeating: 0, count: 2 * slices[slice].count)
+            var span = scores.mutableSpan
+            unsafe workspace.predict(at: x, for: rows, in: slices[slice], into: &span)
+            let found = scores
+            pairs.withLock { $0[slice] = found }
+        }
+        result.auc = areaUnderROC(
+            pairs: pairs.withLock { Array($0.joined()) }, classes: slices.joined().map { unsafe rows.labels![$0] })
+        return result
+    }
+
     /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
     /// `gradient` allocates them on demand.
     public func layOutGradient() throws(InputError) {

@@ -75,7 +75,7 @@ extension DenseModel {
     /// The content of the model file.
     ///
     /// - Tensors: `layers.K.weight` (outputs x inputs) and `layers.K.bias`; the standardisation as the 64-bit vectors `standardisation.offset`,
-    ///   `.scale` and `.fill`; for the targets of a regression the same with `targets.…`.
+    ///   `.scale` and `.fill`, and `.logarithm` with a 1 for each column that takes one; for the targets of a regression the same with `targets.…`.
     /// - Metadata: the format and its version, kind, activation, loss, the label column, and the names of the classes and the columns as JSON arrays.
     ///
     /// The penalty is not saved, because predictions do not depend on it.
@@ -92,6 +92,10 @@ extension DenseModel {
             file.tensors["\(prefix).offset"] = SafeTensors.Tensor(columns.offsets, type: .double)
             file.tensors["\(prefix).scale"] = SafeTensors.Tensor(columns.scales, type: .double)
             file.tensors["\(prefix).fill"] = SafeTensors.Tensor(columns.fills, type: .double)
+            if case let chosen = Set(columns.logarithmicColumns), !chosen.isEmpty {
+                let flags: [Double] = columns.scales.indices.map { chosen.contains($0) ? 1 : 0 }
+                file.tensors["\(prefix).logarithm"] = SafeTensors.Tensor(flags)
+            }
         }
         func set(_ key: Key, _ text: String) { file.metadata[key.rawValue] = text }
         set(.format, Self.format)
@@ -208,7 +212,12 @@ extension DenseModel {
         if let bad = scales.first(where: { $0 <= 0 }) {
             throw InputError(at: "\(name), tensor \(prefix).scale", found: "\(bad)", expected: "positive scales")
         }
-        return Standardisation(offsets: offsets, scales: scales, fills: fills)
+        var found = Standardisation(offsets: offsets, scales: scales, fills: fills)
+        if prefix == Name.inputs, tensors["\(prefix).logarithm"] != nil {
+            let flags = try vector("\(prefix).logarithm", count: count, from: &tensors, name)
+            found.logarithmicColumns = flags.indices.filter { flags[$0] != 0 }
+        }
+        return found
     }
 
     private static func vector(
@@ -290,6 +299,6 @@ extension DenseModel {
         defer { withExtendedLifetime(rows) {} }
         let evaluator = unsafe try DenseEvaluator(
             objective: network, rows: LabelledRows(packed: rows), name: rows.name, team: team)
-        return evaluator.evaluate(parameters.span)
+        return evaluator.evaluate(parameters.span, figures: .auc)
     }
 }

@@ -96,3 +96,9 @@ public func areaUnderROC(scores: some Sequence<Float>, labels: some Sequence<Flo
     }
     return twicePairs / 2 / Double(positives) / Double(negatives)
 }
+
+/// The AUC of a softmax of the classes 0 and 1, from the two scores of each row; nil if a score is not finite.
+func areaUnderROC(pairs: [Float], classes: [Float]) -> Double? {
+    guard pairs.allSatisfy(\.isFinite) else { return nil }
+    return areaUnderROC(scores: classes.indices.lazy.map { pairs[2 * $0 + 1] - pairs[2 * $0] }, labels: classes)
+}

@@ -4,10 +4,7 @@ public import Platform
 
 /// A linear model: weights, an intercept, the loss that it was trained for, and the labels of its two classes.
 public struct LinearModel: Sendable, Equatable {
-    /// Whether the model file says that the training rows count their features from 0.
-    package private(set) var countsFromZero = false
-    /// How the training rows were made from a table; nil if they were sparse rows already.
-    package private(set) var table: TableEncoding?
+    package private(set) var trailer = ModelTrailer()
     public var loss: LossKind
     /// One weight per feature.
     public var weights: [Float]
@@ -92,7 +89,7 @@ extension LinearModel {
         let intercept = hasIntercept ? weights.removeLast() : nil
         self.init(
             loss: loss, weights: weights, intercept: intercept, positiveLabel: labels[0], negativeLabel: labels[1])
-        (countsFromZero, table) = (text.countsFromZero, text.table)
+        trailer = text.trailer
     }
 
     /// The solvers of LIBLINEAR, with the loss that gives the same predictions.

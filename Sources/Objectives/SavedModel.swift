@@ -9,10 +9,11 @@ public enum SavedModel: Sendable {
     case dense(DenseModel)
     case ratings(RatingsModel)
 
-    /// The last line of a model whose training rows count their features from 0. LIBLINEAR stops reading before it.
-    package static let zeroBasedLine = "# features count from 0"
-    /// How the last line begins if the training rows were a table. The JSON of their `TableEncoding` follows.
-    package static let tablePrefix = "# table "
+    /// Whether a regular file begins like a model.
+    package static func isModel(_ path: String) -> Bool {
+        let begins = { (head: [UInt8]) in isDense(head) || head.starts(with: "solver_type".utf8) }
+        return (try? TextFile(path, expected: "a model").contents(recognised: begins)).map(begins) ?? false
+    }
 
     /// Reads a model from a file, a pipe or, for `-`, standard input. Throws if it has none of these formats.
     public init(contentsOf path: String) throws(InputError) {
@@ -54,9 +55,8 @@ struct ModelText: ~Copyable {
     private static let keys = ["solver_type", "nr_class", "label", "nr_feature", "bias"]
 
     let name: String
-    /// Whether `readWeights` has found the line `SavedModel.zeroBasedLine`.
-    private(set) var countsFromZero = false
-    private(set) var table: TableEncoding?
+    /// What `readWeights` has found after the weights.
+    private(set) var trailer = ModelTrailer()
     /// The text, followed by a zero byte.
     private let bytes: [UInt8]
     private var position = 0
@@ -114,8 +114,12 @@ struct ModelText: ~Copyable {
             throw InputError(
                 at: name, found: "\(weights.count) weights", expected: "\(expected), as nr_feature and bias say")
         }
-        if let count = table?.featureCount, count != features {
+        if let count = trailer.table?.featureCount, count != features {
             throw refusal("nr_feature", expected: "nr_feature \(count), as the list of columns says")
+        }
+        if trailer.details.scales?.fit(featureCount: features, hasIntercept: bias >= 0) == false {
+            throw InputError(
+                at: name, found: "scales that do not fit the weights", expected: "the line that train wrote")
         }
         if bias < 0 { return (weights, false) }
         for k in weights.indices.suffix(columns) {
@@ -152,16 +156,13 @@ struct ModelText: ~Copyable {
             }
             weights.removeLast(weights.count - before)
             position = start
-            if bytes[start...].starts(with: SavedModel.tablePrefix.utf8) {
-                let json = bytes[start..<bytes.count - 1].dropFirst(SavedModel.tablePrefix.utf8.count)
-                table = try TableEncoding(json: json, at: "\(name):\(line + 1)")
+            if bytes[start...].starts(with: ModelTrailer.tablePrefix.utf8) {
+                let json = bytes[start..<bytes.count - 1].dropFirst(ModelTrailer.tablePrefix.utf8.count)
+                trailer.table = try TableEncoding(json: json, at: "\(name):\(line + 1)")
                 break
             }
             if let words = nextLine(), !words.isEmpty {
-                if words.joined(separator: " ") == SavedModel.zeroBasedLine {
-                    countsFromZero = true
-                    continue
-                }
+                if try trailer.read(words.joined(separator: " "), at: "\(name):\(line)") { continue }
                 let numbers = words.compactMap { Float($0) }.filter(\.isFinite)
                 guard words.count == columns, numbers.count == columns else {
                     throw refusal(

@@ -63,6 +63,15 @@ public final class SoftmaxEvaluator {
         return unsafe Array(UnsafeBufferPointer(start: found.pointer, count: found.count))
     }
 
+    /// Like `evaluate(_:onSample:)`. The AUC is only for two classes, and always from all rows.
+    package func evaluate(_ parameters: Span<Float>, figures: EvaluationFigures) -> Evaluation {
+        var result = evaluate(parameters, onSample: figures.contains(.sample))
+        if figures.contains(.auc), objective.classes == 2, let pairs = try? scores(parameters) {
+            result.auc = areaUnderROC(pairs: pairs, classes: (0..<data.rowCount).map(data.label(ofRow:)))
+        }
+        return result
+    }
+
     /// Allocates the buffers for `gradient` in advance, without touching their pages. Calling this is optional:
     /// `gradient` allocates them on demand.
     public func layOutGradient() throws(InputError) {

@@ -41,10 +41,7 @@ public struct SoftmaxObjective: Sendable, Codable, Equatable {
 /// Softmax regression on sparse rows, with the labels of its classes.
 @_documentation(visibility: internal)
 public struct SoftmaxModel: Sendable, Equatable {
-    /// Whether the model file says that the training rows count their features from 0.
-    package private(set) var countsFromZero = false
-    /// How the training rows were made from a table; nil if they were sparse rows already.
-    package private(set) var table: TableEncoding?
+    package private(set) var trailer = ModelTrailer()
     /// The labels in the data for the classes 0, 1, ….
     public var labels: [Label]
     public var features: Int
@@ -122,6 +119,6 @@ extension SoftmaxModel {
             labels: labels, features: weights.count / labels.count - (hasIntercept ? 1 : 0), intercept: hasIntercept,
             parameters: weights)
         oneVersusRest = LinearModel.losses[try text.words("solver_type", 1)[0]]
-        (countsFromZero, table) = (text.countsFromZero, text.table)
+        trailer = text.trailer
     }
 }

@@ -9,6 +9,7 @@
 @_exported public import Messaging
 @_exported public import Objectives
 @_exported public import Platform
+@_exported public import Preparation
 @_exported public import Reporting
 @_exported public import SwitchModel
 @_exported public import Theory

@@ -94,10 +94,11 @@ struct BadInputTests {
         }
     }
 
-    @Test func `labels that are real numbers are refused with both ways out`() throws {
+    @Test func `labels that are real numbers are refused as classes with both ways out`() throws {
         let workspace = try Workspace()
         try workspace.write("data", regressionRows(20))
-        try expectRefusal("train data \(Self.outputs)", in: workspace, ["--positive", "--objective squared"])
+        try expectRefusal(
+            "train data --objective logistic \(Self.outputs)", in: workspace, ["--positive", "--objective squared"])
     }
 
     @Test func `other verbs refuse in the same way`() throws {

@@ -12,3 +12,15 @@ public struct SplitMix: RandomNumberGenerator {
         return z ^ (z >> 31)
     }
 }
+
+/// The text with up to three bytes replaced, added or removed.
+public func damaged(_ text: [UInt8], _ random: inout SplitMix) -> [UInt8] {
+    let letters = Array("0019e:,\" \n\r#-.\0".utf8) + [0xFF]
+    var text = text
+    for _ in 0...random.next() % 3 {
+        let place = Int(random.next() % UInt64(text.count))
+        let letter = letters[Int(random.next() % UInt64(letters.count))]
+        text.replaceSubrange(place..<place + Int(random.next() % 2), with: random.next() % 4 == 0 ? [] : [letter])
+    }
+    return text
+}

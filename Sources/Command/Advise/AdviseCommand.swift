@@ -8,6 +8,7 @@ import Datasets
 import Glibc
 import Messaging
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Theory

@@ -6,6 +6,7 @@ import Experiments
 import Measurement
 import Messaging
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Theory

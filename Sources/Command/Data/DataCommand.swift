@@ -5,6 +5,7 @@ import CommandOptions
 import DataTools
 import Datasets
 import Platform
+import Preparation
 import Reporting
 
 struct DataCommand: ParsableCommand {
@@ -35,13 +36,12 @@ struct DataInfoCommand: VerbCommand {
         let team = try WorkerTeam(placement: output.placement(workers: given.workerCount()))
         let (workers, top) = (team.count, given.top ?? 10)
         let input = try plan.open()
+        let reader = DataReader(plan, team: team)
         let info: DataInfo
         if input.format == .ratings {
-            let loaded = try RatingsReader(team: team, options: plan.ratingOptions()).read(input)
-            output.note(loaded.notes)
-            info = try DataInfo(loaded, name: input.path, workers: workers, top: top)
+            info = try DataInfo(reader.ratings(input), name: input.path, workers: workers, top: top)
         } else if input.format.isDense {
-            switch try plan.readTable(input, plan.denseOptions, team: team) {
+            switch try reader.table(input, for: .inspecting) {
             case .dense(let loaded):
                 if given.positive != nil {
                     throw InputError(
@@ -50,21 +50,23 @@ struct DataInfoCommand: VerbCommand {
                 }
                 if let note = loaded.dataset.categoryNote { output.note(note) }
                 info = DataInfo(loaded, name: input.path, format: input.format, workers: workers, top: top)
-            case .sparse(let table, let bytes, let seconds, _):
+            case .sparse(let table, let bytes, let seconds, let notes):
+                reader.add(notes, on: table.dataset.name)
                 if !table.hasLabels {
                     output.note("all rows have the label 0; \(Options.data.label) says where the labels are")
                 }
                 info = try DataInfo(
                     table.loaded(textBytes: bytes, seconds: seconds), name: input.path,
-                    positive: plan.positiveRule(among: table.encoding.classNames),
+                    positive: LabelMap.rule(plan.positive, table.encoding),
                     workers: workers, top: top)
             }
         } else {
-            let loaded = try plan.file(input).load(team: team, from: input)
-            output.note(ofCache: loaded)
+            let loaded = try reader.sparseFile(input, for: .inspecting)
             let name = data ?? "flights-late (training rows)"
-            info = try DataInfo(loaded, name: name, positive: plan.positiveRule(among: nil), workers: workers, top: top)
+            info = try DataInfo(
+                loaded, name: name, positive: LabelMap.rule(plan.positive, nil), workers: workers, top: top)
         }
+        output.note(reader.notes)
         output.show(info.text)
         try output.writeJSON(info.record)
     }

@@ -4,7 +4,9 @@ import ArgumentParser
 import CommandOptions
 import DataTools
 import Datasets
+import Objectives
 import Platform
+import Preparation
 import Reporting
 
 struct DataConvertCommand: VerbCommand {
@@ -14,7 +16,7 @@ struct DataConvertCommand: VerbCommand {
         more: """
             LIBSVM text leaves out zeros and numbers the columns from 1. In CSV, sparse rows get the columns label, \
             f1, f2, ... A text column becomes one 0/1 column per category, as in training. With --like, categories and \
-            classes get the same numbers as in another file. Missing values of dense rows need CSV: in LIBSVM text they \
+            classes get the same numbers as in a file or model. Missing values of dense rows need CSV: in LIBSVM text they \
             would read as 0. A table that trains as sparse rows is written as these rows.
             """)
 
@@ -38,7 +40,7 @@ struct DataConvertCommand: VerbCommand {
         }
         let team = try WorkerTeam(placement: Placement(.physicalFirst, workers: nil, on: .ofThisMachine()))
         var file = try RowWriter(AtomicFile(replacing: console.file(out)))
-        let rows = input.format.isDense ? try table(input, plan, target, team) : try sparse(input, plan, target, team)
+        let rows = try read(input, plan, target, team)
         if !rows.hasLabels {
             given.note(
                 "\(data): the rows have no labels, so all get the label 0; "
@@ -48,73 +50,58 @@ struct DataConvertCommand: VerbCommand {
         try file.commit()
     }
 
-    private func sparse(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
+    private func read(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
         -> ConvertedRows
     {
-        if given.like != nil {
+        var plan = plan
+        let known = try given.like.map { try numbering(of: $0, for: input, &plan, team) }
+        let reader = DataReader(plan, team: team)
+        let file = try reader.read(input, like: known?.columns, for: .inspecting)
+        for note in reader.notes { given.note(note) }
+        switch file.rows {
+        case .dense(var rows):
+            if known == nil { sayNumbers(of: rows, target) }
+            if file.hasLabels { rows = try known?.labels?.applied(to: file.rows).dense ?? rows }
+            if target == .libsvm { try requireValues(rows) }
+            return ConvertedRows(rows)
+        case .sparse(let rows):
+            if known == nil, let encoding = file.columns.encoding {
+                sayNumbers(ofClasses: encoding.classNames ?? [])
+                given.note(howToRepeat)
+            }
+            if target == .csv, rows.featureCount > 100_000 {
+                throw InputError(at: data, found: "\(rows.featureCount) features", expected: "at most 100000 for CSV")
+            }
+            return ConvertedRows(rows, hasLabels: file.hasLabels)
+        }
+    }
+
+    /// The columns and classes of the model or table at `path`.
+    private func numbering(of path: String, for input: DataInput, _ plan: inout DataPlan, _ team: WorkerTeam) throws
+        -> (columns: ColumnMap, labels: LabelMap?)
+    {
+        guard input.format.isDense else {
             throw InputError(
                 at: "\(Options.tools.like)", found: "sparse rows in \(data)",
                 expected: "a table, because sparse rows have no categories")
         }
-        let rows = try plan.file(input).load(team: team, from: input).dataset
-        return try converted(rows, hasLabels: !input.isSparseMatrix || given.label != nil, target)
-    }
-
-    private func converted(_ rows: SparseDataset, hasLabels: Bool, _ target: Target) throws -> ConvertedRows {
-        if target == .csv, rows.featureCount > 100_000 {
-            throw InputError(at: data, found: "\(rows.featureCount) features", expected: "at most 100000 for CSV")
+        // Looking into a pipe would take its bytes.
+        if OutputPlan.isReplaceable(path), SavedModel.isModel(path),
+            let saved = DataPreparation(of: try SavedModel(contentsOf: path))
+        {
+            return (saved.columns, saved.labels.areTexts ? saved.labels : nil)
         }
-        return ConvertedRows(rows, hasLabels: hasLabels)
-    }
-
-    private func converted(_ rows: DenseDataset, _ target: Target) throws -> ConvertedRows {
-        if target == .libsvm { try requireValues(rows) }
-        return ConvertedRows(rows)
-    }
-
-    private func table(_ input: DataInput, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam) throws
-        -> ConvertedRows
-    {
-        if let path = given.like { return try table(input, like: path, plan, target, team) }
-        switch try plan.readTable(input, plan.denseOptions, team: team) {
-        case .dense(let loaded):
-            sayNumbers(of: loaded.noted(given), target)
-            return try converted(loaded.dataset, target)
-        case .sparse(let table, _, _, _):
-            sayNumbers(ofClasses: table.encoding.classNames ?? [])
-            given.note(howToRepeat)
-            return try converted(table.dataset, hasLabels: table.hasLabels, target)
-        }
-    }
-
-    /// Reads rows whose categories and classes get the same numbers as in the file at `path`.
-    private func table(_ input: DataInput, like path: String, _ plan: DataPlan, _ target: Target, _ team: WorkerTeam)
-        throws -> ConvertedRows
-    {
         let other = try plan.openUnchecked(path)
         guard other.format.isDense else {
             throw InputError(
                 at: "\(Options.tools.like) \(path)", found: "\(other.format.rawValue) data",
                 expected: "a table with the columns of \(data)")
         }
-        switch try plan.readTable(other, plan.denseOptions, team: team) {
-        case .dense(let loaded):
-            let model = loaded.dataset
-            var options = plan.testOptions(like: model, format: input.format)
-            // New rows may lack the column with the labels.
-            if let label = options.label, label == model.labelName {
-                (options.label, options.usualLabel) = (nil, label)
-            }
-            let rows = try DenseReader(team: team, options: options).read(input).noted(given)
-            return try converted(
-                model.classNames == nil || rows.labelName == nil ? rows : rows.classified(as: model.classNames), target)
-        case .sparse(let model, _, _, _):
-            var options = plan.denseOptions
-            // The encoding names the column with the labels, which new rows may lack.
-            options.label = nil
-            let table = try plan.readSparseTable(input, options, like: model.encoding, team: team)
-            return try converted(table.dataset, hasLabels: table.hasLabels, target)
-        }
+        let file = try DataReader(plan, team: team).read(other, like: nil, for: .inspecting)
+        // The columns name the one with the labels, which new rows may lack.
+        if file.rows.sparse != nil || plan.label == file.rows.dense?.labelName { plan.label = nil }
+        let hasTexts = file.rows.dense?.classNames != nil
+        return (file.columns, hasTexts ? try LabelMap(fitting: file, loss: .softmax, positive: nil) : nil)
     }
 
     private var howToRepeat: String {

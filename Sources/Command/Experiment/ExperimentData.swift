@@ -3,6 +3,7 @@
 import CommandOptions
 import Datasets
 import Platform
+import Preparation
 import Training
 
 /// The rows that were read so far. Variants that differ in an option about the data, or in the loss, which decides how
@@ -34,6 +35,7 @@ struct ExperimentData {
         var data = texts.filter { Self.dataNames.contains($0.key) }
         // The reader groups the rows by this column.
         data[Setting.partition.name] = plan.data.partition?.groupColumn
+        data["scales"] = plan.data.scalesAsNeeded ? "as needed" : nil
         let model = data.merging(texts.filter { Self.modelNames.contains($0.key) }) { $1 }
         let loaded: LoadedVariant
         if let other = byModel[model] ?? byData[data] {

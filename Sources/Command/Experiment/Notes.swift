@@ -1,5 +1,7 @@
 // Collects the notes on the runs of an experiment, so that each is printed once. The main thread uses it.
 
+import Preparation
+
 struct Notes {
     private let output: OutputPlan
     private var known: Set<String> = []

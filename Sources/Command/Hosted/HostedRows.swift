@@ -4,13 +4,13 @@ import CommandOptions
 import Datasets
 import Measurement
 import Platform
+import Preparation
 import Reporting
 import Training
 
 struct HostedRows: TrainingRows {
     let problem: any MinibatchProblem
-    /// The defaults are those for dense rows.
-    let format = DataFormat.npy
+    let format: DataFormat? = nil
     let lossName: String? = nil
     /// The first evaluation shows whether there is an accuracy.
     let mayPredictClasses = true

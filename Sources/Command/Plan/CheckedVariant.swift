@@ -7,6 +7,7 @@ import Datasets
 import Messaging
 import Objectives
 import Platform
+import Preparation
 import Training
 
 /// The options of one variant, checked as far as possible without data. `init` reads no data and writes nothing.
@@ -73,7 +74,7 @@ struct CheckedVariant {
                 "\(algorithm.name) is left out, because it cannot use \($0.setting)"
             }
         }
-        data = try DataPlan(given, path: path)
+        data = try DataPlan(given, path: path, mayChoose: !variesWorkers)
         named = try given.algorithm.map { text throws(InputError) in
             if let listed { listed } else { try Algorithm.list(parsing: text) }
         }
@@ -230,7 +231,7 @@ struct CheckedVariant {
 
     /// The options of a run of `algorithm`, without those that depend on the seed or the number of workers.
     private func options(of algorithm: Algorithm, on format: DataFormat) throws(InputError) -> TrainingOptions {
-        if given.earlyStop != nil && !data.hasTestRows {
+        if given.earlyStop != nil && !(console.host?.problem.map { $0.summary.test != nil } ?? data.hasTestRows) {
             throw InputError(
                 at: "\(Options.run.earlyStop)", "needs test rows: \(Options.data.test) or \(Options.data.holdOut)")
         }

@@ -141,45 +141,12 @@ struct OutputPlan {
         note(notices)
         return placement
     }
-
-    /// Notes that the parsed rows could not be cached.
-    func note(ofCache loaded: DatasetFile.Loaded) {
-        if let failure = loaded.cacheFailure { note("\(failure); the parsed rows are not cached") }
-    }
-}
-
-extension DenseDataset {
-    /// Says which text columns have many categories, each of which becomes a 0/1 column; nil if there are none.
-    var categoryNote: String? {
-        let wide = categoryCounts.filter { $0.count > 20 }
-        if wide.isEmpty { return nil }
-        let shown = wide.prefix(10).map { "\"\($0.column)\" (\(Quantity.grouped($0.count)))" }
-        return "\(name): text columns with more than 20 categories: \(shown.joined(separator: ", "))"
-            + (wide.count > 10 ? " and \(wide.count - 10) more" : "") + "; \(Options.data.ignore) leaves columns out"
-    }
 }
 
 extension GivenOptions {
-    /// Prints a note on standard error, unless quiet. Of several processes, only process 0 does so, unless the note
-    /// `isOwn`: about a file that only this process reads.
-    func note(_ line: String, isOwn: Bool = false) {
-        if self.quiet == nil && (isOwn || !Processes.isFollower) { Relaxed.say("note: \(line)") }
-    }
-}
-
-extension DenseReader.Loaded {
-    /// Returns the data set, after printing the notes to standard error unless `--quiet` is given.
-    func noted(_ given: GivenOptions, isOwn: Bool = false) -> DenseDataset {
-        for note in notes { given.note("\(dataset.name): \(note)", isOwn: isOwn) }
-        return dataset
-    }
-}
-
-extension RatingsReader.Loaded {
-    /// Returns the data set, after printing the notes to standard error unless `--quiet` is given.
-    func noted(_ given: GivenOptions, isOwn: Bool = false) -> RatingsDataset {
-        for note in notes { given.note("\(dataset.name): \(note)", isOwn: isOwn) }
-        return dataset
+    /// Prints a note on standard error, unless quiet. Of several processes, only process 0 does so.
+    func note(_ line: String) {
+        if self.quiet == nil && !Processes.isFollower { Relaxed.say("note: \(line)") }
     }
 }
 

@@ -9,6 +9,7 @@ import CommandOptions
 import Compression
 import Datasets
 import Platform
+import Preparation
 import SwitchModel
 import Training
 
@@ -165,7 +166,7 @@ extension OptionFacts {
             let names = AllReduceAlgorithm.allCases.map(\.rawValue) + CompressedCollective.allCases.map(\.rawValue)
             return .list(Set(names + [Pattern.allGather.rawValue]).sorted())
         case Options.data.format.facts.name: return .list(DataFormat.allCases.map(\.rawValue))
-        case Options.model.objective.facts.name: return .list(SparseLoss.allCases.map(\.rawValue))
+        case Options.model.objective.facts.name: return .list(ModelLoss.allCases.map(\.rawValue))
         case Options.run.placement.facts.name:
             return .list([PlacementPolicy.physicalFirst, .compact, .scatter, .none].map(\.description))
         default: return nil

@@ -6,6 +6,7 @@ import Datasets
 import Objectives
 import Platform
 import Prediction
+import Preparation
 import Reporting
 
 extension PredictCommand {
@@ -52,8 +53,9 @@ extension PredictCommand {
         if let write = given.write, write != PredictionForm.labels.rawValue {
             throw InputError(at: "\(Options.tools.write) \(write)", "cannot be used with a model of ratings")
         }
-        var options = plan.ratingOptions(needsRatings: false)
-        options.like = (model.users, model.items)
-        return try RatingsReader(team: team, options: options).read(input).noted(given)
+        let reader = DataReader(plan, team: team)
+        let data = try reader.ratings(input, like: (model.users, model.items), needsValues: false).dataset
+        for note in reader.notes { given.note(note) }
+        return data
     }
 }

@@ -6,66 +6,54 @@ import Kernels
 import Objectives
 import Platform
 import Prediction
+import Preparation
 
 extension PredictCommand {
-    /// Turns the rows' labels into targets with `convert`. If the labels do not suit the model, this throws, except
-    /// with `--out`: then the rows are returned unchanged, to be scored without targets.
-    private func targets<Rows>(
-        of rows: Rows, for figure: String = "accuracy", _ convert: (Rows) throws(InputError) -> Rows
-    ) throws(InputError) -> (rows: Rows, hasTargets: Bool) {
-        do throws(InputError) { return (try convert(rows), true) } catch {
-            if given.out == nil { throw error }
-            given.note("\(error); writing predictions without loss and \(figure)")
-            return (rows, false)
-        }
-    }
-
-    private func tableOptions(_ plan: DataPlan) -> DenseReader.Options {
-        var options = plan.denseOptions
+    /// Scores rows, which get the model's columns and classes. The model itself applies the scales.
+    func predict(_ input: DataInput, by model: SavedModel, _ reader: DataReader) throws -> Prediction {
+        guard let preparation = DataPreparation(of: model) else { preconditionFailure("a model of ratings") }
         // Line k of the predictions belongs to row k of the file.
-        options.needsEveryRow = given.out != nil
-        return options
+        let file = try reader.read(input, like: preparation.columns, for: given.out == nil ? .inspecting : .predicting)
+        for note in reader.notes + [file.rows.dense?.missingNote].compactMap(\.self) { given.note(note) }
+        if file.rows.sparse?.countsFromZero == true {
+            let remark =
+                preparation.columns.countsFromZero == true ? "as in training" : "but the model counts them from 1"
+            given.note("\(file.rows.name): features count from 0, \(remark)")
+        }
+        let labelled = try targets(of: file, for: model, preparation, positive: reader.plan.positive)
+        let (hasTargets, team) = (labelled != nil, reader.team)
+        switch (model, labelled ?? file.rows) {
+        case (.linear(let model), .sparse(let rows)): return try score(rows, hasTargets, by: model, team)
+        case (.softmax(let model), .sparse(let rows)): return try score(rows, hasTargets, by: model, team)
+        case (.dense(let model), .dense(let rows)): return try score(rows, hasTargets, by: model, team)
+        default: preconditionFailure("the rows do not have the storage of the model")
+        }
     }
 
-    /// Throws if there is nothing to do for a table without labels.
-    private func requireOut(for name: String) throws(InputError) {
-        guard given.out == nil else { return }
-        throw InputError(
-            at: name, found: "rows without labels",
-            expected: "\(Options.output.out) for the predictions, or \(Options.data.label) for loss and accuracy")
-    }
-
-    // MARK: Sparse rows
-
-    /// The rows, and whether they have labels. A model that was trained on a table has its `encoding`.
-    private func sparseRows(
-        _ input: DataInput, _ plan: DataPlan, _ team: WorkerTeam, fromZero: Bool, _ encoding: TableEncoding?
-    ) throws
-        -> (rows: SparseDataset, hasLabels: Bool)
-    {
-        if let encoding, input.format != .libsvm {
-            let table = try plan.readSparseTable(input, tableOptions(plan), like: encoding, team: team)
-            if !table.hasLabels { try requireOut(for: table.dataset.name) }
-            return (table.dataset, table.hasLabels)
-        }
-        if input.format.isDense || input.format == .ratings {
+    /// The rows with their targets. If the labels are absent or do not suit the model, this throws, except with
+    /// `--out`: then it returns nil.
+    private func targets(
+        of file: DataReader.File, for model: SavedModel, _ preparation: DataPreparation, positive: [String]?
+    ) throws(InputError) -> StoredRows? {
+        guard file.hasLabels else {
+            if given.out != nil { return nil }
             throw InputError(
-                at: data, found: "data in the format \(input.format.rawValue)",
-                expected: "sparse rows (libsvm), like the training data")
+                at: file.rows.name, found: "rows without labels",
+                expected: "\(Options.output.out) for the predictions, or \(Options.data.label) for loss and accuracy")
         }
-        let rows = try plan.file(input, fromZero: fromZero).load(team: team, from: input).dataset
-        if let most = encoding?.featureCount, rows.featureCount > most {
-            throw InputError(
-                at: data, found: "\(rows.featureCount) features",
-                expected: "at most \(most), converted like the table that the model was trained on")
-        }
-        if rows.countsFromZero {
+        do throws(InputError) {
+            if case .dense(let model) = model, preparation.loss == .squared, model.network.outputs > 1 {
+                throw InputError(
+                    at: file.rows.name, found: "one label per row",
+                    expected: "\(model.network.outputs), one for each output of the model")
+            }
+            return try preparation.labels.naming(positive, in: file).applied(to: file.rows)
+        } catch {
+            if given.out == nil || error.setting != nil { throw error }
             given.note(
-                "\(rows.name): features count from 0"
-                    + (fromZero ? ", as in training" : ", but the model counts them from 1"))
+                "\(error); writing predictions without loss and \(preparation.loss == .squared ? "R2" : "accuracy")")
+            return nil
         }
-        // A sparse matrix has labels only if `--label` names their file.
-        return (rows, !input.isSparseMatrix || given.label != nil)
     }
 
     /// Replaces the number in each line with the name of its class, if the labels of the training data were texts.
@@ -76,15 +64,9 @@ extension PredictCommand {
         return lines.split(separator: "\n").map { (fields[$0] ?? String($0)) + "\n" }.joined()
     }
 
-    func predict(_ input: DataInput, by model: LinearModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction {
-        let own = PositiveRule.model(positive: model.positiveLabel, negative: model.negativeLabel)
-        let rule = try plan.positiveRule(among: model.table?.classNames) ?? own
-        let (raw, isLabelled) = try sparseRows(input, plan, team, fromZero: model.countsFromZero, model.table)
-        let (rows, hasTargets) =
-            isLabelled
-            ? try targets(of: raw) { rows throws(InputError) in
-                model.loss.isClassification ? try rows.binary(positive: rule) : rows
-            } : (raw, false)
+    private func score(_ rows: SparseDataset, _ hasTargets: Bool, by model: LinearModel, _ team: WorkerTeam) throws
+        -> Prediction
+    {
         let objective = LinearObjective(loss: model.loss, intercept: model.intercept != nil)
         let evaluator = try LinearEvaluator(data: rows, objective: objective, features: model.weights.count)
         let evaluation = evaluator.evaluate(try SharedParameters(model), team: team)
@@ -93,24 +75,17 @@ extension PredictCommand {
             // The loss is half the squared error.
             meanSquaredError: hasTargets && model.loss == .squared ? 2 * evaluation.loss : nil,
             positiveClass: model.loss.isClassification
-                ? model.table?.classNames?.enumerated().first { "\($0.0)" == model.positiveLabel.text }?.1
+                ? model.trailer.table?.classNames?.enumerated().first { "\($0.0)" == model.positiveLabel.text }?.1
                     ?? model.positiveLabel.text : nil,
-            lines: given.out == nil ? "" : named(form.lines(evaluator.predictions, of: model), model.table))
+            lines: given.out == nil ? "" : named(form.lines(evaluator.predictions, of: model), model.trailer.table))
     }
 
-    func predict(_ input: DataInput, by model: SoftmaxModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction
+    private func score(_ rows: SparseDataset, _ hasTargets: Bool, by model: SoftmaxModel, _ team: WorkerTeam) throws
+        -> Prediction
     {
-        let classes = model.labels.count
-        if given.positive != nil {
-            throw InputError(at: "\(Options.data.positive)", "needs a binary model; this one has \(classes) classes")
-        }
-        let (raw, isLabelled) = try sparseRows(input, plan, team, fromZero: model.countsFromZero, model.table)
-        let (rows, hasTargets) =
-            isLabelled
-            ? try targets(of: raw) { rows throws(InputError) in try rows.classified(as: model.labels) } : (raw, false)
         let evaluator = try SoftmaxEvaluator(
             data: rows, objective: model.objective, features: model.features, team: team)
-        var evaluation = hasTargets ? evaluator.evaluate(model.parameters.span) : nil
+        var evaluation = hasTargets ? evaluator.evaluate(model.parameters.span, figures: .auc) : nil
         let isJoint = model.oneVersusRest == nil
         let scores = SoftmaxScores(
             isJoint && given.out == nil ? [] : try evaluator.scores(model.parameters.span), of: model)
@@ -118,43 +93,15 @@ extension PredictCommand {
         if !isJoint { evaluation?.loss = hasProbabilities ? scores.logLoss(of: rows) : .nan }
         return Prediction(
             rows: rows.rowCount, lossName: hasProbabilities ? "log-loss" : nil, evaluation: evaluation,
-            classes: model.table?.classNames ?? model.labels.map(\.text),
-            lines: given.out == nil ? "" : named(scores.lines(form), model.table))
+            classes: model.trailer.table?.classNames ?? model.labels.map(\.text),
+            lines: given.out == nil ? "" : named(scores.lines(form), model.trailer.table))
     }
 
-    // MARK: Dense rows
-
-    /// Scores dense rows. They get the columns and the standardisation of the training data.
-    func predict(_ input: DataInput, by model: DenseModel, _ plan: DataPlan, _ team: WorkerTeam) throws -> Prediction {
-        guard input.format.isDense || input.format == .libsvm && model.countsFromZero != nil else {
-            throw InputError(
-                at: data, found: "data in the format \(input.format.rawValue)",
-                expected: "dense rows, like the training data (columns: \(model.network.inputs))")
-        }
-        try plan.refuseSparseOptions(for: input)
-        var options = tableOptions(plan)
-        options.like = model.columns
-        options.usualLabel = model.labelName
-        var fromZero = model.countsFromZero ?? false
-        let positive = try model.positive(given: plan.positive)
-        let raw = try
-            (input.format.isDense
-            ? DenseReader(team: team, options: options).read(input)
-            : plan.readAsDense(input, columns: model.network.inputs, fromZero: &fromZero, team: team)).noted(given)
-        if let note = raw.missingNote { given.note(note) }
-        if raw.labelName == nil { try requireOut(for: raw.name) }
+    private func score(_ raw: DenseDataset, _ hasTargets: Bool, by model: DenseModel, _ team: WorkerTeam) throws
+        -> Prediction
+    {
         let (isSoftmax, outputs) = (model.network.loss == .softmax, model.network.outputs)
-        let (labelled, hasTargets) =
-            raw.labelName == nil
-            ? (raw, false)
-            : try targets(of: raw, for: isSoftmax ? "accuracy" : "R2") { rows throws(InputError) in
-                if isSoftmax { return try rows.classified(as: model.classNames, positive: positive) }
-                if outputs == 1 { return try rows.measured() }
-                throw InputError(
-                    at: rows.name, found: "one label per row",
-                    expected: "\(outputs), one for each output of the model")
-            }
-        let rows = try model.standardised(labelled)
+        let rows = try model.standardised(raw)
         let evaluation = hasTargets ? try model.evaluate(rows, team: team) : nil
         // The loss is half the squared error of the standardised targets.
         let scale = model.targetStandardisation?.scales[0] ?? 1

@@ -6,6 +6,7 @@ import Datasets
 import Objectives
 import Platform
 import Prediction
+import Preparation
 import Reporting
 
 struct PredictCommand: VerbCommand {
@@ -72,13 +73,11 @@ struct PredictCommand: VerbCommand {
         let input = try plan.open(as: isRatings ? .ratings : nil)
         let team = try WorkerTeam(placement: placement)
         let found: Prediction
-        switch model {
-        case .linear(let model): found = try predict(input, by: model, plan, team)
-        case .softmax(let model): found = try predict(input, by: model, plan, team)
-        case .dense(let model): found = try predict(input, by: model, plan, team)
-        case .ratings(let model):
+        if case .ratings(let model) = model {
             if let top = given.top { return try list(top, of: input, by: model, plan, output, team) }
             found = try predict(input, by: model, plan, team)
+        } else {
+            found = try predict(input, by: model, DataReader(plan, team: team))
         }
         if let out = given.out {
             try AtomicFile.write(text(of: found), to: console.file(out), option: "\(Options.output.out)")

@@ -6,6 +6,7 @@ import Experiments
 import Measurement
 import Messaging
 import Platform
+import Preparation
 import Reporting
 import Training
 
@@ -14,7 +15,7 @@ extension LoadedVariant {
     static func compare(_ rows: any TrainingRows, _ groups: RowGroups?, _ plan: DataPlan) throws(InputError)
         -> [ProblemSummary.Rows]?
     {
-        guard let group = plan.given.processes?.group else { return nil }
+        guard let group = plan.processes else { return nil }
         let (problem, train) = (rows.problem, rows.problem.summary.train)
         let model = (
             "model", "a model of \(Quantity.plural(problem.parameterCount, "parameter")) (\(problem.summary.objective))"

@@ -4,6 +4,7 @@ import CommandOptions
 import Datasets
 import Experiments
 import Platform
+import Preparation
 import Training
 
 /// The worker counts of one variant, and where the workers of each run.

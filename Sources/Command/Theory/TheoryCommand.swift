@@ -8,6 +8,7 @@ import Measurement
 import Messaging
 import Objectives
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Theory

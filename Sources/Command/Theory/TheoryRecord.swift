@@ -3,6 +3,7 @@
 import CommandOptions
 import Measurement
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Theory

@@ -5,6 +5,7 @@ import Datasets
 import Experiments
 import Measurement
 import Platform
+import Preparation
 import Reporting
 import Training
 

@@ -4,6 +4,7 @@ import CommandOptions
 import Datasets
 import Experiments
 import Platform
+import Preparation
 import Reporting
 import Training
 

@@ -6,6 +6,7 @@ import Experiments
 import Measurement
 import Messaging
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Theory
@@ -41,9 +42,9 @@ struct LoadedVariant {
         if plan.given.workers != nil || plan.data.partition?.groupColumn == nil {
             _ = try plan.runOptions(on: input.format, workers: workers)
         }
-        rows = try plan.data.read(input, like: start, team: team, output: plan.output)
+        rows = try plan.data.read(input, like: start, team: team)
         // A table that has become sparse rows gets their defaults.
-        format = rows.format
+        format = rows.formatOfDefaults
         algorithms = plan.algorithms(for: format)
         try start?.check(rows)
         groups = try rows.groups(of: plan.data)
@@ -58,8 +59,6 @@ struct LoadedVariant {
         (format, start, files, machine) = (other.format, other.start, other.files, other.machine)
         groups = other.groups
         algorithms = plan.algorithms(for: format)
-        // The options about the data are those of `other`, which has checked them.
-        try plan.data.check(format, of: other.rows.name, except: Options.data.options.map(\.facts.name))
         try start?.check(plan.data)
         rows = isSameModel ? other.rows : try other.rows.withModel(of: plan.data, like: start)
         problemIdentity = isSameModel ? other.problemIdentity : Self.identity(of: rows, groups, plan)
@@ -97,7 +96,7 @@ struct LoadedVariant {
     init(_ plan: CheckedVariant, on machine: Topology, rows: any TrainingRows) {
         (self.plan, self.machine) = (plan, machine)
         self.rows = rows
-        format = rows.format
+        format = rows.formatOfDefaults
         algorithms = plan.algorithms(for: format)
         // A run reports a column that the rows lack.
         (start, survey, files, groups) = (nil, nil, nil, try? rows.groups(of: plan.data))
@@ -194,5 +193,11 @@ struct LoadedVariant {
                     + "\(Options.run.order) shuffled trains better")
         }
         return notes
+    }
+}
+
+extension TrainingRows {
+    fileprivate var formatOfDefaults: DataFormat {
+        problem is RatingsProblem ? .ratings : problem is LinearProblem || problem is SoftmaxProblem ? .libsvm : .csv
     }
 }

@@ -6,6 +6,7 @@ import Measurement
 import Messaging
 import Objectives
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Training

@@ -5,6 +5,7 @@ import Experiments
 import Measurement
 import Messaging
 import Platform
+import Preparation
 import Reporting
 import Training
 

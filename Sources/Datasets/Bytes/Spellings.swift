@@ -29,7 +29,8 @@ struct Spellings {
         return words.isEmpty ? text : words.joined(separator: " ")
     }
 
-    private static func key(_ text: String) -> String {
+    /// The spelling that stands for all of a text. The hashes of saved models depend on it.
+    static func key(_ text: String) -> String {
         guard mayVary(text.utf8) else { return text }
         let plain = spaced(text)
         return ["true", "false"].first { $0 == plain.lowercased() } ?? plain

@@ -10,7 +10,7 @@ public final class DataInput {
     public let format: DataFormat
     let file: TextFile
     /// All decompressed bytes, including the first ones, which have been examined.
-    let decoder: any Decoder
+    let decoder: HeadDecoder
     /// Whether the data come unchanged from a regular file, which can be memory-mapped instead of using `decoder`.
     let isPlainFile: Bool
     /// The zip file, if the data are the arrays in it.

@@ -17,6 +17,16 @@ package struct TableReader {
         case sparse(SparseTable, textBytes: Int, seconds: Double, notes: [String])
     }
 
+    /// The scaling of sparse rows. Default: `logarithmic` for classes, except in rows that only `needsSparseRows`
+    /// makes sparse; otherwise `byKind`.
+    package var scaling: ColumnScaling?
+    /// Whether the labels are classes. Default: they decide.
+    package var hasClasses: Bool?
+    /// The labels that sparse rows join into one class, if the table has more than two texts as labels.
+    package var positive: [String]?
+    /// Whether the model cannot use dense rows.
+    package var needsSparseRows = false
+    package var needsLabels = false
     var dense: DenseReader
     var mostCodes = TableEncoding.mostCodes
     private let team: WorkerTeam
@@ -33,7 +43,8 @@ package struct TableReader {
         if case .like(let encoding) = form {
             // One category makes the reader take all fields of a column as texts.
             options.like = encoding.columns.map {
-                $0.scale == nil ? DenseColumn(column: $0.name, category: "") : DenseColumn(name: $0.name)
+                $0.scale == nil
+                    ? DenseColumn(column: $0.name, category: "") : DenseColumn(name: $0.name, isDayFirst: $0.isDayFirst)
             }
             (options.likeColumns, options.usualLabel) = (encoding.fileColumns, encoding.label)
         }
@@ -41,6 +52,7 @@ package struct TableReader {
         return try input.unchanged { () throws(InputError) -> Rows in
             let text = try WholeText(input)
             let (rows, notes) = unsafe try reader.read(text.text) { fields throws(InputError) -> Made in
+                if needsLabels && fields.labelName == nil { throw fields.lacksLabels(path: input.path) }
                 guard let encoding = try encoding(of: fields, as: form) else {
                     return .dense(try fields.denseRows(isLikeOthers: false))
                 }
@@ -64,11 +76,18 @@ package struct TableReader {
     private func encoding(of fields: TableFields, as form: Form) throws(InputError) -> TableEncoding? {
         if case .like(let encoding) = form { return encoding }
         fields.removeUniqueTexts()
-        if case .sparse(let hashing) = form { return try fields.encoding(hashing: hashing, mostCodes: mostCodes) }
+        func fitted(hashing: Int? = nil, usual: ColumnScaling? = nil) throws(InputError) -> TableEncoding {
+            let usual = usual ?? (hasClasses ?? fields.hasClassLabels ? .logarithmic : .byKind)
+            return try fields.encoding(
+                hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? usual, positive: positive)
+        }
+        if case .sparse(let hashing) = form { return try fitted(hashing: hashing) }
         let counts = (0..<fields.width).map { fields.texts(ofFeature: $0)?.table.count ?? 0 }
-        guard let most = counts.max(), most > CategoryTable.limit else { return nil }
+        guard let most = counts.max(), most > CategoryTable.limit else {
+            return needsSparseRows ? try fitted(usual: .byKind) : nil
+        }
         let column = fields.name(ofFeature: counts.firstIndex(of: most)!)
         fields.notes.append("column \"\(column)\" has \(most) different texts, so the table is read as sparse rows")
-        return try fields.encoding(hashing: nil, mostCodes: mostCodes)
+        return try fitted()
     }
 }

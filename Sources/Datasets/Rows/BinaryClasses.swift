@@ -48,13 +48,16 @@ extension SparseDataset {
     /// Rows of a single class are accepted, since a model may be evaluated on them. Throws if the labels do not fit the rule, or if no row has one of
     /// the labels of `PositiveRule.labels`.
     public func binary(positive rule: PositiveRule = .conventional) throws(InputError) -> SparseDataset {
-        let classes = try binaryClasses(rule)
+        try binary(binaryClasses(rule))
+    }
+
+    package func binary(_ classes: BinaryClasses) throws(InputError) -> SparseDataset {
         let mapped = try PageBuffer<Float>(count: rowCount)
         unsafe mapPositive(classes.positive, to: mapped.pointer)
         return withLabels(LabelPages(mapped), classes: classes)
     }
 
-    private func binaryClasses(_ rule: PositiveRule) throws(InputError) -> BinaryClasses {
+    package func binaryClasses(_ rule: PositiveRule, needsPositive: Bool = true) throws(InputError) -> BinaryClasses {
         let summary = labelSummary()
         func refusal(_ expected: String) -> InputError {
             InputError(at: name, found: "labels \(summary.brief)", expected: expected)
@@ -92,7 +95,7 @@ extension SparseDataset {
             let classes = BinaryClasses(
                 positive: found.intersection(positive).sorted(), negative: found.subtracting(positive).sorted(),
                 modelLabels: (1, -1))
-            if classes.positive.isEmpty {
+            if needsPositive && classes.positive.isEmpty {
                 let labels = positive.map(\.text).joined(separator: ",")
                 throw refusal("at least one row with a label of \(Setting.positive) \(labels)")
             }

@@ -15,6 +15,10 @@ public struct DenseColumn: Codable, Sendable, Equatable {
     /// The name in the file, `COLUMN=CATEGORY` for an indicator, or the number of the column from 1 if it has no name.
     public let name: String
     public let kind: Kind
+    /// The order in dates such as `1/2/2024`; nil if the column has none.
+    private(set) var isDayFirst: Bool?
+
+    init(name: String, isDayFirst: Bool?) { (self.name, kind, self.isDayFirst) = (name, .numeric, isDayFirst) }
 
     public init(name: String, kind: Kind = .numeric) {
         self.name = name

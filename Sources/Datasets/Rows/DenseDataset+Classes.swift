@@ -33,23 +33,17 @@ extension DenseDataset {
         return with(labels: LabelPages(indices), classNames: names)
     }
 
-    /// The same rows in two classes, of which the second has the labels `positive`. Without the classes' `names`, each of
-    /// these labels must occur.
-    package func binary(positive: [String], as names: [String]? = nil) throws(InputError) -> DenseDataset {
+    /// The `classNames` of `classified()`, without a copy of the labels.
+    package func distinctClasses() throws(InputError) -> [String] {
+        if classNames == nil, case .distinct(let counts) = labelSummary() { return counts.map(\.label.text) }
+        return try classified().classNames ?? []
+    }
+
+    /// The same rows in the two classes `names`, of which the second has the labels `positive`.
+    package func binary(positive: [String], as names: [String]) throws(InputError) -> DenseDataset {
         let all = try classified()
-        let (own, places) = (all.classNames ?? [], Spellings(all.classNames ?? []))
-        let chosen = positive.map { places[$0] ?? Label(parsing: $0[...]).flatMap { places[$0.text] } }
-        if names == nil, let missing = chosen.firstIndex(of: nil) {
-            throw InputError(
-                at: "\(Setting.positive)", unknown: positive[missing], expected: Array(own.prefix(20)), as: "a label: ")
-        }
-        let indices = try PageBuffer<Float>(count: rowCount)
-        for row in 0..<rowCount { unsafe indices.pointer[row] = chosen.contains(Int(all.label(ofRow: row))) ? 1 : 0 }
-        let sides = [false, true].map { side in own.indices.filter { chosen.contains($0) == side }.map { own[$0] } }
-        let second = sides[1].joined(separator: " or ")
-        return with(
-            labels: LabelPages(indices),
-            classNames: names ?? [sides[0].count == 1 ? sides[0][0] : "not \(second)", second])
+        let chosen = (all.classNames ?? []).places(ofLabels: positive)
+        return with(labels: try all.labels.changed { chosen.contains(Int($0)) ? 1 : 0 }, classNames: names)
     }
 
     /// Throws if all rows have the same class, since nothing can be learned from them.
@@ -83,10 +77,27 @@ extension DenseDataset {
 
     /// The error for data without labels.
     private func unlabelled() -> InputError {
-        let isRatings = RatingColumns(fileColumns ?? []).areKnown
-        return InputError(
-            at: name, found: "rows without labels",
-            expected: "\(Setting.label) to say where the labels are"
-                + (isRatings ? ", or \(Setting.factors) 16 to learn users' ratings of items" : ""))
+        InputError(at: name, found: "rows without labels", expected: "\(Setting.label) to say where the labels are")
+    }
+}
+
+extension [String] {
+    /// The index of each label among these names of classes, in any spelling.
+    package func places(ofLabels labels: [String]) -> [Int?] {
+        let places = Spellings(self)
+        return labels.map { places[$0] ?? Label(parsing: $0[...]).flatMap { places[$0.text] } }
+    }
+
+    /// The names of the negative and the positive class into which these classes are joined. Throws if a label of
+    /// `positive` is not among them.
+    package func twoClasses(positive: [String]) throws(InputError) -> [String] {
+        let chosen = places(ofLabels: positive)
+        if let missing = chosen.firstIndex(of: nil) {
+            throw InputError(
+                at: "\(Setting.positive)", unknown: positive[missing], expected: Array(prefix(20)), as: "a label: ")
+        }
+        let sides = [false, true].map { side in indices.filter { chosen.contains($0) == side }.map { self[$0] } }
+        let second = sides[1].joined(separator: " or ")
+        return [sides[0].count == 1 ? sides[0][0] : "not \(second)", second]
     }
 }

@@ -19,7 +19,7 @@ extension DenseDataset {
 }
 
 extension LabelPages {
-    fileprivate func changed(_ change: (Float) -> Float) throws(InputError) -> LabelPages {
+    func changed(_ change: (Float) -> Float) throws(InputError) -> LabelPages {
         let changed = try PageBuffer<Float>(count: count)
         for row in 0..<count { unsafe changed.pointer[row] = change(buffer.pointer[row]) }
         return LabelPages(changed)

@@ -32,6 +32,12 @@ extension SparseDataset {
             labels: LabelPages(indices), permutation: permutation)
     }
 
+    /// The `classLabels` of `classified()`, without a copy of the labels.
+    package func distinctClasses() throws(InputError) -> [Label] {
+        if case .distinct(let counts) = labelSummary(), counts.count > 1 { return counts.map(\.label) }
+        return try classified().classLabels ?? []
+    }
+
     /// Whether the labels form more than two classes, with at least two rows per class on average.
     ///
     /// Counts and years are not classes. Up to 10 distinct integers are always classes, even with gaps between them,

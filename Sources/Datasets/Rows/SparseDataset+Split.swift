@@ -3,8 +3,8 @@
 package import Platform
 
 /// The training rows to hold out for testing.
-package enum HoldOut {
-    /// Every Nth row.
+public enum HoldOut: Hashable, Sendable {
+    /// Every Nth row, for an N of at least 2.
     case every(Int)
     /// A random share of the rows, above 0 and below 1.
     case share(Double)

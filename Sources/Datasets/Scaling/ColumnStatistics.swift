@@ -79,14 +79,7 @@ extension DenseDataset {
         }
     }
 
-    /// The statistics of the labels, which are all 0 if the data have none.
-    func labelStatistics() -> ColumnStatistics {
-        defer { withExtendedLifetime(self) {} }
-        if let doubles = unsafe labels.doubles { return unsafe Self.statistics(doubles, rowCount, width: 1)[0] }
-        return unsafe Self.statistics(labels.buffer.pointer, rowCount, width: 1)[0]
-    }
-
-    private static func statistics<Value: DenseElement>(
+    fileprivate static func statistics<Value: DenseElement>(
         _ values: UnsafePointer<Value>, _ rowCount: Int, width: Int
     ) -> [ColumnStatistics] {
         // Sum the differences from the first row, so that a column far from 0 loses no precision.
@@ -152,5 +145,13 @@ extension DenseDataset {
                 unsafe squares[unchecked: c] += difference * difference
             }
         }
+    }
+}
+
+extension LabelPages {
+    var statistics: ColumnStatistics {
+        defer { withExtendedLifetime(self) {} }
+        if let doubles = unsafe doubles { return unsafe DenseDataset.statistics(doubles, count, width: 1)[0] }
+        return unsafe DenseDataset.statistics(buffer.pointer, count, width: 1)[0]
     }
 }

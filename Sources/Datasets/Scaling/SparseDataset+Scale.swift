@@ -1,4 +1,4 @@
-// Warns of sparse features that differ much in size. One thread does this before a run.
+// Finds sparse features that differ much in size. One thread does this before a run.
 
 internal import Kernels
 public import Platform
@@ -39,8 +39,20 @@ extension SparseDataset {
         return
             "feature \(largest + (countsFromZero ? 0 : 1)) reaches \(greatest.short), but most others at most \(usual.short); "
             + "a step size small enough for this feature hardly changes the other weights: "
-            + "divide its values by \(greatest.short), or train on a table, whose columns "
-            + "are scaled (relaxed data convert)"
+            + "divide its values by \(greatest.short), or add \(Setting.standardise) by-kind"
+    }
+
+    /// Whether the rows are mainly measurements that nearly every row has, and these differ tenfold in size from each
+    /// other, from the 1 of the intercept, or from their own deviation. A sample of the rows decides.
+    package func hasMixedUnits() throws(InputError) -> Bool {
+        guard featureCount / 16 <= nonzeroCount else { return false }
+        let (all, rows) = try FeatureMoments.all(of: self, every: max(1, rowCount / 256))
+        let measured = all.filter { !$0.isIndicator }
+        let common = measured.filter { 10 * $0.count >= 9 * rows }
+        // In texts, most values belong to rare words.
+        guard 2 * common.reduce(0, { $0 + $1.count }) > measured.reduce(0, { $0 + $1.count }) else { return false }
+        let sizes: [Double] = common.map(\.size) + common.compactMap { $0.deviation(rows: rows) } + [1]
+        return sizes.max()! >= 10 * sizes.min()!
     }
 }
 

@@ -7,7 +7,7 @@ public import Platform
 /// It is fitted to the training rows alone and saved with the model, so that other rows are scaled in the same way. With every method, a missing
 /// value becomes the mean of the column's training rows, which is 0 after standardisation.
 @_documentation(visibility: internal)
-public struct Standardisation: Sendable, Equatable {
+public struct Standardisation: Codable, Sendable, Equatable {
     /// Which columns are scaled to mean 0 and standard deviation 1.
     public enum Method: String, Sendable, CaseIterable {
         /// Only measurements.
@@ -31,6 +31,8 @@ public struct Standardisation: Sendable, Equatable {
     public let scales: [Double]
     /// The value that replaces missing ones in each column, in the unit of the raw values.
     public let fills: [Double]
+    /// The columns whose values first become sign(x) ln(1 + |x|). Their offsets, scales and fills refer to these.
+    public package(set) var logarithmicColumns: [Int] = []
 
     /// Creates a standardisation from saved numbers. By default, `fills` are the offsets.
     ///
@@ -68,10 +70,17 @@ public struct Standardisation: Sendable, Equatable {
         self.init(offsets: offsets, scales: scales, fills: means)
     }
 
+    package init(fitting dataset: DenseDataset, scaling: ColumnScaling) throws(InputError) {
+        let heavy = scaling == .logarithmic ? dataset.heavyTailedColumns : []
+        let method: Method = scaling == .all ? .all : scaling == .unscaled ? .none : .byKind
+        self.init(fitting: try dataset.takingLogarithms(of: heavy), method: method)
+        logarithmicColumns = heavy
+    }
+
     /// Creates the standardisation that fits the labels of `dataset`, which must be numbers. They get mean 0 and
     /// standard deviation 1, so that step sizes do not depend on their unit.
     public init(fittingLabelsOf dataset: DenseDataset) {
-        let statistics = dataset.labelStatistics()
+        let statistics = dataset.labels.statistics
         self.init(offsets: [statistics.mean], scales: [statistics.scale])
     }
 
@@ -86,6 +95,7 @@ public struct Standardisation: Sendable, Equatable {
                 at: dataset.name, found: "\(dataset.columnCount) columns",
                 expected: "\(width), as in the training data")
         }
+        let dataset = try dataset.takingLogarithms(of: logarithmicColumns)
         if case .bytes(let pages, divisor: 1) = dataset.values, let divisor = commonDivisor {
             return dataset.with(values: .bytes(pages, divisor: divisor))
         }

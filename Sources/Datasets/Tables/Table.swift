@@ -112,8 +112,8 @@ internal import Platform
     /// The index of the column `wanted`. Spreadsheets and people change the case of names, so it counts only if several
     /// names match.
     static func column(_ wanted: String, among names: [String]) -> Int? {
-        if let k = names.firstIndex(of: wanted) { return k }
-        let alike = names.indices.filter { names[$0].lowercased() == wanted.lowercased() }
+        if let k = names.firstIndex(of: wanted) ?? names.firstIndex(of: wanted.withoutMargins) { return k }
+        let alike = names.indices.filter { names[$0].lowercased() == wanted.withoutMargins.lowercased() }
         return alike.count == 1 ? alike[0] : nil
     }
 

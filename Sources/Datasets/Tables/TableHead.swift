@@ -74,7 +74,7 @@ internal import Platform
         let known = options.areNames(firstFields)
         let isNamedAbove = known != true && number != nil && comment.flatMap(options.areNames) == true
         if !isNamedAbove && (options.hasNames ?? known ?? areNames(above: lines[(k + 1)...])) {
-            (names, areNamesInComment) = (firstFields, lines[k].isComment)
+            (names, areNamesInComment) = (Self.trimming(firstFields), lines[k].isComment)
             dataStart = lines[k].range.upperBound + 1
             if k + 2 < lines.count, try areUnits(fields(of: lines[k + 1]), above: fields(of: lines[k + 2])) {
                 notes.append("line \(line(lines[k + 1])) is left out: it has units")
@@ -84,6 +84,12 @@ internal import Platform
             (names, areNamesInComment) = (comment, true)
         }
         if fieldCount > 1, names?.last?.isEmpty ?? true { hasEmptyEnd = endsWithSeparator() }
+    }
+
+    /// The names without white space around them, except where only that tells two apart.
+    private static func trimming(_ names: [String]) -> [String] {
+        let counts = Dictionary(names.map { ($0.withoutMargins, 1) }, uniquingKeysWith: +)
+        return names.map { counts[$0.withoutMargins] == 1 ? $0.withoutMargins : $0 }
     }
 
     /// Whether line `k` is a comment without a blank after its mark. It may also be a header such as `#id,weight`, or a
@@ -115,7 +121,7 @@ internal import Platform
             || rows.allSatisfy { unsafe text[$0.range.lowerBound] == UInt8(ascii: "\"") }
                 && firsts.allSatisfy { Int($0) != nil }
         let hasRowNames = !hasEmptyEnd && areDistinct && (areRowNumbers || !options.allowsExtraFields)
-        names = hasRowNames ? [""] + fields : fields + [""]
+        names = Self.trimming(hasRowNames ? [""] + fields : fields + [""])
         if !hasRowNames && !hasEmptyEnd && !options.allowsExtraFields {
             notes.append("one name is missing, and the first column repeats values; the last column is read as unnamed")
         }
@@ -324,6 +330,12 @@ extension TableHead {
 }
 
 extension String {
+    /// The text without the white space around it, unless it has nothing else.
+    var withoutMargins: String {
+        guard let last = lastIndex(where: { !$0.isWhitespace }) else { return self }
+        return String(self[...last].drop(while: \.isWhitespace))
+    }
+
     /// The text without the blanks and quotes around it.
     fileprivate var trimmed: String {
         let isFrame = { (c: Character) in c == " " || c == "\"" || c == "\t" }

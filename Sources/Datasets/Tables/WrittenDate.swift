@@ -1,6 +1,6 @@
 // Parses dates and times of day, as ISO 8601 and spreadsheets write them. Any thread may use it.
 
-/// Such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `29.02.2024`, `2/29/24 1:05 PM` or `13:05`.
+/// Such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `20240229T130500`, `29.02.2024`, `2/29/24 1:05 PM` or `13:05`.
 struct WrittenDate {
     /// Days since 1970 began, or since midnight. A time without a zone counts as UTC.
     private(set) var days = 0.0
@@ -36,6 +36,10 @@ struct WrittenDate {
 
     private mutating func takeDate(isDayFirst: Bool) -> Int? {
         let year = take(digits: 4...4)
+        // Without a time, eight digits are a number.
+        if let year, rest.dropFirst(4).first == UInt8(ascii: "T"), let both = take(digits: 4...4) {
+            return Self.day(year, both / 100, both % 100)
+        }
         guard let first = year ?? take(digits: 1...2), let mark = ["-", "/", "."].first(where: { take($0) }),
             let second = take(digits: 1...2), take(mark)
         else { return nil }
@@ -58,8 +62,10 @@ struct WrittenDate {
     }
 
     private mutating func takeTime() -> Double? {
-        guard var hour = take(digits: 1...2, upTo: 24), take(":"), let minute = take(digits: 2...2, upTo: 59),
-            let second = take(":") ? take(digits: 2...2, upTo: 60) : 0
+        let isCompact = rest.prefix(4).count { $0 &- 48 < 10 } == 4
+        guard var hour = take(digits: 1...2, upTo: 24), isCompact || take(":"),
+            let minute = take(digits: 2...2, upTo: 59),
+            let second = isCompact ? take(digits: 2...2, upTo: 60) ?? 0 : take(":") ? take(digits: 2...2, upTo: 60) : 0
         else { return nil }
         var (fraction, unit) = (0.0, 0.1)
         if take(".") {
@@ -83,12 +89,25 @@ struct WrittenDate {
 
 /// The texts of a column, if all are dates or all are times of day.
 struct DateColumn {
-    /// For each text.
-    let days: [Double]
-    /// Follows the column's name in a note.
-    let remark: String
-    /// Whether the day could come first as well.
-    let isAmbiguous: Bool
+    /// The days of each text in either order; nil if a text rules the order out.
+    private let monthFirst, dayFirst: [Double]?
+    private let hasDate: Bool
+
+    /// Whether both orders are possible, and give different days.
+    var isAmbiguous: Bool { monthFirst != nil && dayFirst != nil && monthFirst != dayFirst }
+
+    /// The days of each text, their order if it matters, and what follows the column's name in a note. `trained` is
+    /// the order in the training rows, which decides ambiguous dates.
+    func read(dayFirst trained: Bool?) -> (days: [Double], isDayFirst: Bool?, remark: String) {
+        let own = monthFirst == dayFirst ? nil : isAmbiguous ? trained ?? false : monthFirst == nil
+        var remark = hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day"
+        if let own, let trained {
+            remark += "; the \(own ? "day" : "month") comes first, \(own == trained ? "as" : "unlike") in training"
+        } else if isAmbiguous {
+            remark += "; the month is taken to come first, so write them as 2024-12-31 if it does not"
+        }
+        return ((own == true ? dayFirst : monthFirst) ?? [], trained ?? own, remark)
+    }
 
     init?(_ table: CategoryTable) {
         func read(isDayFirst: Bool) -> (days: [Double], hasDate: Bool)? {
@@ -102,11 +121,8 @@ struct DateColumn {
             }
             return (days, hasDate)
         }
-        let readings = [false, true].compactMap(read)
-        guard table.count > 0, let first = readings.first else { return nil }
-        (days, isAmbiguous) = (first.days, readings.last?.days != first.days)
-        remark =
-            (first.hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day")
-            + (isAmbiguous ? "; the month is taken to come first, so write them as 2024-12-31 if it does not" : "")
+        let readings = [false, true].map(read)
+        guard table.count > 0, let first = readings[0] ?? readings[1] else { return nil }
+        (monthFirst, dayFirst, hasDate) = (readings[0]?.days, readings[1]?.days, first.hasDate)
     }
 }

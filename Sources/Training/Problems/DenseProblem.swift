@@ -55,8 +55,8 @@ public final class DenseProblem: MinibatchProblem {
         let onTrain = try evaluator(train)
         let onTest: DenseEvaluator? = if let test { try evaluator(test) } else { nil }
         return DatasetEvaluator(
-            train: { onTrain.evaluate($0, onSample: $1.contains(.sample)) },
-            test: onTest.map { test in { x, _ in test.evaluate(x) } },
+            train: { onTrain.evaluate($0, figures: $1) },
+            test: onTest.map { test in { test.evaluate($0, figures: $1) } },
             gradient: { x, sum throws(InputError) in try onTrain.gradient(at: x, into: &sum) },
             layOutGradient: { () throws(InputError) in try onTrain.layOutGradient() },
             // The evaluators read the problem's rows. Capturing `self` keeps those rows alive.

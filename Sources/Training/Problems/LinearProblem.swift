@@ -274,7 +274,7 @@ extension SparseDataset {
     ///
     /// For a range of features such as `12-27`, the value of a row is the number of the first feature in the range that
     /// the row has, or 0.
-    func values(ofColumn column: String?) throws(InputError) -> [Float] {
+    package func values(ofColumn column: String?) throws(InputError) -> [Float] {
         let rows = unsafe self.rows
         guard let column else { return (0..<rowCount).map { unsafe rows.labels[$0] } }
         let ends = column.split(separator: "-", omittingEmptySubsequences: false).map { Int($0) ?? 0 }

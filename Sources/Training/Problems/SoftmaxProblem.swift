@@ -59,8 +59,8 @@ public final class SoftmaxProblem: MinibatchProblem {
         let onTrain = try evaluator(train)
         let onTest: SoftmaxEvaluator? = if let test { try evaluator(test) } else { nil }
         return DatasetEvaluator(
-            train: { onTrain.evaluate($0, onSample: $1.contains(.sample)) },
-            test: onTest.map { test in { x, _ in test.evaluate(x) } },
+            train: { onTrain.evaluate($0, figures: $1) },
+            test: onTest.map { test in { test.evaluate($0, figures: $1) } },
             gradient: { x, sum throws(InputError) in try onTrain.gradient(at: x, into: &sum) },
             layOutGradient: { () throws(InputError) in try onTrain.layOutGradient() },
             penalty: { objective.penalty(at: $0, features: features) })

@@ -122,7 +122,7 @@ struct DataParallelRefusalTests {
                 "data.csv --label class --hidden 3 --algorithm sgd",
                 ["sgd on a model with hidden", "gradient-aggregation"]
             ),
-            ("data.csv --label class --algorithm csgd --objective hinge", ["--objective", "dense rows"]),
+            ("data.csv --label class --algorithm csgd --objective hinge --hidden 2", ["--hidden", "hinge"]),
             ("data.csv --label class --algorithm csgd --no-intercept", ["--no-intercept is for libsvm"]),
             ("data.csv --label class --algorithm csgd --positive unheard", ["unheard"]),
         ] {

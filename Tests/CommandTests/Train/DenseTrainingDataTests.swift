@@ -5,8 +5,10 @@ import Objectives
 import Platform
 import TestSupport
 import Testing
+import Training
 
 @testable import Command
+@testable import Preparation
 
 /// Tests how `train` prepares dense files before it trains.
 struct DenseTrainingDataTests {
@@ -15,16 +17,14 @@ struct DenseTrainingDataTests {
     /// Reads the file `data` of the workspace. In `options`, an `@` stands before the name of another file there.
     private func read(
         _ data: String, _ options: String = "", test: String? = nil, objective: OutputLoss? = nil
-    ) throws -> DenseTrainingData {
+    ) throws -> PreparedData {
         func path(_ name: String) -> String { workspace.folder.appendingPathComponent(name).path }
         let words = options.split(separator: " ").map { $0.hasPrefix("@") ? path(String($0.dropFirst())) : String($0) }
         let more =
             (test.map { ["--test", path($0)] } ?? []) + (objective.map { ["--objective", $0.rawValue] } ?? [])
         let command = try #require(try Relaxed.command(["train", path(data)] + words + more) as? TrainCommand)
         let plan = try DataPlan(command.given, path: command.data)
-        let (input, team) = (try plan.open(), try WorkerTeam(placement: .unpinned(workers: 2)))
-        let rows = try DenseReader(team: team, options: plan.trainingOptions(like: nil)).read(input)
-        return try DenseTrainingData.make(rows, input.format, plan, team: team)
+        return try PreparedData(plan, team: WorkerTeam(placement: .unpinned(workers: 2)))
     }
 
     private func refusal(
@@ -38,12 +38,12 @@ struct DenseTrainingDataTests {
         }
     }
 
-    private func values(_ data: DenseDataset?) -> [[Double]] {
-        (0..<(data?.rowCount ?? 0)).map { data!.values(ofRow: $0) }
+    private func values(_ data: StoredRows?) -> [[Double]] {
+        data?.dense.map { (0..<$0.rowCount).map($0.values(ofRow:)) } ?? []
     }
 
-    private func labels(_ data: DenseDataset?) -> [Float] {
-        (0..<(data?.rowCount ?? 0)).map { data!.label(ofRow: $0) }
+    private func labels(_ data: StoredRows?) -> [Float] {
+        data?.dense.map { (0..<$0.rowCount).map($0.label(ofRow:)) } ?? []
     }
 
     @Test func `a table becomes standardised rows and targets, the held-out rows alike`() throws {
@@ -72,7 +72,7 @@ struct DenseTrainingDataTests {
                 """)
         let model = data.model(parameters: data.network.initialParameters(seed: 1))
         #expect(model.columns?.map(\.name) == ["x", "kind=a", "kind=b"] && model.labelName == "y")
-        #expect(model.standardisation == data.inputs && model.targetStandardisation == data.targets)
+        #expect(model.standardisation == data.preparation.scales.inputs && model.targetStandardisation == data.targets)
     }
 
     @Test func `a table to test on may have its columns in another order, and the classes of the training rows`() throws
@@ -168,4 +168,11 @@ struct DenseTrainingDataTests {
                 "--hold-out cannot be combined with --test"))
         #expect(refusal("data.csv", "--label y", test: "sparse").hasPrefix("sparse: found data in the format libsvm"))
     }
+}
+
+extension PreparedData {
+    fileprivate var network: MultilayerPerceptron { (problem as! DenseProblem).network }
+    fileprivate var targets: Standardisation? { preparation.scales.targets }
+    fileprivate var classNames: [String] { preparation.labels.classes }
+    fileprivate func model(parameters: [Float]) -> DenseModel { preparation.model(network, parameters, data: "") }
 }

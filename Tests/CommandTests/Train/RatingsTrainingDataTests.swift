@@ -86,7 +86,7 @@ struct RatingsTrainingDataTests {
     @Test(arguments: [
         ("train ratings.dat --factors 2 --format csv", "--format: found csv, expected ratings"),
         ("train ratings.dat --factors 0 --algorithm serial-reference", "--factors: found 0"),
-        ("train ratings.dat --hidden 3", "--hidden is for csv, idx, npy, npz; ratings.dat is ratings"),
+        ("train ratings.dat --hidden 3", "--hidden is for libsvm, csv, idx, npy, npz; ratings.dat is ratings"),
         ("train ratings.dat --algorithm serial-reference --objective logistic", "--objective: found logistic"),
         ("train ratings.dat --columns 1,2,9", "--columns: found \"9\""),
         ("data info ratings.dat --positive 3", "--positive is for libsvm, csv, idx, npy, npz; ratings.dat is ratings"),

@@ -60,14 +60,13 @@ struct SoftmaxTests {
             ("train one --objective softmax \(quick)", "one:"), ("train other --model-in model \(quick)", "other:"),
             ("train train --model-in model --objective hinge \(quick)", "a model with softmax loss"),
             ("predict model other", "other: found label 9"), ("predict model two --positive 3", "--positive"),
-            ("train two \(quick)", "--positive chooses the positive labels"),
+            ("train train --objective logistic \(quick)", "--positive chooses the positive labels"),
         ] {
             let refused = try workspace.relaxed(line)
             #expect(refused.code == 2 && refused.errorLines.count == 1, "\(line): \(refused.errors)")
             #expect(refused.errors.contains(found), "\(line): \(refused.errors)")
         }
-        // With two classes, the objective is a softmax only if `--objective` asks for it. Otherwise the labels must
-        // show which class is positive.
+        // With two classes, the objective is a softmax only if `--objective` asks for it.
         try workspace.write("signs", "-1 1:1\n+1 2:1\n-1 1:1\n+1 2:1\n")
         for (option, objective) in [("", "logistic"), (" --objective softmax", "softmax")] {
             let outcome = try workspace.relaxed("train signs --algorithm sgd --epochs 1\(option)")

@@ -26,11 +26,21 @@ import Testing
         #expect(error?.place.hasSuffix(":5") == true)
     }
 
+    @Test func `indices that start anew in each field get a note, whose remedy ends it`() throws {
+        func note(_ index: (_ field: Int, _ value: Int) -> Int) throws -> String? {
+            let lines = (0..<40).map { "1 0:\(index(0, $0 % 5)):1 1:\(index(1, $0 % 7)):1\n" }
+            return try DataInput(scratch.file("rows.ffm", lines.joined())).sharedIndexNote
+        }
+        #expect(try note { $1 }?.hasSuffix("2 * INDEX + FIELD") == true)
+        #expect(try note { 2 * $1 + $0 } == nil)
+    }
+
     @Test func `damaged rows are refused or read alike by any number of workers`() {
         var random = SplitMix(seed: 4)
         let accepted = (0..<400).count { _ in
             let bytes = damaged(Array(text.utf8), &random)
             let found = try? rows(bytes)
+            _ = try? DataInput(scratch.file("rows.ffm", bytes)).sharedIndexNote
             #expect(found == (try? rows(bytes, workers: 2)))
             return found != nil
         }

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @testable import Datasets
@@ -15,5 +16,27 @@ import Testing
                 1.75, 1.25, 0, -1,
             ])
         #expect(["2023-02-29", "2024-12-32", "1.2.10", "12:61", "2024-01", "", "2024-01-01x"].compactMap(days) == [])
+    }
+
+    @Test func `dates without marks need a time`() {
+        #expect(["19700102T060000", "19700102T0730+0130", "1970-01-02T060000.0Z"].map(days) == [1.25, 1.25, 1.25])
+        #expect(["19700102", "19701302T000000", "19700102T06000", "19700102T060099", "0600"].compactMap(days) == [])
+    }
+
+    @Test func `a damaged date without marks is read like the one with marks`() {
+        var random = SplitMix(seed: 5)
+        var accepted = 0
+        for _ in 0..<2_000 {
+            let bytes = damaged(Array("20140624T130559".utf8), &random)
+            let found = WrittenDate(bytes, isDayFirst: false)?.days
+            guard bytes.count == 15, bytes[8] == UInt8(ascii: "T"), bytes.count(where: { $0 &- 48 < 10 }) == 14 else {
+                continue
+            }
+            var marked = bytes
+            for (place, mark) in zip([13, 11, 6, 4], "::--".utf8) { marked.insert(mark, at: place) }
+            #expect(found == WrittenDate(marked, isDayFirst: false)?.days)
+            if found != nil { accepted += 1 }
+        }
+        #expect(accepted > 50)
     }
 }

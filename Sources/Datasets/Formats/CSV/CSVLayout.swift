@@ -18,6 +18,8 @@ struct CSVLayout {
     private(set) var features: [Int]
     /// The categories of each feature, if `DenseReader.Options.like` determines them.
     private(set) var categories: [[String]?]
+    /// Whether the day comes first, by the number of each column for which that is known.
+    var isDayFirst: [Int: Bool] = [:]
     /// Columns that may be row numbers: those without a name, or with a name such as `id`.
     let possibleRowNumbers: Set<Int>
     /// Whether the header leaves the first column unnamed, as pandas and R do for the index of a data frame.
@@ -129,6 +131,9 @@ struct CSVLayout {
         }
         hasIndexColumn = ["", "Unnamed: 0"].contains(head.names?.first)
         possibleRowNumbers = options.like == nil ? Set(called) : []
+        for known in options.like ?? [] where known.isDayFirst != nil {
+            if let k = column(known.name) { isDayFirst[k] = known.isDayFirst }
+        }
     }
 
     /// Common names of columns that number the rows.

@@ -201,7 +201,9 @@ struct CSVReader {
         let given = Set(givenCategories(layout).keys).union(layout.named)
         // A guess could differ from the order in the training rows.
         if options.like != nil,
-            let column = layout.features.first(where: { !given.contains($0) && texts[$0]?.dates?.isAmbiguous == true })
+            let column = layout.features.first(where: {
+                !given.contains($0) && layout.isDayFirst[$0] == nil && texts[$0]?.dates?.isAmbiguous == true
+            })
         {
             throw InputError(
                 at: name,

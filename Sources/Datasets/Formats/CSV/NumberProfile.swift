@@ -7,7 +7,8 @@ internal import Platform
 struct NumberProfile {
     private var (count, nonzeros, exponents) = (0, 0, 0)
     private var (least, greatest) = (Double.infinity, -Double.infinity)
-    private var (areWhole, hasSmallCount) = (true, false)
+    private(set) var areWhole = true
+    private var hasSmallCount = false
 
     /// Whether the largest magnitude is over 32 times the typical one: the geometric mean of those above 0, each rounded
     /// down to a power of 2.
@@ -18,14 +19,21 @@ struct NumberProfile {
 
     var isEmpty: Bool { count == 0 }
 
+    /// Nil unless there are different numbers.
+    var range: ClosedRange<Double>? { least < greatest ? least...greatest : nil }
+
+    @inline(__always) mutating func add(_ x: Double) {
+        count += 1
+        if x != 0 { (nonzeros, exponents) = (nonzeros + 1, exponents + Int(x.exponent)) }
+        (least, greatest) = (min(least, x), max(greatest, x))
+        if x != x.rounded(.down) { areWhole = false }
+        if x == 2 || x == 3 { hasSmallCount = true }
+    }
+
     /// The profile of each feature. That of a column with texts has no numbers.
     static func all(of fields: TableFields) -> [NumberProfile] {
         fields.reduceNumbers(NumberProfile()) { own, _, x in
-            own.count += 1
-            if x != 0 { (own.nonzeros, own.exponents) = (own.nonzeros + 1, own.exponents + Int(x.exponent)) }
-            (own.least, own.greatest) = (min(own.least, x), max(own.greatest, x))
-            if x != x.rounded(.down) { own.areWhole = false }
-            if x == 2 || x == 3 { own.hasSmallCount = true }
+            own.add(x)
         } joining: { own, later in
             (own.count, own.nonzeros) = (own.count + later.count, own.nonzeros + later.nonzeros)
             own.exponents += later.exponents
@@ -37,10 +45,12 @@ struct NumberProfile {
     }
 
     /// The scales that give the stored values a mean square of 1. They get the mean 0, too, unless most are 0.
-    static func scales(_ profiles: [NumberProfile], of fields: TableFields) -> [TableEncoding.Scale] {
+    static func scales(_ profiles: [NumberProfile], of fields: TableFields, _ scaling: ColumnScaling) -> [TableEncoding
+        .Scale]
+    {
         // Sums of distances from the least value keep their digits, even for time stamps.
         let shifts = profiles.map { profile in
-            var scale = TableEncoding.Scale(isLogarithmic: profile.hasHeavyTail)
+            var scale = TableEncoding.Scale(isLogarithmic: scaling == .logarithmic && profile.hasHeavyTail)
             if profile.isCentred { scale.offset = scale(profile.least) }
             return scale
         }
@@ -54,6 +64,9 @@ struct NumberProfile {
             var (scale, profile) = (shifts[k], profiles[k])
             let moments = sums[k] / Double(max(1, profile.isCentred ? profile.count : profile.nonzeros))
             let mean = profile.isCentred ? moments[0] : 0
+            if scaling == .unscaled {
+                return TableEncoding.Scale(isLogarithmic: false, fill: profile.isCentred ? scale.offset + mean : nil)
+            }
             let variance = moments[1] - mean * mean
             (scale.offset, scale.divisor) = (scale.offset + mean, variance > 0 ? variance.squareRoot() : 1)
             return scale

@@ -17,7 +17,9 @@ package struct SparseTable: Sendable {
 
 extension TableFields {
     /// Chooses the features of training rows, and says how. `hashing` is the number of features for all codes.
-    func encoding(hashing: Int?, mostCodes: Int) throws(InputError) -> TableEncoding {
+    func encoding(hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?) throws(InputError)
+        -> TableEncoding
+    {
         removeUniqueNumbers()
         for k in 0..<width where !layout.named.contains(layout.features[k]) { try checkCodes(ofFeature: k) }
         let codes = (0..<width).reduce(0) { $0 + (texts(ofFeature: $1)?.table.count ?? 0) }
@@ -27,20 +29,21 @@ extension TableFields {
         }
         let profiles = NumberProfile.all(of: self)
         let heavy = (0..<width).filter { profiles[$0].hasHeavyTail }.map(name(ofFeature:))
-        if !heavy.isEmpty {
-            let names = heavy.prefix(20).joined(separator: ", ") + (heavy.count > 20 ? ", …" : "")
-            notes.append("columns with heavy tails are read as sign(x) ln(1 + |x|): \(names)")
-        }
+        if scaling == .logarithmic { notes += ColumnScaling.note(onLogarithmsOf: heavy) }
         noteIntegerCodes(profiles)
-        let columns = NumberProfile.scales(profiles, of: self).enumerated().map { k, scale in
+        let columns = NumberProfile.scales(profiles, of: self, scaling).enumerated().map { k, scale in
             // A column without any value has no codes. Later files may then have anything in it.
             let codes = profiles[k].isEmpty ? TableEncoding.Codes(texts(ofFeature: k)?.table.codes ?? NameTable()) : nil
             return TableEncoding.Column(
-                name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil)
+                name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil,
+                isDayFirst: isDayFirst(feature: k))
         }
+        var joined: [String]?
+        if let positive, let classNames, classNames.count > 2 { joined = try classNames.twoClasses(positive: positive) }
         return TableEncoding(
-            columns: columns, hashedFeatures: hashed, fileColumns: layout.names, label: labelName,
-            classNames: classNames)
+            columns: columns, hashedFeatures: hashed, joinsSpellings: hashed == nil ? nil : true,
+            fileColumns: layout.names, label: labelName, classNames: joined ?? classNames,
+            positive: joined == nil ? nil : positive)
     }
 
     /// Throws if nearly all different texts of a feature are numbers. A frequent word for gaps hides that from `FieldTally`.
@@ -65,7 +68,11 @@ extension TableFields {
     func sparseRows(_ encoding: TableEncoding, needsEveryRow: Bool) throws(InputError) -> SparseTable {
         var (labels, hasLabels) = (labels, labelName != nil)
         do throws(InputError) {
-            if hasLabels { labels = try self.labels(as: encoding.classNames) }
+            if let positive = encoding.positive, let chosen = classNames?.places(ofLabels: positive) {
+                labels = try labels.changed { chosen.contains(Int($0)) ? 1 : 0 }
+            } else if hasLabels {
+                labels = try self.labels(as: encoding.classNames)
+            }
         } catch {
             if !needsEveryRow { throw error }
             notes.append("found \(error.found), so all rows are read without labels")
@@ -112,7 +119,12 @@ extension TableFields {
             }
             column.features = unsafe table.fields.map { field in
                 guard let codes else {
-                    return unsafe Double(firsts.last! + Int(TableEncoding.hash(field.text, column: k) % hashed))
+                    var hash = unsafe TableEncoding.hash(field.text, column: k)
+                    if unsafe encoding.joinsSpellings == true && Spellings.mayVary(field.text) {
+                        var key = unsafe Spellings.key(String(decoding: field.text, as: UTF8.self))
+                        hash = key.withUTF8 { unsafe TableEncoding.hash($0, column: k) }
+                    }
+                    return Double(firsts.last! + Int(hash % hashed))
                 }
                 return unsafe codes.number(ofPadded: field.text).map { Double(firsts[k] + $0) } ?? .nan
             }
@@ -132,6 +144,7 @@ extension TableFields {
 
     private func nonzeros(_ encoding: TableEncoding, _ firsts: [Int]) throws(InputError) -> NonzeroPages {
         let (width, scales) = (width, encoding.columns.map(\.scale))
+        let fills = scales.indices.compactMap { k in scales[k]?.fill.map { (k, $0) } }
         let rowOffsets = try PageBuffer<Int>(count: rowCount + 1)
         // Each chunk writes to its own rows and nonzeros.
         nonisolated(unsafe) let (fields, ends) = unsafe (values.pointer, rowOffsets.pointer + 1)
@@ -140,6 +153,7 @@ extension TableFields {
             let most = Double(Float.greatestFiniteMagnitude)
             for row in rows {
                 let own = unsafe fields + row * width
+                for (k, fill) in fills where unsafe own[k].isNaN { unsafe own[k] = fill }
                 for k in 0..<width where unsafe !own[k].isNaN {
                     if let scale = scales[k] {
                         let x = unsafe min(max(scale(own[k]), -most), most)

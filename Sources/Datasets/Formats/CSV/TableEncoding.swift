@@ -14,6 +14,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         let isLogarithmic: Bool
         var offset = 0.0
         var divisor = 1.0
+        /// The number for a missing value; nil if it stays absent.
+        var fill: Double?
 
         func callAsFunction(_ x: Double) -> Double {
             ((isLogarithmic ? Double(signOf: x, magnitudeOf: log1p(abs(x))) : x) - offset) / divisor
@@ -36,6 +38,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         let name: String
         let scale: Scale?
         let codes: Codes?
+        let isDayFirst: Bool?
 
         var featureCount: Int { scale != nil ? 1 : codes?.table.count ?? 0 }
     }
@@ -45,12 +48,16 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     package static let hashableFeatures = 1...1 << 30
 
     let columns: [Column]
-    let hashedFeatures: Int?
+    package let hashedFeatures: Int?
+    /// True if all spellings of a code have one hash. Models without this key hash the bytes of the file.
+    let joinsSpellings: Bool?
     /// All columns of the file, for other files without a header.
     let fileColumns: [String]
     package let label: String?
     /// The texts that the labels 0, 1, … stand for; nil if the labels are numbers.
     package let classNames: [String]?
+    /// The texts that get the label 1 if all others get 0; nil if each text is a class.
+    package let positive: [String]?
 
     package var featureCount: Int { columns.reduce(hashedFeatures ?? 0) { $0 + $1.featureCount } }
 
@@ -85,7 +92,7 @@ extension TableEncoding {
     private var isValid: Bool {
         let classes = classNames ?? [""]
         return Self.hashableFeatures.contains(hashedFeatures ?? 1) && !classes.isEmpty
-            && Set(classes).count == classes.count
+            && Set(classes).count == classes.count && (positive == nil || classes.count == 2)
             && Set(columns.map(\.name)).count == columns.count
             && columns.allSatisfy { column in
                 column.scale.map { $0.divisor > 0 && column.codes == nil }

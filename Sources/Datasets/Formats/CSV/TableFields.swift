@@ -18,12 +18,13 @@ final class TableFields {
     /// `width` numbers for each row.
     private(set) var values: PageBuffer<Double>
     private var texts: [Int: TextColumn]
-    private var dateColumns: Set<Int> = []
+    private(set) var dateColumns: Set<Int> = []
 
     var rowCount: Int { labels.count }
     var width: Int { layout.features.count }
     var labelName: String? { layout.label.map { layout.names[$0] } }
     func name(ofFeature k: Int) -> String { layout.names[layout.features[k]] }
+    func isDayFirst(feature k: Int) -> Bool? { layout.isDayFirst[layout.features[k]] }
     /// Nil for a column of numbers.
     func texts(ofFeature k: Int) -> TextColumn? { texts[layout.features[k]] }
 
@@ -62,11 +63,12 @@ final class TableFields {
     func convertDates() {
         let dates = (0..<width).map {
             layout.categories[$0] == nil && !layout.named.contains(layout.features[$0])
-                ? texts(ofFeature: $0)?.dates : nil
+                ? texts(ofFeature: $0)?.dates?.read(dayFirst: isDayFirst(feature: $0)) : nil
         }
         renumber(dates.map { $0?.days })
         for case (let k, let own?) in dates.enumerated() {
             notes.append("column \"\(name(ofFeature: k))\" \(own.remark)")
+            layout.isDayFirst[layout.features[k]] = own.isDayFirst
             dateColumns.insert(layout.features[k])
             texts[layout.features[k]] = nil
         }
@@ -115,7 +117,9 @@ final class TableFields {
         }
         let columns = (0..<width).flatMap { k in
             let name = name(ofFeature: k)
-            return categories[k].map { $0.map { DenseColumn(column: name, category: $0) } } ?? [DenseColumn(name: name)]
+            return categories[k].map { $0.map { DenseColumn(column: name, category: $0) } } ?? [
+                DenseColumn(name: name, isDayFirst: isDayFirst(feature: k))
+            ]
         }
         let counts = categories.map { $0?.count }
         var taken = try PageBuffer<Double>(count: 0)

@@ -1,11 +1,10 @@
 // Prepares ratings for training, and makes the model that is saved. The main thread uses it before and after a run.
 
-import CommandOptions
-import Datasets
-import Objectives
-import Platform
-import Reporting
-import Training
+internal import Datasets
+internal import Objectives
+internal import Platform
+internal import Reporting
+internal import Training
 
 /// Ratings and the matrix factorisation to train on them.
 struct RatingsTrainingData: TrainingRows {
@@ -13,49 +12,45 @@ struct RatingsTrainingData: TrainingRows {
     private let train: RatingsDataset
     private let test: RatingsDataset?
     let readSeconds: Double
+    let notes: [String]
 
-    let format = DataFormat.ratings
+    let format: DataFormat? = .ratings
     let lossName: String? = nil
     var problem: any MinibatchProblem { ratingsProblem }
 
     /// Reads the training ratings from `input`. The test ratings come from a file of their own or are held out of
     /// `input`. Without `--factors`, the number of factors comes from `model`, or is 16 if there is no model.
-    init(_ input: DataInput, _ plan: DataPlan, like model: RatingsModel?, team: WorkerTeam) throws(InputError) {
-        if let objective = plan.given.objective, objective != "squared" {
-            throw InputError(
-                at: "\(Options.model.objective)", found: objective, expected: "squared, the only loss for ratings")
+    init(_ input: DataInput, _ reader: DataReader, like model: RatingsModel?) throws(InputError) {
+        let (start, plan) = (monotonicNanoseconds(), reader.plan)
+        if let loss = plan.loss, loss != .squared {
+            throw InputError(at: .objective, found: loss.rawValue, expected: "squared, the only loss for ratings")
         }
-        let start = monotonicNanoseconds()
-        var options = plan.ratingOptions()
-        let all = try RatingsReader(team: team, options: options).read(input).noted(plan.given, isOwn: plan.hasOwnFile)
-        if let testPath = plan.given.test {
-            options.like = (all.users, all.items)
-            (train, test) = (
-                all,
-                try RatingsReader(team: team, options: options).read(
-                    plan.openUnchecked(testPath, as: .ratings)
-                ).noted(plan.given)
-            )
+        let all = try reader.ratings(input).dataset
+        if let path = plan.test {
+            train = all
+            test = try reader.ratings(plan.openUnchecked(path, as: .ratings), like: (all.users, all.items)).dataset
         } else if case .every(let k) = plan.holdOut {
             (train, test) = try all.split(holdingOutEvery: k)
         } else if case .share(let share) = plan.holdOut {
-            (train, test) = try all.split(holdingOut: share, seed: plan.given.seed ?? 1)
+            (train, test) = try all.split(holdingOut: share, seed: plan.seed)
         } else {
             (train, test) = (all, nil)
         }
         ratingsProblem = try Self.problem(train, test, plan, like: model)
         readSeconds = Double(monotonicNanoseconds() - start) / 1e9
+        notes = reader.notes + Self.notes(on: train, test)
     }
 
     private static func problem(
         _ train: RatingsDataset, _ test: RatingsDataset?, _ plan: DataPlan, like model: RatingsModel?
     ) throws(InputError) -> RatingsProblem {
         try RatingsProblem(
-            factors: plan.given.factors ?? model?.shape.factors ?? 16, l2: plan.given.l2 ?? 0.1, train: train,
+            factors: plan.factors ?? model?.shape.factors ?? 16, l2: plan.l2 ?? 0.1, train: train,
             test: test)
     }
 
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
+        try plan.check(.ratings, of: train.name)
         var rows = self
         rows.ratingsProblem = try Self.problem(train, test, plan, like: start?.ratings)
         return rows
@@ -77,7 +72,7 @@ struct RatingsTrainingData: TrainingRows {
         model.parameters(for: self.model(parameters: problem.initialParameters(seed: seed)))
     }
 
-    var notes: [String] {
+    private static func notes(on train: RatingsDataset, _ test: RatingsDataset?) -> [String] {
         let names = train.columnNames
         let repeated = (try? train.repeatedPairs()) ?? 0
         let shared = test.flatMap { try? train.pairs(in: $0) } ?? 0

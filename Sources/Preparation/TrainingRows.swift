@@ -1,17 +1,17 @@
 // Defines what `train` needs to know about its data, whatever their kind. The main thread uses it.
 
-import CommandOptions
-import Datasets
-import Measurement
-import Platform
-import Reporting
-import Training
+package import Datasets
+package import Measurement
+package import Platform
+internal import Reporting
+package import Training
 
 /// The training and test data of a run, and the model to train on them: a linear model for sparse rows, a network for
 /// dense rows, and a matrix factorisation for ratings.
-protocol TrainingRows {
+package protocol TrainingRows {
     var problem: any MinibatchProblem { get }
-    var format: DataFormat { get }
+    /// The format of the training file; nil if there is none.
+    var format: DataFormat? { get }
     /// The name of the loss; nil for ratings, which have only one.
     var lossName: String? { get }
     /// Whether the model may have an accuracy.
@@ -28,7 +28,8 @@ protocol TrainingRows {
     var networkRecord: RunRecord.Network? { get }
     /// The groups of `--partition by:COLUMN` if they were read with the rows. Default: nil, for those of the problem.
     var groups: RowGroups? { get }
-    /// The same rows with the model that `plan` or `start` describes. The loss stays the same.
+    /// The same rows with the model that `plan` or `start` describes. The loss stays the same. Throws if the
+    /// plan does not suit the rows.
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
     /// Saves the model with these parameters.
     func write(_ parameters: [Float], to path: String, option: String) throws
@@ -36,21 +37,21 @@ protocol TrainingRows {
 
 extension TrainingRows {
     /// The name of the training data.
-    var name: String { problem.summary.train.name }
-    var rowCount: Int { problem.rowCount }
-    var hasTest: Bool { problem.summary.test != nil }
-    var networkRecord: RunRecord.Network? { nil }
-    var groups: RowGroups? { nil }
-    var mayPredictClasses: Bool { lossName ?? "squared" != "squared" }
+    package var name: String { problem.summary.train.name }
+    package var rowCount: Int { problem.rowCount }
+    package var hasTest: Bool { problem.summary.test != nil }
+    package var networkRecord: RunRecord.Network? { nil }
+    package var groups: RowGroups? { nil }
+    package var mayPredictClasses: Bool { lossName ?? "squared" != "squared" }
 
     /// The groups that get a worker each; nil unless the plan has `--partition by:COLUMN`.
-    func groups(of plan: DataPlan) throws(InputError) -> RowGroups? {
+    package func groups(of plan: DataPlan) throws(InputError) -> RowGroups? {
         guard let column = plan.partition?.groupColumn else { return nil }
         if let groups { return groups }
         return try RowGroups(column: column, floats: problem.values(ofColumn: column))
     }
 
-    func description(placement: Placement, reader: String = "worker") -> String {
+    package func description(placement: Placement, reader: String = "worker") -> String {
         // Each CPU is listed once, in the order of the ranks, even if several workers share it.
         var seen: Set<Int> = []
         let cpus = placement.workers.compactMap(\.cpu).filter { seen.insert($0).inserted }
@@ -61,13 +62,29 @@ extension TrainingRows {
 
     /// Returns the batch size B of a worker. Default: 64, or the rows of each of N `workers` if they are fewer.
     /// Throws if there are fewer rows than `asked`.
-    func batchSize(_ asked: Int?, workers: Int) throws(InputError) -> Int {
+    package func batchSize(_ asked: Int?, workers: Int) throws(InputError) -> Int {
         guard let asked else { return max(1, min(64, rowCount / workers)) }
         guard (1...rowCount).contains(asked) else {
             throw InputError(
-                at: "\(Options.run.batchSize)", found: "\(asked)",
+                at: .batchSize, found: "\(asked)",
                 expected: "1 to \(rowCount), the number of rows in \(name)")
         }
         return asked
+    }
+}
+
+extension DataPlan {
+    /// Reads and prepares the training rows from `input`, and the test rows.
+    package func read(_ input: DataInput, like start: StartingModel? = nil, team: WorkerTeam) throws -> any TrainingRows
+    {
+        // Each format exchanges other messages, so processes with different formats would wait for each other.
+        let formats = try processes?.share(texts: ["data in the format \(input.format.rawValue)"]).flatMap(\.self) ?? []
+        if let other = formats.firstIndex(where: { $0 != formats[0] }) {
+            throw InputError(at: "process \(other)", found: formats[other], expected: "\(formats[0]), as in process 0")
+        }
+        let reader = DataReader(self, team: team)
+        guard input.format == .ratings else { return try PreparedData(input, reader, like: start) }
+        if hasOwnFile { throw InputError(at: input.path, "has ratings, so its name cannot have %d") }
+        return try RatingsTrainingData(input, reader, like: start?.ratings)
     }
 }

@@ -1,0 +1,102 @@
+// Translates the options about data and model into a plan. It runs on the main thread.
+
+import CommandOptions
+import Datasets
+import Messaging
+import Objectives
+import Platform
+import Preparation
+
+extension DataPlan {
+    /// `mayChoose` is for `train`, which asks for a good model unless options say how to train it.
+    ///
+    /// Throws if an option is invalid, as far as this can be checked without data.
+    init(_ given: GivenOptions, path: String?, mayChoose: Bool = false) throws(InputError) {
+        self.init(path: path)
+        func list(_ text: String?) -> [String]? { text?.split(separator: ",").map(String.init) }
+        (test, seed, l2, factors) = (given.test, given.seed ?? 1, given.l2, given.factors)
+        (label, testLabel, array, testArray) = (given.label, given.testLabel, given.array, given.testArray)
+        (ignored, categories, missing) = (list(given.ignore), list(given.category), list(given.missing))
+        (ratingColumns, countsFromZero, isSparse) = (list(given.columns), given.zeroBased != nil, given.sparse != nil)
+        cache = given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource)
+        intercept = given.noIntercept != nil ? false : given.intercept != nil ? true : nil
+        scalesAsNeeded =
+            mayChoose && given.algorithm == nil && given.stepSize?.hasPrefix("pilot") != false && given.l2 == nil
+            && given.weightDecay == nil
+        (format, header) = try (Self.choice(given.format, .format), Self.choice(given.header, .header))
+        (decimal, scaling) = try (Self.choice(given.decimal, .decimal), Self.choice(given.standardise, .standardise))
+        (loss, activation) = try (Self.choice(given.objective, .objective), Self.choice(given.activation, .activation))
+        positive = given.positive?.split(separator: ",", omittingEmptySubsequences: false).map(String.init)
+        partition = try given.partition.map { text throws(InputError) in try PartitionRule(parsing: text) }
+        hidden = try given.hidden.map { text throws(InputError) in try Self.widths(text) }
+        holdOut = try given.holdOut.map { text throws(InputError) in
+            if text.last == "%" {
+                if let percent = Double(text.dropLast()), percent > 0, percent < 100 { return .share(percent / 100) }
+                throw InputError(
+                    at: "\(Options.data.holdOut)", found: "\"\(text)\"", expected: "more than 0% and less than 100%")
+            }
+            return .every(try CountText.count(parsing: text, in: 2...1_000_000_000, at: "\(Options.data.holdOut)"))
+        }
+        hashedFeatures = try given.hash.map { text throws(InputError) in
+            try CountText.count(parsing: text, in: TableEncoding.hashableFeatures, at: "\(Options.data.hash)")
+        }
+        separator = try given.separator.map { text throws(InputError) in
+            let named = ["tab": "\t", "space": " "][text] ?? text
+            if named.utf8.count == 1, let byte = named.utf8.first { return byte }
+            throw InputError(
+                at: "\(Options.data.separator)", found: "\"\(text)\"", expected: "one character, tab or space")
+        }
+        (processes, hasOwnFile) = (given.processes?.group, given.clockKind == .mpi && path?.contains("%d") == true)
+        try check()
+        if let partition, partition.hasUnequalSizes, given.stepSize == "theory" {
+            throw Self.lacksTheorem(for: partition)
+        }
+        try checkForProcesses(given)
+    }
+
+    private static func choice<Value: RawRepresentable<String> & CaseIterable>(_ text: String?, _ setting: Setting)
+        throws(InputError) -> Value?
+    {
+        guard let text else { return nil }
+        if let value = Value(rawValue: text) { return value }
+        throw InputError(at: "\(setting)", unknown: text, expected: Value.allCases.map(\.rawValue))
+    }
+
+    private static func widths(_ text: String) throws(InputError) -> [Int] {
+        try text.split(separator: ",", omittingEmptySubsequences: false).map { part throws(InputError) in
+            if let width = Int(part), width >= 1 { return width }
+            throw InputError(
+                at: "\(Options.model.hidden)", found: "\"\(text)\"",
+                expected: "widths separated by commas, such as 256,128")
+        }
+    }
+
+    /// Throws for files that not every process can read, and for options that need all rows in one process.
+    private func checkForProcesses(_ given: GivenOptions) throws(InputError) {
+        if given.clockKind == .mpi, given.test?.contains("%d") == true {
+            throw InputError(at: "\(Options.data.test)", "cannot have %d: process 0 evaluates on one test file")
+        }
+        if given.clockKind == .mpi, [path, given.test, given.modelIn].contains("-") {
+            throw InputError(at: "\(Options.clock.clock) mpi", "needs files, because only process 0 has standard input")
+        }
+        guard hasOwnFile else { return }
+        let (run, data, files) = (Options.run, Options.data, Options.files)
+        let others = [
+            data.holdOut.facts, data.cacheFile.facts, run.partition.facts, Options.model.factors.facts,
+            files.gradientOut.facts, files.recordOrder.facts,
+        ]
+        let other =
+            others.first(where: given.has)?.description
+            ?? (given.stepSize == "theory" ? "\(run.stepSize) theory" : nil)
+            ?? (given.order == "importance" ? "\(run.order) importance" : nil)
+        if let other { throw InputError(at: other, "cannot be combined with %d in the name of the data") }
+    }
+
+    /// Reads the training rows for verbs that analyse a problem, and prints the notes. Also returns the threads.
+    func readProblem(_ output: OutputPlan) throws -> (rows: any TrainingRows, team: WorkerTeam) {
+        let team = try WorkerTeam(placement: Placement(.physicalFirst, workers: nil, on: .ofThisMachine()))
+        let rows = try PreparedData(self, team: team)
+        output.note(rows.notes)
+        return (rows, team)
+    }
+}

@@ -1,0 +1,48 @@
+// Judges the labels of a table, and suggests a column if it has none. The reading thread uses it.
+
+internal import Platform
+
+extension TableFields {
+    private static let labelNames: Set = ["label", "target", "class", "y", "click", "clicked", "outcome"]
+
+    /// Whether the labels look like classes. True without labels.
+    var hasClassLabels: Bool {
+        labelName == nil || classNames != nil || LabelSummary(of: labels).areClassesOfTable(rowCount: rowCount)
+    }
+
+    /// The error for training rows without labels. It has the columns, and a command that trains on the file.
+    func lacksLabels(path: String) -> InputError {
+        let (profiles, names) = (NumberProfile.all(of: self), layout.names)
+        let hasNames = !names.allSatisfy { Int($0) != nil }
+        let usable = (0..<width).filter { k in
+            guard let count = texts(ofFeature: k)?.table.count else {
+                return profiles[k].range != nil && !dateColumns.contains(layout.features[k])
+            }
+            return count > 1 && count <= min(CategoryTable.limit, rowCount - 1)
+        }
+        // Click logs have no names, and begin with their label.
+        let likely = usable.first {
+            hasNames
+                ? Self.labelNames.contains(name(ofFeature: $0).lowercased()) : $0 == 0 && profiles[0].range == 0...1
+        }
+        var expected = "\(Setting.label) with one of the columns "
+        expected += names.prefix(40).joined(separator: ", ") + (names.count > 40 ? ", …" : "")
+        func isPlain(_ word: String) -> Bool { word.allSatisfy { $0.isLetter || $0.isNumber || "_./-".contains($0) } }
+        let command = "relaxed train " + (isPlain(path) ? path : "'\(path.replacing(scalar: "'", with: "'\\''"))'")
+        if hasNames ? RatingColumns(names).areKnown : mayBeRatings(profiles) {
+            expected += "; for users' ratings of items, try: \(command) \(Setting.factors) 16"
+        } else if let k = likely ?? usable.last {
+            let title = name(ofFeature: k)
+            let column = isPlain(title) && title.first != "-" ? title : "\(layout.features[k] + 1)"
+            expected += "; try: \(command) \(Setting.label) \(column)"
+        }
+        return InputError(at: name, found: "rows without labels", expected: expected)
+    }
+
+    /// Whether the columns are two codes, a grade, and perhaps a time.
+    private func mayBeRatings(_ profiles: [NumberProfile]) -> Bool {
+        guard width == 3 || width == 4, let grades = profiles[2].range else { return false }
+        return profiles[0].areWhole && profiles[1].areWhole && profiles[0].range != 0...1 && grades.lowerBound >= -10
+            && (2...10).contains(grades.upperBound)
+    }
+}

@@ -1,0 +1,18 @@
+// Names the ways to scale the columns of any data. Any thread may use it.
+
+/// How columns are scaled. In sparse rows, a column that is 0 in at least half of the rows keeps its zeros.
+public enum ColumnScaling: String, Codable, Sendable, CaseIterable {
+    /// Measurements get mean 0 and standard deviation 1, and categories stay 0 and 1.
+    case byKind = "by-kind"
+    /// Like `byKind`, but measurements with heavy tails first become sign(x) ln(1 + |x|).
+    case logarithmic = "log"
+    /// Categories are scaled, too.
+    case all
+    case unscaled = "none"
+
+    package static func note(onLogarithmsOf columns: [String]) -> [String] {
+        if columns.isEmpty { return [] }
+        let names = columns.prefix(20).joined(separator: ", ") + (columns.count > 20 ? ", …" : "")
+        return ["columns with heavy tails are read as sign(x) ln(1 + |x|): \(names)"]
+    }
+}

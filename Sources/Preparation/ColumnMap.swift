@@ -1,0 +1,46 @@
+// Says how the columns of a file become the features of a model. Any thread may use it.
+
+package import Datasets
+
+package enum ColumnMap: Codable, Sendable {
+    /// The numbered features of a file of sparse rows.
+    case features(fromZero: Bool)
+    /// The first `count` of these as dense rows, for a network. Default: all.
+    case denseFeatures(fromZero: Bool, count: Int?)
+    /// A table or an array as dense rows. Without `columns`, their positions count.
+    case dense(columns: [DenseColumn]?, inFile: [String]?, label: String?)
+    case sparseTable(TableEncoding)
+    /// An array of `count` columns as sparse rows.
+    case sparseArray(count: Int)
+
+    package var encoding: TableEncoding? { if case .sparseTable(let encoding) = self { encoding } else { nil } }
+
+    /// Nil unless the file had sparse rows.
+    package var countsFromZero: Bool? {
+        switch self {
+        case .features(let fromZero), .denseFeatures(let fromZero, _): fromZero
+        case .dense, .sparseTable, .sparseArray: nil
+        }
+    }
+
+    /// Whether data in this format can get these features. `data convert` writes sparse features as LIBSVM text.
+    func accepts(_ format: DataFormat) -> Bool {
+        switch self {
+        case .features: format == .libsvm
+        case .denseFeatures: format != .ratings
+        case .dense: format.isDense
+        case .sparseTable: format == .csv || format == .libsvm
+        case .sparseArray: format != .ratings && format != .csv
+        }
+    }
+
+    /// The kind of data, for errors.
+    var source: String {
+        switch self {
+        case .features: "sparse rows (libsvm)"
+        case .denseFeatures, .dense: "dense rows"
+        case .sparseTable: "a table"
+        case .sparseArray: "an array"
+        }
+    }
+}

@@ -1,0 +1,147 @@
+// Says which data to read, how to prepare them, and which model to train on them. One thread uses it before a run.
+
+public import Datasets
+package import Messaging
+public import Objectives
+package import Platform
+
+/// A request for data and a model. Each property means what the option of that name means, and nil is its default.
+public struct DataPlan: Sendable {
+    /// The file, or `-` for standard input; nil for the bundled flights.
+    public var path: String?
+    public var test: String?
+    /// Ignored if there is a `test` file.
+    public var holdOut: HoldOut?
+    /// Draws the share of `holdOut`.
+    public var seed: UInt64 = 1
+
+    public var format: DataFormat?
+    public var label, testLabel, array, testArray: String?
+    public var header: DenseReader.Header?
+    public var separator: UInt8?
+    public var decimal: DecimalMark?
+    public var ignored, categories, missing: [String]?
+    public var countsFromZero = false
+    public var cache = DatasetFile.Cache.none
+    public var isSparse = false
+    public var hashedFeatures: Int?
+
+    public var positive: [String]?
+    public var scaling: ColumnScaling?
+    /// Whether LIBSVM features in very different units are standardised if `scaling` is nil.
+    public var scalesAsNeeded = false
+
+    public var loss: ModelLoss?
+    public var hidden: [Int]?
+    public var activation: Activation?
+    public var l2: Double?
+    public var intercept: Bool?
+
+    package var factors: Int?
+    /// The columns of user, item and rating.
+    package var ratingColumns: [String]?
+    package var partition: PartitionRule?
+    /// The processes that read at the same time.
+    package var processes: ProcessGroup?
+    /// Whether each process reads a file of its own, whose name has its number in place of `%d`.
+    package var hasOwnFile = false
+
+    public init(path: String?) { self.path = path }
+
+    /// Whether there are test rows: given, held out or bundled.
+    package var hasTestRows: Bool { path == nil || test != nil || holdOut != nil }
+
+    /// The files that are read.
+    package var inputs: [String?] {
+        [path.map(ofThisProcess), test] + DenseReader.labelFiles(named: [partition?.groupColumn], images: [])
+    }
+
+    func ofThisProcess(_ path: String) -> String {
+        hasOwnFile ? path.replacing("%d", with: "\(processes?.process ?? 0)") : path
+    }
+
+    /// The file with the test rows; nil without one. The bundled flights have one.
+    func testPath() throws(InputError) -> String? {
+        test != nil || path != nil || holdOut != nil ? test : try BundledData.flightsLateTest()
+    }
+
+    /// Throws if settings contradict each other, as far as this can be checked without data.
+    package func check() throws(InputError) {
+        if positive != nil, let loss, loss == .squared || loss == .softmax {
+            throw InputError(at: .positive, "cannot be combined with \(Setting.objective) \(loss)")
+        }
+        if hidden != nil, loss == .hinge {
+            throw InputError(at: .hidden, "cannot be combined with \(Setting.objective) hinge")
+        }
+        if let hashedFeatures, !TableEncoding.hashableFeatures.contains(hashedFeatures) {
+            throw InputError(at: .hash, found: "\(hashedFeatures)", expected: "\(TableEncoding.hashableFeatures)")
+        }
+    }
+
+    /// The error for a partition with unequal sizes where a theorem is needed.
+    package static func lacksTheorem(for partition: PartitionRule) -> InputError {
+        InputError(
+            at: .partition, found: "\(partition)",
+            expected: "workers with about equally many rows, which the theorems assume")
+    }
+
+    /// The widths of the hidden layers, and their activation function. Both default to the values in `network`.
+    func layers(like network: MultilayerPerceptron?) throws(InputError) -> (hidden: [Int], activation: Activation) {
+        let widths = hidden ?? network?.hidden ?? []
+        if activation != nil, widths.isEmpty { throw InputError(at: .activation, "needs \(Setting.hidden)") }
+        return (widths, activation ?? network?.activation ?? .relu)
+    }
+
+    // MARK: Formats
+
+    /// Opens the rows. `format` or `kind` sets their format; otherwise their first bytes do.
+    ///
+    /// Throws for a setting that this format cannot use.
+    package func open(as kind: DataFormat? = nil) throws(InputError) -> DataInput {
+        let path = if let path { ofThisProcess(path) } else { try BundledData.flightsLateTrain() }
+        let input = try openUnchecked(path, as: kind ?? (factors == nil ? nil : .ratings))
+        // The labels of a sparse matrix are in a separate file, which these settings name.
+        try check(input.format, of: input.path, except: input.isSparseMatrix ? [.label, .testLabel] : [])
+        return input
+    }
+
+    /// Like `open`, but accepts settings that this format cannot use.
+    package func openUnchecked(_ path: String, as kind: DataFormat? = nil) throws(InputError) -> DataInput {
+        if let kind, let format, kind != format {
+            throw InputError(at: .format, found: format.rawValue, expected: "\(kind.rawValue), which the model needs")
+        }
+        return try DataInput(path, format: format ?? kind)
+    }
+
+    /// Throws for a setting that the file `name` in `format` cannot use, other than those in `allowed`.
+    func check(_ format: DataFormat, of name: String, except allowed: [Setting] = []) throws(InputError) {
+        let dense = DataFormat.allCases.filter(\.isDense)
+        let (rows, tables): ([DataFormat], [DataFormat]) = ([.libsvm] + dense, [.csv, .ratings])
+        func limit(_ setting: Setting, _ isSet: Bool, to formats: [DataFormat]) throws(InputError) {
+            if !isSet || formats.contains(format) || allowed.contains(setting) { return }
+            throw InputError(
+                at: setting, "is for \(formats.map(\.rawValue).joined(separator: ", ")); \(name) is \(format.rawValue)")
+        }
+        try limit(.label, label != nil, to: dense)
+        try limit(.array, array != nil, to: [.npz])
+        try limit(.header, header != nil, to: tables)
+        try limit(.ignore, ignored != nil, to: [.csv])
+        try limit(.category, categories != nil, to: [.csv])
+        try limit(.missing, missing != nil, to: [.csv])
+        try limit(.decimal, decimal != nil, to: tables)
+        try limit(.separator, separator != nil, to: tables)
+        try limit(.zeroBased, countsFromZero, to: [.libsvm])
+        try limit(.columns, ratingColumns != nil, to: [.ratings])
+        try limit(.testLabel, testLabel != nil, to: dense)
+        try limit(.testArray, testArray != nil, to: dense)
+        try limit(.sparse, isSparse, to: [.csv])
+        try limit(.hash, hashedFeatures != nil, to: [.csv])
+        try limit(.standardise, scaling != nil, to: rows)
+        try limit(.positive, positive != nil, to: rows)
+        try limit(cache == .besideSource ? .cache : .cacheFile, cache != .none, to: [.libsvm])
+        try limit(.hidden, hidden != nil, to: rows)
+        try limit(.activation, activation != nil, to: rows)
+        try limit(intercept == true ? .intercept : .noIntercept, intercept != nil, to: rows)
+        try limit(.factors, factors != nil, to: [.ratings])
+    }
+}

@@ -1,0 +1,92 @@
+// Holds all that was fitted to training rows, and keeps it in a model's file. Any thread may use it.
+
+internal import Datasets
+public import Objectives
+public import Platform
+
+/// How a file becomes the rows of a model: its columns, codes, classes and scales.
+///
+/// `PreparedData` fits it to the training rows, and saves it with the model.
+public struct DataPreparation: Sendable {
+    package var columns: ColumnMap
+    package var labels: LabelMap
+    var scales: Scales
+
+    public var loss: ModelLoss { labels.loss }
+
+    /// Reads the labelled rows at `plan.path`, and prepares them like the training rows.
+    public func rows(of plan: DataPlan, team: WorkerTeam) throws -> (rows: StoredRows, notes: [String]) {
+        let reader = DataReader(plan, team: team)
+        let file = try reader.read(plan.open(), like: columns, for: .training)
+        return (try scales.applied(to: labels.applied(to: file.rows)), reader.notes)
+    }
+}
+
+extension DataPreparation {
+    /// The keys of a dense model's notes.
+    private enum Key {
+        static let (scaling, firstFeature) = ("standardise", "first-feature")
+        static let (positive, joinsLabels) = ("positive", "joins-labels")
+    }
+
+    /// The preparation that a model was saved with; nil for ratings.
+    public init?(of model: SavedModel) {
+        switch model {
+        case .ratings: return nil
+        case .linear(let model):
+            let positive = model.trailer.details.positive
+            let labels = LabelMap(
+                loss: model.loss == .squared ? .squared : model.loss == .hinge ? .hinge : .logistic,
+                classes: model.loss == .squared ? [] : [model.negativeLabel.text, model.positiveLabel.text],
+                positive: positive, joinsLabels: positive != nil)
+            self.init(model.trailer, features: model.weights.count, labels)
+        case .softmax(let model):
+            self.init(
+                model.trailer, features: model.features, LabelMap(loss: .softmax, classes: model.labels.map(\.text)))
+        case .dense(let model):
+            let (notes, network) = (model.notes, model.network)
+            let positive = notes[Key.positive]?.split(separator: ",").map(String.init)
+            self.init(
+                columns: notes[Key.firstFeature].map { .denseFeatures(fromZero: $0 == "0", count: network.inputs) }
+                    ?? .dense(columns: model.columns, inFile: nil, label: model.labelName),
+                labels: LabelMap(
+                    loss: network.loss == .softmax ? .softmax : .squared, classes: model.classNames, positive: positive,
+                    joinsLabels: notes[Key.joinsLabels].flatMap { Bool($0) } ?? model.formerlyJoined(positive)),
+                scales: Scales(
+                    scaling: notes[Key.scaling].flatMap(ColumnScaling.init) ?? .byKind, inputs: model.standardisation,
+                    targets: model.targetStandardisation))
+        }
+    }
+
+    private init(_ trailer: ModelTrailer, features: Int, _ labels: LabelMap) {
+        let plain: ColumnMap =
+            trailer.details.isArray == true
+            ? .sparseArray(count: features) : .features(fromZero: trailer.countsFromZero)
+        self.init(
+            columns: trailer.table.map { .sparseTable($0) } ?? plain, labels: labels,
+            scales: Scales(features: trailer.details.scales))
+    }
+
+    /// What follows the weights of a model of sparse rows.
+    var trailer: ModelTrailer {
+        var trailer = ModelTrailer()
+        (trailer.countsFromZero, trailer.table) = (columns.countsFromZero ?? false, columns.encoding)
+        (trailer.details.positive, trailer.details.scales) = (labels.positive, scales.features)
+        if case .sparseArray = columns { trailer.details.isArray = true }
+        return trailer
+    }
+
+    /// A model of dense rows from the file `data`.
+    func model(_ network: MultilayerPerceptron, _ parameters: [Float], data: String) -> DenseModel {
+        var model = DenseModel(
+            network: network, parameters: parameters, standardisation: scales.inputs,
+            targetStandardisation: scales.targets, classNames: labels.classes,
+            notes: ["data": data, Key.scaling: scales.scaling.rawValue])
+        // With the names, the model reads tables whose columns are in another order.
+        if case .dense(let columns, .some, let label) = columns { (model.columns, model.labelName) = (columns, label) }
+        model.notes[Key.firstFeature] = columns.countsFromZero.map { $0 ? "0" : "1" }
+        model.notes[Key.positive] = labels.positive?.joined(separator: ",")
+        model.notes[Key.joinsLabels] = labels.positive == nil ? nil : "\(labels.joinsLabels)"
+        return model
+    }
+}

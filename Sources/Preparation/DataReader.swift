@@ -1,0 +1,167 @@
+// Reads the files of a plan, and collects the notes on them. One thread calls it; all threads of its team parse.
+
+package import Datasets
+package import Platform
+
+package final class DataReader {
+    /// What a file is read for.
+    package enum Purpose {
+        /// The rows must have labels.
+        case training, testing
+        /// Rows without a label are left out, unless the file has no labels at all.
+        case inspecting
+        /// Every row is kept. If one has no label, none gets one.
+        case predicting
+    }
+
+    /// Rows with their features, and with the labels of the file.
+    package struct File {
+        package var rows: StoredRows
+        /// Gives other files the same features.
+        package var columns: ColumnMap
+        package let hasLabels: Bool
+        var groups: RowGroups?
+    }
+
+    package let plan: DataPlan
+    package let team: WorkerTeam
+    /// What the user should know about the files so far.
+    package var notes: [String] = []
+
+    package init(_ plan: DataPlan, team: WorkerTeam) { (self.plan, self.team) = (plan, team) }
+
+    /// Reads rows with the features of `known`. By default, the plan and the file choose the features and the storage.
+    ///
+    /// - Precondition: without `known`, the data are not ratings.
+    package func read(_ input: DataInput, like known: ColumnMap?, for purpose: Purpose) throws -> File {
+        if let known, !known.accepts(input.format) {
+            throw InputError(
+                at: input.path, found: "data in the format \(input.format.rawValue)",
+                expected: "\(known.source), like the training data")
+        }
+        let file = try input.format.isDense ? columns(of: input, known, purpose) : features(of: input, known, purpose)
+        if file.hasLabels || purpose == .inspecting || purpose == .predicting { return file }
+        let setting: Setting = purpose == .testing ? .testLabel : .label
+        throw InputError(
+            at: file.rows.name, found: (input.isSparseMatrix ? "a sparse matrix" : "rows") + " without labels",
+            expected: "\(setting) "
+                + (input.isSparseMatrix ? "with the NumPy file of the labels" : "to say where the labels are"))
+    }
+
+    private func label(of input: DataInput, for purpose: Purpose) -> String? {
+        let own = plan.label.map(plan.ofThisProcess)
+        guard purpose == .testing else { return own }
+        // Both files have the same column or array of labels, but a separate file has only those of the training rows.
+        return plan.testLabel ?? (input.format == .csv || input.format == .npz ? own : nil)
+    }
+
+    // MARK: Files of sparse rows
+
+    package func sparseFile(_ input: DataInput, fromZero: Bool = false, for purpose: Purpose) throws
+        -> DatasetFile.Loaded
+    {
+        let file = DatasetFile(
+            input.path, cache: plan.cache, countsFromZero: fromZero || plan.countsFromZero,
+            labels: input.isSparseMatrix ? label(of: input, for: purpose) : nil)
+        let loaded = try file.load(team: team, from: input)
+        notes += [loaded.cacheFailure.map { "\($0); the parsed rows are not cached" }, input.sharedIndexNote]
+            .compactMap(\.self)
+        if purpose == .training || purpose == .testing { notes += loaded.notes }
+        return loaded
+    }
+
+    private func features(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose) throws -> File {
+        let rows = try sparseFile(input, fromZero: known?.countsFromZero ?? false, for: purpose).dataset
+        let hasLabels = !input.isSparseMatrix || label(of: input, for: purpose) != nil
+        var columns = ColumnMap.features(fromZero: rows.countsFromZero)
+        switch known ?? (plan.hidden == nil ? columns : .denseFeatures(fromZero: rows.countsFromZero, count: nil)) {
+        case .denseFeatures(let fromZero, let count):
+            if rows.countsFromZero && !fromZero {
+                throw InputError(
+                    at: input.path, found: "a feature 0", expected: "features from 1, as in the training data")
+            }
+            let dense = try rows.asDense(columns: count, hasLabels: hasLabels)
+            columns = .denseFeatures(fromZero: fromZero, count: dense.columnCount)
+            return File(rows: .dense(dense), columns: columns, hasLabels: hasLabels)
+        case .sparseTable(let encoding):
+            guard rows.featureCount <= encoding.featureCount else {
+                throw InputError(
+                    at: input.path, found: "\(rows.featureCount) features",
+                    expected: "at most \(encoding.featureCount), converted like the table that the model was trained on"
+                )
+            }
+            columns = .sparseTable(encoding)
+        case .features, .dense, .sparseArray: break
+        }
+        return File(rows: .sparse(rows), columns: columns, hasLabels: hasLabels)
+    }
+
+    // MARK: Tables and arrays
+
+    package func table(_ input: DataInput, like known: ColumnMap? = nil, for purpose: Purpose) throws(InputError)
+        -> TableReader.Rows
+    {
+        var options = DenseReader.Options()
+        options.label = label(of: input, for: purpose)
+        options.array = (purpose == .testing ? plan.testArray : nil) ?? plan.array
+        (options.header, options.separator, options.decimal) = (plan.header ?? .automatic, plan.separator, plan.decimal)
+        (options.ignored, options.categories) = (plan.ignored ?? [], plan.categories ?? [])
+        (options.missing, options.needsEveryRow) = (plan.missing ?? [], purpose == .predicting)
+        options.groups = purpose == .training ? plan.partition?.groupColumn : nil
+        if case .dense(let columns, let inFile, let label) = known {
+            (options.like, options.likeColumns, options.usualLabel) = (columns, inFile, label)
+        }
+        var reader = TableReader(team: team, options: options)
+        if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }
+        if known != nil { return .dense(try DenseReader(team: team, options: options).read(input)) }
+        (reader.scaling, reader.positive) = (plan.scaling, plan.positive)
+        reader.hasClasses = plan.positive != nil ? true : plan.loss.map { $0 != .squared }
+        (reader.needsSparseRows, reader.needsLabels) = (plan.loss == .hinge, purpose == .training)
+        let isSparse = plan.isSparse || plan.hashedFeatures != nil
+        return try reader.read(input, as: isSparse ? .sparse(hashing: plan.hashedFeatures) : .automatic)
+    }
+
+    private func columns(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose) throws -> File {
+        switch try table(input, like: known, for: purpose) {
+        case .sparse(let table, _, _, let found):
+            add(found, on: table.dataset.name)
+            return File(
+                rows: .sparse(table.dataset), columns: .sparseTable(table.encoding), hasLabels: table.hasLabels,
+                groups: table.groups)
+        case .dense(let loaded):
+            let rows = loaded.dataset
+            add(loaded.notes, on: rows.name)
+            var file = File(
+                rows: .dense(rows),
+                columns: .dense(columns: rows.columns, inFile: rows.fileColumns, label: rows.labelName),
+                hasLabels: rows.labelName != nil, groups: rows.groups)
+            // Only sparse rows have the hinge loss.
+            let usual: ColumnMap? = plan.loss == .hinge ? .sparseArray(count: rows.columnCount) : nil
+            guard case .sparseArray(let count) = known ?? usual else { return file }
+            guard count == rows.columnCount else {
+                throw InputError(
+                    at: rows.name, found: "\(rows.columnCount) columns", expected: "\(count), as in the training data")
+            }
+            (file.rows, file.columns) = (.sparse(try rows.asSparse()), .sparseArray(count: count))
+            return file
+        }
+    }
+
+    // MARK: Ratings
+
+    /// With `known`, users and items get its numbers.
+    package func ratings(
+        _ input: DataInput, like known: (users: NameTable, items: NameTable)? = nil, needsValues: Bool = true
+    )
+        throws(InputError) -> RatingsReader.Loaded
+    {
+        var options = RatingsReader.Options()
+        (options.header, options.separator, options.decimal) = (plan.header ?? .automatic, plan.separator, plan.decimal)
+        (options.columns, options.like, options.needsRatings) = (plan.ratingColumns, known, needsValues)
+        let loaded = try RatingsReader(team: team, options: options).read(input)
+        add(loaded.notes, on: loaded.dataset.name)
+        return loaded
+    }
+
+    package func add(_ found: [String], on file: String) { notes += found.map { "\(file): \($0)" } }
+}

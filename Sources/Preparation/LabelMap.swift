@@ -1,0 +1,114 @@
+// Chooses the loss and the classes, and turns the labels of a file into targets. One thread uses it before a run.
+
+package import Datasets
+package import Platform
+
+package struct LabelMap: Codable, Sendable {
+    var loss: ModelLoss
+    /// The label of each class, as the model's file has it. The negative class comes first. Empty for regression.
+    var classes: [String] = []
+    /// The labels of the second class, if the user has named them.
+    var positive: [String]?
+    /// Whether all labels but `positive` are negative. Otherwise only `classes` may occur.
+    var joinsLabels = false
+
+    package var areTexts: Bool { classes.contains { Label(parsing: $0) == nil } }
+
+    /// The rows with their targets. Throws if a label does not suit the loss or the classes.
+    package func applied(to rows: StoredRows) throws(InputError) -> StoredRows {
+        switch rows {
+        case .dense(let rows):
+            if loss == .squared { return .dense(try rows.measured()) }
+            if joinsLabels, let positive { return .dense(try rows.binary(positive: positive, as: classes)) }
+            return .dense(try rows.classified(as: classes))
+        case .sparse(let rows):
+            let labels = classes.compactMap { Label(parsing: $0) }
+            if loss == .squared { return .sparse(rows) }
+            if loss == .softmax { return .sparse(try rows.classified(as: labels)) }
+            if joinsLabels, let positive {
+                let rule = try PositiveRule(parsing: positive.joined(separator: ","))
+                let found = try rows.binaryClasses(rule, needsPositive: false)
+                // Other programs need a file with the model's own two labels, which therefore stays valid.
+                if !found.positive.isEmpty || found.negative != labels { return .sparse(try rows.binary(found)) }
+            }
+            return .sparse(try rows.binary(positive: .model(positive: labels[1], negative: labels[0])))
+        }
+    }
+}
+
+extension LabelMap {
+    /// Without a `loss` and `positive` labels, the labels of the file choose the loss.
+    package init(fitting file: DataReader.File, loss wanted: ModelLoss?, positive: [String]?) throws(InputError) {
+        self.init(loss: wanted ?? (positive == nil ? Self.usualLoss(for: file) : .logistic))
+        let texts = file.rows.dense?.classNames ?? file.columns.encoding?.classNames
+        if loss == .squared {
+            guard let text = texts?.first else { return }
+            throw InputError(
+                at: file.rows.name, found: "labels that are texts, such as \"\(text)\"",
+                expected: "numeric labels for a squared loss")
+        }
+        switch file.rows {
+        case .dense(let rows):
+            classes = try rows.distinctClasses()
+            if let positive {
+                (self.positive, joinsLabels) = (positive, classes.count > 2 || positive.count > 1)
+                classes = try classes.twoClasses(positive: positive)
+            }
+            try requireTwo(classes, in: rows.name)
+            loss = .softmax
+        case .sparse(let rows) where loss == .softmax: classes = try rows.distinctClasses().map(\.text)
+        case .sparse(let rows):
+            try requireTwo(texts ?? [], in: rows.name)
+            let rule = try Self.rule(positive, file.columns.encoding) ?? Self.usualRule(for: rows)
+            let labels = try rows.binaryClasses(rule).modelLabels
+            classes = [labels.negative.text, labels.positive.text]
+            if case .labels(let own) = rule { (self.positive, joinsLabels) = (own.map(\.text), true) }
+        }
+    }
+
+    /// A model's classes for a file whose `positive` labels the user has named. Only binary models can change them.
+    package func naming(_ positive: [String]?, in file: DataReader.File) throws(InputError) -> LabelMap {
+        if positive == nil || positive == self.positive { return self }
+        if loss == .logistic || loss == .hinge { return try LabelMap(fitting: file, loss: loss, positive: positive) }
+        if file.rows.dense != nil { throw InputError(at: .positive, "cannot change the classes of a trained network") }
+        throw InputError(at: .positive, "needs a binary model; this one has \(classes.count) classes")
+    }
+
+    /// The rule for sparse rows. Those of a table have numbers in place of its texts.
+    package static func rule(_ positive: [String]?, _ table: TableEncoding?) throws(InputError) -> PositiveRule? {
+        guard let positive else { return nil }
+        guard let names = table?.classNames else { return try PositiveRule(parsing: positive.joined(separator: ",")) }
+        let places = table?.positive == positive ? [1] : names.places(ofLabels: positive)
+        guard places.count == 1, let place = places[0] else {
+            throw InputError(
+                at: "\(Setting.positive)", unknown: positive.joined(separator: ","), expected: names, as: "a label: ")
+        }
+        return .model(positive: Label(place), negative: Label(1 - place))
+    }
+
+    /// Of two whole numbers, the larger one is positive.
+    private static func usualRule(for rows: SparseDataset) -> PositiveRule {
+        guard case .distinct(let counts) = rows.labelSummary(), counts.count == 2, counts.allSatisfy(\.label.isWhole)
+        else { return .conventional }
+        return .model(positive: counts[1].label, negative: counts[0].label)
+    }
+
+    private static func usualLoss(for file: DataReader.File) -> ModelLoss {
+        guard let rows = file.rows.sparse else { return file.rows.dense?.hasClassLabels == true ? .softmax : .squared }
+        let labels = rows.labelSummary()
+        guard case .distinct(let counts) = labels, !labels.isOneMeasurement else { return .squared }
+        guard let table = file.columns.encoding else {
+            return counts.count <= 2 ? .logistic : rows.hasManyClasses ? .softmax : .squared
+        }
+        guard table.classNames != nil || labels.areClassesOfTable(rowCount: rows.rowCount) else { return .squared }
+        let isBinary = [-1, 0].contains { negative in counts.allSatisfy { [negative, 1].contains($0.label.value) } }
+        return isBinary ? .logistic : .softmax
+    }
+
+    private func requireTwo(_ names: [String], in file: String) throws(InputError) {
+        if loss == .softmax || names.count <= 2 { return }
+        throw InputError(
+            at: file, found: "\(names.count) classes",
+            expected: "two for \(loss); use \(Setting.positive), or \(Setting.objective) softmax")
+    }
+}

@@ -1,0 +1,95 @@
+// Makes the files of all processes fit one model. The main thread of each process uses it.
+
+internal import Datasets
+internal import FoundationEssentials
+internal import Messaging
+internal import Platform
+
+/// The training files of all processes. Without `%d` in their name, it is just this process's file.
+struct OwnFiles {
+    private let reader: DataReader
+    private let group: ProcessGroup?
+
+    init(_ reader: DataReader) { (self.reader, group) = (reader, reader.plan.hasOwnFile ? reader.plan.processes : nil) }
+
+    /// Returns on all processes what process 0 has fitted.
+    func agreed<Part: Codable>(_ fit: () throws -> Part) throws -> Part {
+        guard let group else { return try fit() }
+        var message = ControlMessage()
+        if group.isLeader { message.add(all: Array(try JSONEncoder().encode(fit()))) }
+        message = try group.broadcast(message)
+        return try JSONDecoder().decode(Part.self, from: Data(message.takeAll(UInt8.self)))
+    }
+
+    /// Reads this process's file with the features of all. Process 0 determines the columns of tables and arrays.
+    func read(_ input: DataInput, like known: ColumnMap?) throws -> DataReader.File {
+        guard let group else { return try reader.read(input, like: known, for: .training) }
+        if input.format.isDense {
+            var own: DataReader.File?
+            let columns = try agreed {
+                let file = try reader.read(input, like: known, for: .training)
+                if known == nil, file.columns.encoding != nil, reader.plan.hashedFeatures == nil {
+                    throw InputError(
+                        at: input.path,
+                        "becomes sparse rows; add \(Setting.hash), so that the codes of all processes get the same features"
+                    )
+                }
+                own = file
+                return file.columns
+            }
+            return try own ?? reader.read(input, like: columns, for: .training)
+        }
+        var file = try reader.read(input, like: known, for: .training)
+        let fromZero = file.columns.countsFromZero == true
+        if try group.share(ControlMessage(fromZero)).contains(where: { $0.first(Bool.self) }), !fromZero,
+            file.rows.sparse != nil
+        {
+            file = try reader.read(reader.plan.open(), like: .features(fromZero: true), for: .training)
+        }
+        guard let rows = file.rows.sparse else {
+            throw InputError(at: .hidden, "cannot be combined with %d in the name of sparse data")
+        }
+        let counts = try group.share(ControlMessage(rows.featureCount)).map { $0.first(Int.self) }
+        file.rows = .sparse(rows.widened(to: counts.max() ?? 0))
+        return file
+    }
+
+    /// Two empty rows for each distinct label of all sparse files; nil if `file` alone determines the classes.
+    func allLabels(of file: DataReader.File) throws -> DataReader.File? {
+        guard let group, let own = file.rows.sparse else { return nil }
+        var message = ControlMessage()
+        if case .distinct(let counts) = own.labelSummary() {
+            message.add(all: counts.map(\.label.value))
+        } else {
+            message.add(all: [Double]())
+        }
+        let all = try group.share(message).map { message in
+            var message = message
+            return message.takeAll(Double.self)
+        }
+        if all.contains(where: \.isEmpty) { return nil }
+        let rows = Set(all.joined()).map { (label: Float($0), features: [(UInt32, Float)]()) }
+        let union = try SparseDataset(name: reader.plan.path ?? "", rows: rows + rows)
+        return DataReader.File(rows: .sparse(union), columns: file.columns, hasLabels: true)
+    }
+
+    /// The notes of all processes, each once.
+    func notes() throws -> [String] {
+        var seen: Set<String> = []
+        return try (group?.share(texts: reader.notes).flatMap(\.self) ?? reader.notes).filter {
+            seen.insert($0).inserted
+        }
+    }
+}
+
+extension ProcessGroup {
+    /// Returns the texts of all processes on all processes.
+    func share(texts: [String]) throws(InputError) -> [[String]] {
+        var message = ControlMessage(texts.count)
+        for text in texts { message.add(text: text) }
+        return try share(message).map { message in
+            var message = message
+            return (0..<message.take(Int.self)).map { _ in message.takeText() }
+        }
+    }
+}

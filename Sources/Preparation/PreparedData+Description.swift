@@ -1,0 +1,75 @@
+// Describes prepared rows and their model for the user and the record. Any thread may use it.
+
+package import Datasets
+package import Measurement
+internal import Objectives
+internal import Platform
+internal import Reporting
+internal import Training
+
+extension PreparedData: TrainingRows {
+    package var lossName: String? { preparation.loss.rawValue }
+
+    package var networkRecord: RunRecord.Network? {
+        guard let network = (problem as? DenseProblem)?.network else { return nil }
+        return RunRecord.Network(
+            inputs: network.inputs, hidden: network.hidden, outputs: network.outputs,
+            activation: network.hidden.isEmpty ? nil : network.activation.rawValue, loss: network.loss.rawValue,
+            parameters: network.parameterCount, standardise: preparation.scales.scaling.rawValue,
+            label: train.dense?.labelName)
+    }
+
+    package func describe() -> String {
+        func line(_ data: ProblemSummary.Rows, title: String? = nil) -> String {
+            let perRow = Quantity.number(Double(data.nonzeros) / Double(max(1, data.rows)), digits: 3)
+            return "\(title ?? baseName(data.name).printable): \(Quantity.grouped(data.rows)) rows"
+                + (train.sparse == nil ? "" : ", \(Quantity.grouped(data.features)) features, \(perRow) per row")
+        }
+        let title = holdOut.map {
+            switch $0 {
+            case .every(let k): "one row in \(k)"
+            case .share(let share): "\(Quantity.number(100 * share))% of the rows"
+            }
+        }
+        var text = "train  " + line(problem.summary.train)
+        if let rows = train.dense { text += ", \(Quantity.grouped(rows.columnCount)) columns (\(rows.columns.kinds))" }
+        if let test = problem.summary.test { text += "\ntest   " + line(test, title: title) }
+        if let model = networkRecord {
+            let widths = ([model.inputs] + model.hidden + [model.outputs]).map { "\($0)" }.joined(separator: "-")
+            text += "\nmodel  " + [widths, model.activation, model.loss].compactMap(\.self).joined(separator: ", ")
+            text += ": \(Quantity.grouped(model.parameters)) parameters; columns standardised: \(model.standardise)"
+        }
+        return text + "\n"
+    }
+}
+
+extension DenseDataset {
+    /// Says which text columns have many categories, each of which becomes a 0/1 column; nil if there are none.
+    package var categoryNote: String? {
+        let wide = categoryCounts.filter { $0.count > 20 }
+        if wide.isEmpty { return nil }
+        let shown = wide.prefix(10).map { "\"\($0.column)\" (\(Quantity.grouped($0.count)))" }
+        return "\(name): text columns with more than 20 categories: \(shown.joined(separator: ", "))"
+            + (wide.count > 10 ? " and \(wide.count - 10) more" : "") + "; \(Setting.ignore) leaves columns out"
+    }
+}
+
+extension DenseColumn.Kind {
+    package var name: String {
+        switch self {
+        case .numeric: "numeric"
+        case .indicator: "indicator"
+        case .pixel: "pixel"
+        }
+    }
+}
+
+extension [DenseColumn] {
+    package var countsByKind: [String: Int] { reduce(into: [:]) { $0[$1.kind.name, default: 0] += 1 } }
+
+    /// The number of columns of each kind, such as `5 indicator, 8 numeric`.
+    package var kinds: String {
+        countsByKind.sorted { $0.key < $1.key }.map { "\(Quantity.grouped($0.value)) \($0.key)" }
+            .joined(separator: ", ")
+    }
+}

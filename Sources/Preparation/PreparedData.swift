@@ -1,0 +1,148 @@
+// Fits a preparation to training rows, applies it, and saves it with the model. One thread uses it around a run.
+
+package import Datasets
+internal import Objectives
+public import Platform
+internal import Reporting
+public import Training
+
+/// Training and test rows as `relaxed train` prepares them, and the model to train on them.
+///
+/// ```swift
+/// var plan = DataPlan(path: "houses.csv")
+/// (plan.label, plan.holdOut) = ("price", .every(5))
+/// let data = try PreparedData(plan, team: team)
+/// ```
+public struct PreparedData {
+    public private(set) var problem: any MinibatchProblem
+    public let preparation: DataPreparation
+    public let train: StoredRows
+    public let test: StoredRows?
+    /// What the user should know about the data, a sentence each.
+    public let notes: [String]
+    package let format: DataFormat?
+    package let groups: RowGroups?
+    package let readSeconds: Double
+    /// Nil unless the test rows are held out.
+    let holdOut: HoldOut?
+
+    /// Reads with the threads of `team`. Throws `InputError` if the plan does not suit the data, and for ratings.
+    public init(_ plan: DataPlan, team: WorkerTeam) throws {
+        try plan.check()
+        let input = try plan.open()
+        if input.format == .ratings {
+            throw InputError(at: input.path, found: "ratings", expected: "data for a linear model or a network")
+        }
+        try self.init(input, DataReader(plan, team: team), like: nil)
+    }
+
+    /// With a model to `start` from, nothing is fitted: the rows get its preparation.
+    init(_ input: DataInput, _ reader: DataReader, like start: StartingModel?) throws {
+        let (begin, plan, known, files) = (monotonicNanoseconds(), reader.plan, start?.preparation, OwnFiles(reader))
+        var file = try files.read(input, like: known?.columns)
+        let union = try files.allLabels(of: file)
+        let labels = try files.agreed {
+            try known?.labels.naming(plan.positive, in: union ?? file)
+                ?? LabelMap(fitting: union ?? file, loss: plan.loss, positive: plan.positive)
+        }
+        var train = try labels.applied(to: file.rows)
+        var test = try Self.readTest(like: &file, isNumbered: !input.isSparseMatrix, reader).map(labels.applied)
+        reader.notes += [train, test].compactMap { $0?.dense?.missingNote }
+        holdOut = test == nil ? plan.holdOut : nil
+        if let holdOut { (train, test) = try train.split(holdOut, seed: plan.seed, groups: &file.groups) }
+        try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass()
+        if let rows = train.dense {
+            reader.notes += [rows.categoryNote, test?.dense.flatMap(rows.classMismatch)].compactMap(\.self)
+        }
+        // Groups are named by the values of the file, so they are found before scaling.
+        if file.groups == nil, let column = plan.partition?.groupColumn, let rows = train.sparse {
+            file.groups = try RowGroups(column: column, floats: rows.values(ofColumn: column))
+        }
+
+        let scales = try files.agreed {
+            try known?.scales ?? Scales(fitting: train, file.columns, loss: labels.loss, reader)
+        }
+        preparation = DataPreparation(columns: file.columns, labels: labels, scales: scales)
+        (self.train, self.test) = try (scales.applied(to: train), test.map(scales.applied))
+        problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
+        (notes, format, groups) = (try files.notes(), input.format, file.groups)
+        readSeconds = Double(monotonicNanoseconds() - begin) / 1e9
+    }
+
+    /// Unless the training file `isNumbered`, the test rows decide whether features count from 0.
+    private static func readTest(like train: inout DataReader.File, isNumbered: Bool, _ reader: DataReader) throws
+        -> StoredRows?
+    {
+        guard let path = try reader.plan.testPath() else { return nil }
+        guard case .features = train.columns, let rows = train.rows.sparse else {
+            return try reader.read(reader.plan.openUnchecked(path), like: train.columns, for: .testing).rows
+        }
+        let test = try reader.read(DataInput(path, format: .libsvm), like: train.columns, for: .testing)
+        if isNumbered { try test.rows.sparse?.requireNumbering(of: rows) } else { train.columns = test.columns }
+        return test.rows
+    }
+
+    // MARK: The model
+
+    private static func problem(
+        _ train: StoredRows, _ test: StoredRows?, _ preparation: DataPreparation, _ plan: DataPlan,
+        like start: StartingModel?
+    ) throws -> any MinibatchProblem {
+        let (l2, layers, labels) = (plan.l2 ?? 0, try plan.layers(like: start?.network), preparation.labels)
+        switch train {
+        case .dense(let train):
+            if let intercept = plan.intercept {
+                throw InputError(
+                    at: intercept ? Setting.intercept : .noIntercept,
+                    layers.hidden.isEmpty
+                        ? "is for libsvm, and for tables with \(Setting.sparse)" : "cannot be combined with a network")
+            }
+            let network = try MultilayerPerceptron(
+                inputs: train.columnCount, hidden: layers.hidden, outputs: max(1, labels.classes.count),
+                activation: layers.activation, loss: labels.loss == .squared ? .squared : .softmax, l2: l2)
+            return try DenseProblem(network: network, train: train, test: test?.dense)
+        case .sparse(let train):
+            guard layers.hidden.isEmpty else {
+                let wide = preparation.columns.encoding?.wideColumns.joined(separator: ", ") ?? ""
+                let cause =
+                    "has a column with more than 1,000 categories: \(wide); \(Setting.ignore) leaves columns out"
+                throw InputError(
+                    at: .hidden, "is for dense rows; \(train.name) \(wide.isEmpty ? "is read as sparse rows" : cause)")
+            }
+            let intercept = plan.intercept ?? start?.hasIntercept ?? true
+            if !intercept, preparation.scales.features?.hasOffsets == true {
+                throw InputError(at: .noIntercept, "cannot share centred rows; add \(Setting.standardise) none")
+            }
+            guard let loss = LossKind(rawValue: labels.loss.rawValue) else {
+                return try SoftmaxProblem(l2: l2, intercept: intercept, train: train, test: test?.sparse)
+            }
+            return LinearProblem(
+                objective: LinearObjective(loss: loss, l2: l2, intercept: intercept), train: train, test: test?.sparse)
+        }
+    }
+
+    package func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
+        if let format { try plan.check(format, of: train.name, except: [.label, .testLabel]) }
+        var rows = self
+        rows.problem = try Self.problem(train, test, preparation, plan, like: start)
+        return rows
+    }
+
+    /// Saves the model with these parameters of `problem`, and its preparation. `option` names the file in errors.
+    public func write(_ parameters: [Float], to path: String, option: String = "the model") throws {
+        func plain(outputs: Int) -> [Float] {
+            preparation.scales.features?.folded(parameters, outputs: outputs) ?? parameters
+        }
+        let weights: String
+        switch problem {
+        case let problem as LinearProblem: weights = try problem.model(plain(outputs: 1)).libLinearText()
+        case let problem as SoftmaxProblem:
+            weights = try problem.model(plain(outputs: problem.objective.classes)).libLinearText()
+        case let problem as DenseProblem:
+            return try preparation.model(problem.network, parameters, data: baseName(train.name)).write(
+                to: path, option: option)
+        default: preconditionFailure("\(problem) has no model")
+        }
+        try AtomicFile.write(weights + preparation.trailer.text(), to: path, option: option)
+    }
+}

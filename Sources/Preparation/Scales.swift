@@ -1,0 +1,65 @@
+// Chooses and applies the scales of columns and targets. One thread uses it before a run.
+
+internal import Datasets
+internal import Platform
+
+struct Scales: Codable, Sendable {
+    var scaling = ColumnScaling.byKind
+    /// For dense rows. With `targets`, neither the squared loss nor its step size depends on the unit of the targets.
+    var inputs, targets: Standardisation?
+    /// For sparse rows. Those of a table already have the scales of its encoding.
+    var features: FeatureScales?
+
+    func applied(to rows: StoredRows) throws -> StoredRows {
+        switch rows {
+        case .sparse(let rows): return .sparse(try features?.applied(to: rows) ?? rows)
+        case .dense(let rows):
+            let rows = try (inputs ?? Standardisation(fitting: rows, method: .none)).applied(to: rows)
+            return .dense(try targets?.applied(toLabelsOf: rows) ?? rows)
+        }
+    }
+}
+
+extension Scales {
+    init(fitting rows: StoredRows, _ columns: ColumnMap, loss: ModelLoss, _ reader: DataReader) throws {
+        let plan = reader.plan
+        self.init(scaling: plan.scaling ?? .byKind)
+        switch rows {
+        case .dense(let rows):
+            let own = try Standardisation(fitting: rows, scaling: scaling)
+            (inputs, targets) = (own, loss == .squared ? Standardisation(fittingLabelsOf: rows) : nil)
+            let heavy = own.logarithmicColumns.map { rows.columns[$0].name }
+            reader.add(ColumnScaling.note(onLogarithmsOf: heavy), on: rows.name)
+        case .sparse(let rows):
+            if columns.encoding != nil {
+                if scaling != .all { scaling = .unscaled }
+            } else if scaling == .logarithmic {
+                throw InputError(at: .standardise, "log needs a table or dense rows: weights cannot absorb a logarithm")
+            } else if plan.scaling == nil, columns.countsFromZero != nil {
+                scaling = try Self.usualScaling(of: rows, reader)
+            }
+            features = try FeatureScales(
+                fitting: rows, scaling, hasIntercept: plan.intercept ?? true,
+                centresTargets: loss == .squared && plan.scaling != .unscaled)
+            if let mean = features?.targetOffset, mean != 0 {
+                let note =
+                    "training starts from the mean target, \(Float(mean)); \(Setting.standardise) none starts from 0"
+                reader.add([note], on: rows.name)
+            }
+        }
+    }
+
+    /// A file of sparse rows usually has the scales that its author wanted.
+    private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
+        let warning = try rows.scaleWarning()
+        guard reader.plan.scalesAsNeeded, try warning != nil || rows.hasMixedUnits() else {
+            if let warning { reader.notes.append(warning) }
+            return .unscaled
+        }
+        let note =
+            "the features have very different scales, so they are standardised; with an algorithm, a step size or a "
+            + "penalty, that needs \(Setting.standardise) by-kind"
+        reader.add([note], on: rows.name)
+        return .byKind
+    }
+}
