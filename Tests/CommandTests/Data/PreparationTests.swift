@@ -58,7 +58,7 @@ import Training
             // Each of the two columns of a softmax has half of the logistic weights, so its penalty counts half.
             let options =
                 "--label y --standardise \(scaling.rawValue) --l2 \(isJoined && !isSparse ? 0.2 : 0.1) --algorithm gd "
-                + "--epochs 400 --evaluations-per-epoch 0 \(isJoined ? "--positive eel" : "") \(isSparse ? "--sparse" : "")"
+                + "--epochs 2000 --evaluations-per-epoch 0 \(isJoined ? "--positive eel" : "") \(isSparse ? "--sparse" : "")"
             let notes = try train("a.csv", options, test: "b.csv").notes
             #expect(notes.contains("heavy tails") == (scaling == .logarithmic))
             let all = try predictions("b.csv", isRegression ? "scores" : "probabilities").compactMap { Double($0) }
@@ -92,6 +92,12 @@ import Training
     @Test(arguments: ["", "--sparse"]) func `a table with any two labels has an AUC`(options: String) throws {
         try workspace.write("t.csv", "x,y\n1,3\n2,7\n3,3\n4,7\n")
         #expect(try train("t.csv", "--label y --algorithm gd \(options)").last.auc == 0.75)
+    }
+
+    @Test(arguments: ["", "--sparse"]) func `codes and labels that look alike get a note`(options: String) throws {
+        try workspace.write("t.csv", "city,y\nOslo,dog\noslo,DOG\nRome,cat\n")
+        let notes = try train("t.csv", "--label y --algorithm sgd \(options)").notes
+        #expect(notes.ranges(of: "count as different categories").count == 2)
     }
 
     @Test func `an array has the hinge loss, too`() throws {

@@ -22,6 +22,9 @@ extension TableFields {
     {
         removeUniqueNumbers()
         for k in 0..<width where !layout.named.contains(layout.features[k]) { try checkCodes(ofFeature: k) }
+        if let classNames, let labelName, let note = Self.note(onSimilar: classNames, in: labelName) {
+            notes.append(note)
+        }
         let codes = (0..<width).reduce(0) { $0 + (texts(ofFeature: $1)?.table.count ?? 0) }
         let hashed = hashing ?? (codes > mostCodes ? mostCodes : nil)
         if let hashed {
@@ -62,6 +65,10 @@ extension TableFields {
         }
         let first = (0..<min(table.count, CategoryTable.limit)).map { table.names[$0] }
         if let note = Self.note(onQuantities: first, of: table.count, in: title) { notes.append(note) }
+        // Among many codes, such as those in base 64, some differ only in case by chance.
+        if first.count == table.count, let note = Self.note(onSimilar: Spellings.distinct(first), in: title) {
+            notes.append(note)
+        }
     }
 
     /// The rows with the features of `encoding`. With `needsEveryRow`, labels that it does not know are no error.
