@@ -76,8 +76,8 @@ import Testing
             for (key, value) in values {
                 if let rule = rule["properties"]?[key] {
                     found += try faults(value, rule, at: "\(place).\(key)")
-                } else if case .truth(false)? = rule["additionalProperties"] {
-                    found.append("\(place).\(key) is unknown")
+                } else if rule["properties"] != nil {
+                    found.append("\(place).\(key) has no description")
                 }
             }
             return found
@@ -105,6 +105,8 @@ import Testing
         ("advise", "advise --parameters 1e6 --compute 1ms --codec-time none"),
         ("advise-range", "advise --parameters 1e6 --compute 1ms --codec-time none --workers 2-4"),
         ("theory", "theory data --compute 1ms --workers 2"), ("topology", "topology ring --workers 4"),
+        ("topologies", "topology --workers 4"), ("algorithm", "algorithms dsgd"),
+        ("runs", "train data --rounds 2 --workers 4 --clock virtual --compute 1ms --algorithm fedavg,fedbuff"),
         ("machine", "machine --workers 1"), ("data", "data info data"),
         ("bench-collectives", "bench collectives --clock virtual --workers 3 -b 16 -e 16"),
         ("bench-codecs", "bench codecs -b 64 -e 64 -n 1 --codec sign"),
@@ -118,6 +120,19 @@ import Testing
         #expect(try faults(record, rule) == [])
         // The schema must also refuse something. Otherwise the check above would prove nothing.
         #expect(try faults(.object(["schema": .text("1")]), rule).count > 1)
+    }
+
+    @Test func `a training record without its points is no record of any kind`() throws {
+        let workspace = try Workspace()
+        try workspace.write("data", sampleRows(60))
+        let text = try workspace.relaxed("train data --epochs 1 --algorithm sgd --json -").output
+        guard case .object(let record) = try decode(JSON.self, text), case .list(let kinds) = schema["anyOf"] else {
+            throw CancellationError()
+        }
+        func kindCount(_ record: [String: JSON]) throws -> Int {
+            try kinds.count { try !faults(.object(record), $0).contains { $0.contains(" lacks ") } }
+        }
+        #expect(try kindCount(record) == 1 && kindCount(record.filter { $0.key != "points" }) == 0)
     }
 
     private static let hasPandas: Bool = {

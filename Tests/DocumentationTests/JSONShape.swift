@@ -21,7 +21,7 @@ final class JSONShape {
     /// The shape of each property, for an object with fixed keys.
     fileprivate(set) var properties: [String: JSONShape] = [:]
     /// The keys that every such object has.
-    fileprivate(set) var required: Set<String> = []
+    var required: Set<String> = []
 
     /// Adds the keys of a type.
     func add(_ type: any Decodable.Type) throws { _ = try type.init(from: ShapeDecoder(shape: self)) }
@@ -37,6 +37,14 @@ final class JSONShape {
             elements = elements ?? JSONShape()
             elements?.add(more)
         }
+    }
+
+    /// The shape of a record within a list, which lacks the keys of `header`.
+    func without(_ header: JSONShape) -> JSONShape {
+        let body = JSONShape()
+        body.properties = properties.filter { header.properties[$0.key] == nil }
+        body.required = required.subtracting(header.required)
+        return body
     }
 
     /// The shape of the value for a key. A new key is added.

@@ -69,12 +69,25 @@ import Training
         "train": #"{"movingShare": 1}"#,
         "advise": """
         {"candidates": [{"slowedBy": 1, "paysBelowBitsPerSecond": 1, "paysAboveLatencySeconds": 1,
-          "measuredCodingSecondsPerMegabyte": 1, "codingStandardError": 1}]}
+          "measuredCodingSecondsPerMegabyte": 1, "codingStandardError": 1, "iterationsLookedAt": 1}],
+         "asked": {"straggler": ""}}
         """,
-        "bench-codecs": #"{"smallestCodec": "", "choices": [{"compressedSeconds": 1}]}"#,
-        "bench-collectives": #"{"rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1}]}"#,
-        "topology": #"{"imaginaryParts": [1]}"#, "predict": #"{"meanSquaredError": 1}"#,
-        "data": #"{"labelRange": {}}"#, "data-dense": #"{"labelRange": {}, "labelSource": ""}"#,
+        "bench-codecs": #"{"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": ""}]}"#,
+        "bench-collectives": #"{"straggler": "", "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1}]}"#,
+        "topology": #"{"imaginaryParts": [1]}"#, "predict": #"{"meanSquaredError": 1, "classes": [""]}"#,
+        "data": #"{"labelRange": {"min": 1, "max": 1, "mean": 1}}"#, "data-dense": #"{"labelRange": {"min": 1}}"#,
+    ]
+
+    /// The keys that tell apart the records without a Swift type. Otherwise any damaged record would pass as one of them.
+    private static let required: [String: Set<String>] = [
+        "simulate": ["makespan"], "advise": ["asked", "candidates"], "advise-range": ["asked", "places"],
+        "advise-sizes": ["implementations", "secondsPerIteration"], "theory": ["algorithms", "constants"],
+        "topology": ["graph", "rho"], "topologies": ["rows"], "bench-collectives": ["clock", "rows"],
+        "bench-codecs": ["input", "rows"], "container": ["tensors"], "bench-mailboxes": ["capacity", "rows"],
+        "bench-compare": ["old", "new", "rows"], "data": ["features", "nonzeros"],
+        "data-dense": ["columns", "statistics"],
+        "data-ratings": ["users", "items"], "predict": ["model", "rows"], "recommendations": ["best"],
+        "algorithm": ["name", "summary"], "algorithms": ["rows"], "encoding": ["codec", "decoded"],
     ]
 
     private static let racing = ["hogwild:layout=shared", "cyclades", "buckwild"]
@@ -124,6 +137,7 @@ import Training
                 ]
             ),
             ("topology", [], ["topology one-peer-exponential --workers 4", "topology ring --workers 4"]),
+            ("topologies", [], ["topology --workers 4"]),
             ("machine", [Topology.self, Places.self], ["machine --workers 1"]),
             (
                 "bench-collectives", [Probed.self],
@@ -145,13 +159,14 @@ import Training
             ("bench-mailboxes", [Probed.self], ["bench mailboxes --mailbox latest-value -b 64 -e 64 -n 1 --rounds 2"]),
             ("bench-compare", [], ["bench compare times.json times.json --threshold 0"]),
             ("data", [], ["data info sparse", "data info sparse --positive 1"]),
-            ("data-dense", [], ["data info dense.csv"]),
+            ("data-dense", [], ["data info dense.csv --label class"]),
             ("data-ratings", [], ["data info ratings.csv --format ratings"]),
             (
                 "predict", [],
-                ["predict model sparse", "predict factors ratings.csv", "predict factors ratings.csv --top 1"]
+                ["predict model sparse", "predict factors ratings.csv"]
             ),
-            ("algorithm", [], ["algorithms sgd"]),
+            ("recommendations", [], ["predict factors ratings.csv --top 1"]),
+            ("algorithm", [], ["algorithms asgd"]),
             ("algorithms", [], ["algorithms"]), ("encoding", [], ["codecs quantize:bits=2 --encode=0.3,-0.5,1.3"]),
         ]
     }
@@ -186,7 +201,10 @@ import Training
         try run("train sparse --epochs 1 --algorithm sgd --quiet --model-out model")
         try run("train ratings.csv --format ratings --epochs 1 --algorithm sgd --quiet --model-out factors")
         let file = Catalog.root.appendingPathComponent("Sources/CBundledData/Resources/records.schema.json")
-        var schema = try RecordSchema(describedBy: Data(contentsOf: file))
+        let header = JSONShape()
+        try header.add(RunEnvironment.self)
+        try header.add(Times.self)
+        var schema = try RecordSchema(describedBy: Data(contentsOf: file), header: header)
         for (name, types, examples) in Self.records {
             let shape = JSONShape()
             for type in [RunEnvironment.self, Times.self] + types { try shape.add(type) }
@@ -196,6 +214,8 @@ import Training
                 shape.add(try JSONDecoder().decode(JSONShape.self, from: record))
             }
             shape.add(try JSONDecoder().decode(JSONShape.self, from: Data(Self.rare[name, default: "{}"].utf8)))
+            shape.required.formUnion(Self.required[name] ?? [])
+            #expect(shape.required != header.required, "Any record would pass as \(name).")
             schema.add(name, shape)
         }
         #expect(schema.undescribed == [], "Describe these keys in records.schema.json.")
@@ -220,8 +240,26 @@ private struct RecordSchema {
     /// The keys that have the description of another key of their object.
     private(set) var repeated: [String] = []
     private var descriptions: [String: Set<String>] = [:]
+    private var shapes: [String: JSONShape] = [:]
+    /// The keys that all records have.
+    private let header: JSONShape
 
-    init(describedBy json: Data) throws {
+    /// Objects that are a record without its header. They get its keys and descriptions.
+    private static let bodies = ["RunRecord": "train", "topologies.rows": "topology", "algorithms.rows": "algorithm"]
+    /// Objects that the same code writes as an earlier one, whose examples show more keys.
+    private static let twins = [
+        "advise.tiers.candidates": "advise.candidates", "advise-range.asked": "advise.asked",
+        "advise-sizes.implementations": "simulate.implementations",
+        "theory.implementations": "simulate.implementations",
+        "theory.constants": "ProblemConstants", "theory.algorithms.letters": "TheoremConstants",
+        "bench-codecs.placement": "bench-collectives.placement",
+        "bench-mailboxes.placement": "bench-collectives.placement",
+        "bench-collectives.placement.workers": "Placement.Worker", "data-dense.labelRange": "data.labelRange",
+        "data-dense.labels": "data.labels",
+    ]
+
+    init(describedBy json: Data, header: JSONShape) throws {
+        self.header = header
         known = try #require(
             (JSONSerialization.jsonObject(with: json) as? [String: Any])?["$defs"] as? [String: [String: Any]])
     }
@@ -251,6 +289,7 @@ private struct RecordSchema {
 
     /// Adds the definition of an object. `path` has the record and the keys that lead to it.
     private mutating func define(_ name: String, _ shape: JSONShape, in path: [String]) {
+        shapes[name] = shape
         let place = definitions.count
         definitions.append((name, ""))
         let lines = shape.properties.sorted { $0.key < $1.key }.map { key, value in
@@ -272,10 +311,17 @@ private struct RecordSchema {
     private mutating func rule(_ shape: JSONShape, in path: [String]) -> [String] {
         if !shape.values.isEmpty { return ["\"enum\": [\(shape.values.map(quoted).joined(separator: ", "))]"] }
         if !shape.properties.isEmpty && !Self.anyKeys.contains(path[path.count - 1]) {
-            let name = shape.name.isEmpty ? path.joined(separator: ".") : shape.name
-            if !definitions.contains(where: { $0.name == name }) { define(name, shape, in: path) }
+            let own = shape.name.isEmpty ? path.joined(separator: ".") : shape.name
+            let name = Self.twins[own] ?? own
+            if shapes[name] == nil, let record = Self.bodies[name], let whole = shapes[record] {
+                define(name, whole.without(header), in: [record])
+            }
+            if shapes[name] == nil { define(name, shape, in: path) }
+            let described = shapes[name]?.properties ?? [:]
+            undescribed += shape.properties.keys.filter { described[$0] == nil }.map { "\(name).\($0)" }
             return ["\"$ref\": \"#/$defs/\(name)\""]
         }
+        if path.suffix(2) == ["labels", "label"] { return [#""type": ["number", "string"]"#] }
         if shape.type.isEmpty { return [] }
         let type = shape.isNullable ? "[\(quoted(shape.type)), \"null\"]" : quoted(shape.type)
         let elements = shape.elements.map { rule($0, in: path).joined(separator: ", ") } ?? ""
@@ -287,7 +333,9 @@ private struct RecordSchema {
     private static let anyKeys = ["terms", "columnsByKind", "varied", "identity"]
 
     private mutating func description(of key: String, in name: String) -> String {
-        let text = (known[name]?["properties"] as? [String: [String: Any]])?[key]?["description"] as? String ?? ""
+        let text =
+            (known[Self.bodies[name] ?? name]?["properties"] as? [String: [String: Any]])?[key]?["description"]
+            as? String ?? ""
         if text.isEmpty {
             undescribed.append("\(name).\(key)")
         } else if !descriptions[name, default: []].insert(text).inserted {
