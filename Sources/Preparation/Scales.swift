@@ -39,7 +39,8 @@ extension Scales {
                 scaling = try Self.usualScaling(of: rows, reader)
             }
             features = try FeatureScales(
-                fitting: rows, scaling, hasIntercept: plan.intercept ?? true,
+                fitting: rows, scaling, except: columns.encoding?.scaledFeatures ?? [],
+                hasIntercept: plan.intercept ?? true,
                 centresTargets: loss == .squared && plan.scaling != .unscaled)
             if let mean = features?.targetOffset, mean != 0 {
                 let note =

@@ -16,10 +16,12 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     /// Nil if nothing would change. Only features that most rows have are centred, and only targets whose mean is
     /// further from 0 than their standard deviation.
     package init?(
-        fitting data: SparseDataset, _ scaling: ColumnScaling, hasIntercept: Bool, centresTargets: Bool
+        fitting data: SparseDataset, _ scaling: ColumnScaling, except kept: Set<UInt32>, hasIntercept: Bool,
+        centresTargets: Bool
     ) throws(InputError) {
         let (all, rows) = scaling == .unscaled ? ([], 0) : try FeatureMoments.all(of: data)
         for own in all.sorted(by: { $0.feature < $1.feature }) where scaling == .all || !own.isIndicator {
+            if kept.contains(own.feature) { continue }
             let deviation = hasIntercept ? own.deviation(rows: rows) : nil
             let isCentred = deviation != nil && 2 * own.count > rows
             features.append(own.feature)

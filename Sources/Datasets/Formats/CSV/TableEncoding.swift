@@ -61,6 +61,17 @@ package struct TableEncoding: Codable, Sendable, Equatable {
 
     package var featureCount: Int { columns.reduce(hashedFeatures ?? 0) { $0 + $1.featureCount } }
 
+    /// The features that hold numbers, not codes.
+    package var scaledFeatures: Set<UInt32> {
+        var features: Set<UInt32> = []
+        var next = 0
+        for column in columns {
+            if column.scale != nil { features.insert(UInt32(next)) }
+            next += column.featureCount
+        }
+        return features
+    }
+
     /// The columns with too many codes for dense rows.
     package var wideColumns: [String] { columns.filter { $0.featureCount > CategoryTable.limit }.map(\.name) }
 
