@@ -9,6 +9,8 @@ struct ByteLocks {
 
     let descriptor: Int32
 
+    var areSupported: Bool { control(Self.getLock, F_WRLCK, 0..<1) != nil }
+
     /// Runs `body` while no other process does. It waits only so long for one, which may have been stopped.
     func alone<Value>(waitingMilliseconds: Int, _ body: () -> Value) -> Value {
         for _ in 0..<waitingMilliseconds {

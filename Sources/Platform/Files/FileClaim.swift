@@ -4,17 +4,21 @@ import Glibc
 
 /// A claim on a file's name, for as long as this object exists.
 ///
-/// The file itself is replaced again and again, so the claim is a lock on a byte of its folder. Nothing is written, and the
-/// kernel drops it however the process ends. File systems that cannot lock folders have no claims.
+/// The file itself is replaced again and again, so the claim is a lock on a byte of its folder. The
+/// kernel drops it however the process ends. Other machines may not see that lock, so an exclusive claim also has a
+/// `ClaimMarker`. Where folders cannot be locked, all claims have one.
 package final class FileClaim: Sendable {
+    static let refusal = "is being written by another command; wait for it, or name another file"
+
     private let descriptor: Int32
+    private let marker: ClaimMarker?
 
     /// Throws if another command has a claim, and one of the two is exclusive.
     package init(_ path: String, isExclusive: Bool) throws(InputError) {
         let absolute = unsafe realpath(path, nil)
         defer { unsafe free(absolute) }
         let target = unsafe absolute.map { unsafe String(cString: $0) } ?? path
-        descriptor = unsafe open(folderName(target), O_RDONLY | O_CLOEXEC)
+        let descriptor = unsafe open(folderName(target), O_RDONLY | O_CLOEXEC)
         let name = target.utf8.reversed().prefix { $0 != UInt8(ascii: "/") }
         let hash: Int = name.reduce(0) { $0 &* 1_000_003 &+ Int($1) }
         let byte = 2 * (hash & (1 << 60 - 1))
@@ -26,12 +30,21 @@ package final class FileClaim: Sendable {
             locks.set(byte..<byte + (isExclusive ? 2 : 1), isLocked: true)
             return true
         }
-        if !isFree {
-            throw InputError(at: path, "is being written by another command; wait for it, or name another file")
+        let hidden = "\(folderName(target))/.\(String(decoding: name.reversed(), as: UTF8.self)).claim"
+        var marker: ClaimMarker?
+        do throws(InputError) {
+            guard isFree else { throw InputError(at: path, Self.refusal) }
+            marker = try ClaimMarker.take(hidden, creates: isExclusive || !locks.areSupported, place: path)
+        } catch {
+            Self.release(descriptor)
+            throw error
         }
+        (self.descriptor, self.marker) = (descriptor, marker)
     }
 
-    deinit {
+    deinit { Self.release(descriptor) }
+
+    private static func release(_ descriptor: Int32) {
         // A child between fork and exec may still have the descriptor.
         ByteLocks(descriptor: descriptor).set(0..<Int.max, isLocked: false)
         if descriptor >= 0 { close(descriptor) }
