@@ -22,12 +22,13 @@ import Training
         struct Figures: Decodable {
             let processes, ranksPerProcess: Int?
             let cutsLayers: Bool?
+            let unreadOptions: String?
             let pollingCoreShare, computeLostShare, workersPerCPU, modelledSeconds: Double?
         }
         let exchange: Figures?
         let workerChoice: RunRecord.WorkerChoice?
         let stepLimit: RunRecord.StepLimit?
-        let replayedRun: String?
+        let replayedRun, witness: String?
         let layout: RunRecord.Layout?
         let mostUsefulWorkers, varsigmaSampledRows: Int?
         let tuning: StepSizeTuning?

@@ -38,6 +38,11 @@ extension Host {
         _ = follower.ask(.finished(run: index, json: json, parameters: result.parameters), serial: problem?.serial ?? 0)
     }
 
+    /// The series of a record file, both as JSON.
+    package static func series(in record: String) throws -> String {
+        try JSONOutput.text(of: NamedSeries.all(in: record))
+    }
+
     /// The summary of a list of records, both as JSON.
     package static func summary(of records: String) throws -> String {
         try JSONOutput.text(of: RunSummary(of: RunRecords.decode(records) { (runs: [RunRecord]) in runs }))

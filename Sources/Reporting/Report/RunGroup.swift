@@ -49,6 +49,8 @@ struct RunGroup {
     /// between groups.
     let algorithm: String
     let name: SeriesName
+    /// The places of its runs among those of all records.
+    private(set) var places: [Int] = []
     /// How the curve of all groups with this `algorithm` looks.
     private var seriesLine: CurveLook
     /// How its own curves look. No other group has the same.
@@ -75,7 +77,7 @@ struct RunGroup {
     /// Two files may have a run with the same settings and the same seed. Such runs do not count as repetitions, and
     /// each file gets a group of its own.
     static func all(_ records: [StoredRecord]) -> [RunGroup] {
-        let runs = records.flatMap(\.runs)
+        let runs = separatingWitnesses(records.flatMap(\.runs))
         let files = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, name in
             record.runs.map { _ in name }
         }
@@ -109,6 +111,7 @@ struct RunGroup {
         // There are 7 colours and 5 dash patterns. If they suffice, one shows the algorithm and the other N.
         for (index, group) in groups.enumerated() {
             let (series, count) = (algorithms[group.algorithm] ?? 0, counts[group.workers] ?? 0)
+            groups[index].places = members[index]
             groups[index].line =
                 switch (algorithms.count, counts.count) {
                 case (2...7, ...5): CurveLook(color: series, dash: count)
@@ -135,6 +138,17 @@ struct RunGroup {
             }
         }
         return groups
+    }
+
+    /// Runs of a host whose first steps differ are no seeds of one series, so their witnesses join their identities.
+    private static func separatingWitnesses(_ runs: [RunRecord]) -> [RunRecord] {
+        let witnesses = runs.map { run -> String? in run.figures["witness"] }
+        var separated = runs
+        for seeds in Dictionary(grouping: runs.indices, by: { runs[$0].identity?.series }).values {
+            guard Set(seeds.compactMap { witnesses[$0] }).count > 1 else { continue }
+            for index in seeds { separated[index].identity?[Setting("witness")] = witnesses[index] }
+        }
+        return separated
     }
 
     private init(algorithm: String, name: SeriesName, seriesColor: Int, runs: [RunRecord]) {

@@ -1,0 +1,17 @@
+// Tells a host program how a report groups and names runs. Any thread may use it.
+
+import Measurement
+import Platform
+
+/// One series of a report.
+package struct NamedSeries: Encodable {
+    let name: String
+    /// The places of its seeds among all runs.
+    let runs: [Int]
+
+    /// The series in the JSON of a record file.
+    package static func all(in json: String) throws -> [NamedSeries] {
+        let record = try RunRecords.decode(json) { (record: StoredRecord) in record.runs }
+        return RunGroup.all([record]).map { NamedSeries(name: $0.name.text(without: []), runs: $0.places) }
+    }
+}
