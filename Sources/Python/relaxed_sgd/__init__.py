@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from ._point import Point
     from ._problem import Problem
     from ._runs import Run, Runs
+    from ._studies.saved import load
     from ._torch_problem import TorchProblem
     from ._verbs import staleness, train
 
@@ -38,6 +39,7 @@ __all__ = [
     "TorchProblem",
     "Worker",
     "keywords",
+    "load",
     "process",
     "staleness",
     "train",
@@ -56,6 +58,7 @@ _MODULES = {
     "TorchProblem": "_torch_problem",
     "Worker": "_own.worker",
     "keywords": "_keywords",
+    "load": "_studies.saved",
     "staleness": "_verbs",
     "train": "_verbs",
 }

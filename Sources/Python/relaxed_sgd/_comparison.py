@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
+import json
 import math
-from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 
-from ._keywords import keyword_of
+from . import _library as c
 from ._point import flattened
 
 Record = dict[str, Any]
@@ -24,41 +24,32 @@ _AXES = {
 }
 
 
-def labels(records: Sequence[Record], *, with_seed: bool) -> list[str]:
-    """Each run's algorithm, and every setting in which the runs differ."""
-    identities = [record.get("identity") or {} for record in records]
-    hidden = {"algorithm", "version"} | (set() if with_seed else {"seed"})
-    # A fingerprint tells a reader nothing, so it appears only if all else is equal.
-    kinds = [
-        len({_key(own, without) for own in identities})
-        for without in ({"seed"}, {"seed", "code"})
-    ]
-    hidden |= {"code"} if kinds[0] == kinds[1] else set()
-    keys = sorted({key for own in identities for key in own} - hidden)
-    differing = [k for k in keys if len({own.get(k) for own in identities}) > 1]
-    return [
-        " ".join(
-            [record["settings"]["algorithm"]]
-            + [f"{keyword_of(k)}={own[k] or True}" for k in differing if k in own]
-        )
-        for record, own in zip(records, identities)
-    ]
+def series(records: Sequence[Record]) -> list[tuple[str, list[int]]]:
+    """The series of `relaxed report`: the name of each, and the places of its seeds."""
+    if not records:
+        return []
+    file = json.dumps({"schema": 1, "runs": records}).encode()
+    found = json.loads(c.text(c.library().relaxed_series, file))
+    return [(own["name"], own["runs"]) for own in found]
 
 
-def _key(identity: dict[str, str], without: set[str]) -> frozenset[tuple[str, str]]:
-    return frozenset(item for item in identity.items() if item[0] not in without)
+def labels(records: Sequence[Record]) -> list[str]:
+    """The name of each run's series, and its seed if there are several."""
+    names = {place: name for name, places in series(records) for place in places}
+    seeds = [record["settings"]["seed"] for record in records]
+    has_several = len(set(seeds)) > 1
+    return [names[k] + f", seed {seed}" * has_several for k, seed in enumerate(seeds)]
 
 
-def series(records: Sequence[Record]) -> list[list[Record]]:
-    """The seeds of each series. A seed that comes again begins another one."""
-    groups: dict[object, list[Record]] = {}
-    seen: Counter[object] = Counter()
-    for record in records:
-        settings = record["settings"]
-        key = _key(record.get("identity") or {}, {"seed"}), settings["workers"]
-        seen[key, settings["seed"]] += 1
-        groups.setdefault((key, seen[key, settings["seed"]]), []).append(record)
-    return list(groups.values())
+def summaries(records: Sequence[Record]) -> list[Any]:
+    """The `summary` of a record file. Empty unless a series has several seeds."""
+    groups = [[records[k] for k in places] for _, places in series(records)]
+    if len(groups) == len(records):
+        return []
+    texts = (
+        c.text(c.library().relaxed_summarise, json.dumps(g).encode()) for g in groups
+    )
+    return list(filter(None, map(json.loads, texts)))
 
 
 def kept_point(record: Record) -> dict[str, Any]:
@@ -75,7 +66,7 @@ def metrics(records: Sequence[Record]) -> list[str]:
 def table(records: Sequence[Record], columns: Sequence[str]) -> str:
     """A line for each run, with these figures of the model that it has kept."""
     lines = [["run", *columns, "status"]]
-    for label, record in zip(labels(records, with_seed=True), records):
+    for label, record in zip(labels(records), records):
         # A run that has diverged has kept an earlier model, which is no result.
         point = {} if record["status"] == "diverged" else kept_point(record)
         values = [_value(point, column) for column in columns]
@@ -106,8 +97,8 @@ def plot(records: Sequence[Record], x: str, y: str, ax: Any, *, band: bool) -> A
         from matplotlib import pyplot
 
         ax = pyplot.subplots(layout="constrained")[1]
-    groups = series(records)
-    for label, seeds in zip(labels([g[0] for g in groups], with_seed=False), groups):
+    for label, places in series(records):
+        seeds = [records[place] for place in places]
         curves = [_curve(record, x, y) for record in seeds]
         markers = ["x" if record["status"] == "diverged" else "." for record in seeds]
         # A mean would hide that a seed has diverged.
@@ -115,7 +106,7 @@ def plot(records: Sequence[Record], x: str, y: str, ax: Any, *, band: bool) -> A
             band
             and len(seeds) > 1
             and "x" not in markers
-            and all(c.size for c in curves)
+            and all(curve.size for curve in curves)
         ):
             _draw_band(curves, label, ax)
             continue
@@ -141,10 +132,7 @@ def _draw_band(curves: list[Any], label: str, ax: Any) -> None:
     """Draws the mean at the evaluations of the shortest run."""
     places = min(curves, key=lambda curve: curve[0, -1])[0]
     heights = np.array(
-        [
-            c[1] if np.array_equal(c[0], places) else np.interp(places, *c)
-            for c in curves
-        ]
+        [y if np.array_equal(x, places) else np.interp(places, x, y) for x, y in curves]
     )
     mean, error = heights.mean(axis=0), heights.std(axis=0, ddof=1) / len(curves) ** 0.5
     (line,) = ax.plot(places, mean, marker=".", label=label)

@@ -4,23 +4,26 @@ from __future__ import annotations
 
 import contextlib
 import copyreg
-import dis
 import functools
 import hashlib
 import importlib.util
+import inspect
 import io
 import site
 import sys
 import sysconfig
 import threading
 import types
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
 
+from ._studies import bytecode
+
 _PLAIN = (type(None), bool, int, float, complex, str, range, type(...))
+# Beyond so many values, only variables get names, and not their items.
+_MOST_NAMES = 512
 _WITHOUT_EFFECT = (
     type(threading.Lock()),
     type(threading.RLock()),
@@ -46,27 +49,36 @@ class IfPossible(NamedTuple):
     value: Any
 
 
+class _Named(NamedTuple):
+    """A variable, or without a `home` an item of the enclosing value."""
+
+    name: str
+    value: Any
+    # The module that has the variable. Empty if it cannot be imported.
+    home: str | None = None
+
+
 def fingerprint(value: Any) -> str:
-    """Raises whatever keeps a part of the value from being read."""
-    hasher = _Hasher()
-    hasher.add(value)
-    return hasher.digest.hexdigest()[:16]
+    """Raises a ValueError if a part of the value cannot be read."""
+    read = Reading(value)
+    if read.failure:
+        raise ValueError(read.failure)
+    return read.digest
 
 
 @functools.cache
-def _version(module: str | None) -> str | None:
-    """The version of the installed package that has a module. None for the user's own."""
+def is_own(module: str | None) -> bool:
+    """Whether a module is the user's own, and not part of an installed package."""
     name = (module or "__main__").partition(".")[0]
     package = sys.modules.get(name)
     if package is None or name in ("__main__", "__mp_main__"):
-        return None
+        return True
     file = getattr(package, "__file__", None) or next(
         iter(getattr(package, "__path__", ())), None
     )
-    is_installed = name in (__package__, *sys.builtin_module_names) or _is_installed(
+    return name not in (__package__, *sys.builtin_module_names) and not _is_installed(
         file or ""
     )
-    return str(vars(package).get("__version__", "")) if is_installed else None
 
 
 def _is_installed(file: str) -> bool:
@@ -79,94 +91,212 @@ def _is_installed(file: str) -> bool:
     )
 
 
-def _codes(code: types.CodeType) -> Iterator[types.CodeType]:
-    yield code
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
-            yield from _codes(constant)
+class Reading:
+    """The fingerprint of a value, and what went into it.
 
+    Attributes:
+        values: By name, the inner ones first: a number, or # and a hash. Texts may be secret.
+        imported: The names of the values that belong to modules.
+        start_times: Variables that are only subtracted from the time. They do not count.
+        reached: The objects that the value's code could change.
+        failure: Why a part could not be read, or "".
+    """
 
-class _Hasher:
-    def __init__(self) -> None:
-        self.digest = hashlib.sha256()
-        # By id. Each object is kept, so that no other one can get its id.
-        self._seen: dict[int, tuple[int, Any]] = {}
+    def __init__(self, value: Any) -> None:
+        self.values: dict[str, str] = {}
+        self.imported: set[str] = set()
+        self.start_times: dict[str, str] = {}
+        self.reached: list[Any] = []
+        self.failure = ""
+        # By id. `reached` keeps each object, so that no other one can get its id.
+        self._seen: dict[int, str] = {}
+        self._path, self._is_imported, self._depth = "", False, 0
+        self.digest = _hashed(self._text(_Named("", value, "")).encode())[1:17]
 
-    def add(self, value: Any) -> None:
+    def _text(self, value: Any) -> str:
+        """A text that stands for the value."""
         kind = type(value)
         if kind in _PLAIN:
-            self._note(value)
-        elif kind in (bytes, bytearray, memoryview):
-            self._note(("bytes", len(value)))
-            self.digest.update(value)
-        elif kind is tuple:
-            self._note(("tuple", len(value)))
-            for item in value:
-                self.add(item)
-        elif id(value) in self._seen:
-            self._note(("again", self._seen[id(value)][0]))
-        else:
-            self._seen[id(value)] = len(self._seen), value
-            self._note(kind.__name__)
-            self.add(self._parts(value))
+            return ascii(value)
+        if kind in (bytes, bytearray, memoryview):
+            return _hashed(value)
+        if kind is tuple:
+            return _hashed(f"({','.join(map(self._text, value))})".encode())
+        if kind is _Named:
+            return self._of_named(*value)
+        if id(value) not in self._seen:
+            self.reached.append(value)
+            self._seen[id(value)] = f"cycle {self._depth}"
+            self._depth += 1
+            try:
+                self._seen[id(value)] = self._text((kind.__name__, self._parts(value)))
+            except Exception as error:  # noqa: BLE001
+                # Trying again at each level of a recursion that is too deep would never end.
+                if not isinstance(error, RecursionError):
+                    del self._seen[id(value)]
+                self.failure = self.failure or f"{self._path or kind.__name__}: {error}"
+            self._depth -= 1
+        return self._seen.get(id(value), "unread")
 
-    def _note(self, plain: object) -> None:
-        self.digest.update(f"{plain!a};".encode())
+    def _of_named(self, name: str, value: Any, home: str | None) -> str:
+        outer = self._path, self._is_imported
+        if home is None:
+            self._path = f"{self._path}.{name.lstrip('_')}".lstrip(".")
+        else:
+            self._is_imported = (
+                home not in ("", "__main__", "__mp_main__") and "<" not in name
+            )
+            self._path = f"{home}.{name}" if self._is_imported else name
+        text, path = self._text(value), self._path
+        if path and (home is not None or len(self.values) < _MOST_NAMES):
+            is_number = value is None or isinstance(value, (int, float, np.number))
+            shown = str(value) if is_number else _hashed(text.encode())[:17]
+            # Several values can have one name.
+            if self.values.setdefault(path, shown) != shown:
+                self.values[path] = _hashed((self.values.pop(path) + shown).encode())[
+                    :17
+                ]
+            if self._is_imported:
+                self.imported.add(path)
+        self._path, self._is_imported = outer
+        return text
 
     def _parts(self, value: Any) -> Any:
         """Simpler values that stand for this one."""
         kind, torch = type(value), sys.modules.get("torch")
+        if kind is list and len(value) > _MOST_NAMES:
+            # Rows of data need no names, which would take longer than the hashing.
+            return tuple(
+                ("dict", *v, *v.values()) if type(v) is dict else v for v in value
+            )
         if kind is list:
             return tuple(value)
         if kind in (dict, types.MappingProxyType):
-            return tuple(value.items())
+            return tuple(
+                (k, _Named(k, v) if type(k) is str else v) for k, v in value.items()
+            )
         if kind in (set, frozenset):
             return tuple(sorted(map(fingerprint, value)))
         if kind is IfPossible:
-            return tuple(_hashable(getattr(value.value, "__dict__", {})))
+            failure = self.failure
+            text = self._text(getattr(value.value, "__dict__", None))
+            self.failure = failure
+            return text
         if hasattr(kind, "_fingerprinted"):
             return value._fingerprinted()
         if kind in (np.ndarray, np.memmap):
             if value.dtype.hasobject:
                 return value.tolist()
-            self.digest.update(
-                np.ascontiguousarray(value).reshape(-1).view(np.uint8).data
-            )
-            return str(value.dtype), value.shape
+            memory = np.ascontiguousarray(value).reshape(-1).view(np.uint8).data
+            return str(value.dtype), value.shape, memory
         if torch is not None and isinstance(value, torch.Tensor):
-            return self._of_tensor(value, torch)
+            return _of_tensor(value, torch)
         if torch is not None and isinstance(value, torch.nn.Module):
             # Hooks are numbered in the order in which the process has made them.
             return kind, tuple(
                 (k, tuple(v.values()) if "_hooks" in k and isinstance(v, dict) else v)
+                if k.startswith("_")
+                else (k, _Named(k, v))
                 for k, v in vars(value).items()
             )
         if isinstance(value, _WITHOUT_EFFECT) or (
             isinstance(value, io.IOBase) and (value.closed or value.writable())
         ):
             return None
+        if kind is types.FunctionType:
+            return self._of_function(value)
         return _of_code(value) or _as_pickled(value)
 
-    def _of_tensor(self, tensor: Any, torch: Any) -> Any:
-        if tensor.layout != torch.strided:
-            sparse = tensor.detach().to_sparse().coalesce()
-            return tuple(tensor.shape), sparse.indices(), sparse.values()
-        flat = tensor.detach().cpu().contiguous().view(-1)
-        if flat.numel():
-            self.digest.update(
-                flat.as_strided(flat.shape, (1,)).view(torch.uint8).numpy().data
+    def _of_function(self, function: types.FunctionType) -> tuple[Any, ...]:
+        code, scope, cells = function.__code__, function.__globals__, {}
+        home, name = scope.get("__name__", ""), function.__qualname__
+        for variable, cell in zip(code.co_freevars, function.__closure__ or ()):
+            # A variable may have no value yet.
+            with contextlib.suppress(ValueError):
+                cells[variable] = cell.cell_contents
+        if not is_own(home):
+            return (
+                home,
+                name,
+                code.co_name,
+                () if _is_exported(function) else tuple(cells.values()),
             )
-        return str(tensor.dtype), tuple(tensor.shape), tensor.requires_grad
+        variables = tuple(
+            self._used(
+                _Named(n, cells[n], "")
+                if n in cells
+                else _Named(n, scope.get(n), home),
+                uses,
+            )
+            for n, uses in sorted(bytecode.uses(code).items())
+        )
+        steps = list(bytecode.instructions(code))
+        names = {step.argval for step in steps if isinstance(step.argval, str)}
+        modules = (
+            _own_module(s.argval, function) for s in steps if s.opname == "IMPORT_NAME"
+        )
+        imported = tuple(_attributes(m, names, m.__name__) for m in modules if m)
+        definition = code, function.__defaults__, function.__kwdefaults__
+        return (
+            _Named(f"{name}()", definition, home),
+            variables,
+            imported,
+            vars(function),
+        )
+
+    def _used(self, variable: _Named, uses: set[bytecode.Use]) -> Any:
+        """As much of a variable as a function can read with these uses."""
+        value = variable.value
+        self.reached.append(value)
+        kinds, names = {kind for kind, _ in uses}, {name for _, name in uses}
+        if uses == {bytecode.START_TIME}:
+            self.start_times[variable.name] = str(value)
+            return None
+        if type(value) is list and names == {"append"}:
+            return None
+        if kinds == {"item"} and type(value) is dict:
+            return variable._replace(
+                value={name: value.get(name) for name in sorted(names)}
+            )
+        if kinds != {"attribute"} or isinstance(value, type):
+            return variable
+        if isinstance(value, types.ModuleType):
+            return (
+                _attributes(value, names, value.__name__)
+                if is_own(value.__name__)
+                else variable
+            )
+        are_stored = all(
+            name in getattr(value, "__dict__", ())
+            and not inspect.isdatadescriptor(getattr(type(value), name, None))
+            for name in names
+        )
+        return (
+            variable._replace(value=_attributes(value, names))
+            if are_stored
+            else variable
+        )
 
 
-def _hashable(attributes: dict[str, Any]) -> Iterator[tuple[str, str]]:
-    for name, value in attributes.items():
-        with contextlib.suppress(Exception):
-            yield name, fingerprint(value)
+def _hashed(data: Any) -> str:
+    return "#" + hashlib.sha256(data).hexdigest()[:32]
+
+
+def _of_tensor(tensor: Any, torch: Any) -> Any:
+    if tensor.layout != torch.strided:
+        sparse = tensor.detach().to_sparse().coalesce()
+        return tuple(tensor.shape), sparse.indices(), sparse.values()
+    flat = tensor.detach().cpu().contiguous().view(-1)
+    memory = (
+        flat.as_strided(flat.shape, (1,)).view(torch.uint8).numpy().data
+        if flat.numel()
+        else b""
+    )
+    return str(tensor.dtype), tuple(tensor.shape), tensor.requires_grad, memory
 
 
 def _of_code(value: Any) -> tuple[Any, ...] | None:
-    """Installed code counts by its name and version, and the user's by what it does."""
+    """Installed code counts by its name, because witnesses show what an upgrade changes."""
     if isinstance(value, types.CodeType):
         return (
             value.co_code,
@@ -176,8 +306,6 @@ def _of_code(value: Any) -> tuple[Any, ...] | None:
             value.co_argcount,
             getattr(value, "co_exceptiontable", None),
         )
-    if isinstance(value, types.FunctionType):
-        return _of_function(value)
     if isinstance(value, types.MethodType):
         return value.__func__, value.__self__
     if isinstance(value, (staticmethod, classmethod)):
@@ -185,81 +313,44 @@ def _of_code(value: Any) -> tuple[Any, ...] | None:
     if isinstance(value, property):
         return value.fget, value.fset
     if isinstance(value, types.ModuleType):
-        if (version := _version(value.__name__)) is not None:
-            return value.__name__, version
-        return "module", _attributes(
-            value, [n for n in vars(value) if not n.startswith("__")]
-        )
+        if not is_own(value.__name__):
+            return (value.__name__,)
+        names = [name for name in vars(value) if not name.startswith("__")]
+        return "module", _attributes(value, names, value.__name__)
     if isinstance(value, type):
-        if (version := _version(value.__module__)) is not None:
-            return value.__module__, value.__qualname__, version
+        if not is_own(value.__module__):
+            return value.__module__, value.__qualname__
+        members = _attributes(value, vars(value).keys() - _OF_EVERY_CLASS)
         return (
             value.__name__,
             value.__bases__,
-            _attributes(value, vars(value).keys() - _OF_EVERY_CLASS),
+            _Named(value.__qualname__, members, value.__module__),
         )
     # Such as the results of jax.jit and functools.cache.
     if (
         callable(value)
-        and _version(type(value).__module__) is not None
+        and not is_own(type(value).__module__)
         and hasattr(value, "__wrapped__")
     ):
         return type(value), value.__wrapped__
     return None
 
 
-def _attributes(owner: Any, names: Any) -> tuple[Any, ...]:
-    return tuple(
-        (name, vars(owner)[name]) for name in sorted(names) if name in vars(owner)
-    )
+def _attributes(owner: Any, names: Any, home: str | None = None) -> tuple[Any, ...]:
+    own = vars(owner)
+    return tuple((n, _Named(n, own[n], home)) for n in sorted(names) if n in own)
 
 
-def _of_function(function: types.FunctionType) -> tuple[Any, ...]:
-    code, home = function.__code__, function.__globals__.get("__name__")
-    cells = []
-    for cell in function.__closure__ or ():
-        # A variable may have no value yet.
-        with contextlib.suppress(ValueError):
-            cells.append(cell.cell_contents)
-    if (version := _version(home)) is not None:
-        is_named = (
-            _version(function.__module__) is not None
-            and "<" not in function.__qualname__
-        )
-        return (
-            home,
-            function.__qualname__,
-            code.co_firstlineno,
-            version,
-            () if is_named else tuple(cells),
-        )
-    names = {name for own in _codes(code) for name in own.co_names}
-    used = [
-        (i.opname, i.argval) for own in _codes(code) for i in dis.get_instructions(own)
-    ]
-    read = sorted(
-        {name for opname, name in used if opname in ("LOAD_GLOBAL", "LOAD_NAME")}
+def _is_exported(function: types.FunctionType) -> bool:
+    """Whether an installed package has this name. A wrapper may have borrowed its name."""
+    found: Any = sys.modules.get(function.__module__)
+    for name in function.__qualname__.split("."):
+        found = getattr(found, name, None)
+    is_found = (
+        getattr(found, "__func__", found) is function
+        or getattr(found, "__wrapped__", None) is function
     )
-    imported = [
-        _own_module(name, function) for opname, name in used if opname == "IMPORT_NAME"
-    ]
-    values = [*cells, *(function.__globals__.get(name) for name in read), *imported]
-    # Of the user's modules, only the attributes that the function names count.
-    narrowed = tuple(
-        _attributes(v, names)
-        if isinstance(v, types.ModuleType)
-        and _version(v.__name__) is None
-        and "getattr" not in names
-        else v
-        for v in values
-    )
-    return (
-        code,
-        function.__defaults__,
-        function.__kwdefaults__,
-        vars(function),
-        narrowed,
-    )
+    return is_found and not is_own(function.__module__)
 
 
 def _own_module(name: str, function: types.FunctionType) -> Any:

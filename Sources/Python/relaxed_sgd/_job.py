@@ -45,8 +45,11 @@ class Job:
         parts: Sequence[Part] = (),
         *,
         reports_points: bool = False,
-        fingerprint: str = "",
+        fingerprints: Sequence[str] = ("",),
     ) -> None:
+        """`fingerprints` are that of the problem, and one for each part."""
+        for part, fingerprint in zip(parts, fingerprints[1:]):
+            part.details.fingerprint = fingerprint.encode()
         described = None
         own = [c.CPart(name=c.c_string(p.name, "name"), **p.facts) for p in parts]
         additions = c.CAdditions(
@@ -54,8 +57,8 @@ class Job:
             parts=(c.CPart * len(own))(*own),
             part_count=len(own),
             reports_points=reports_points,
-            fingerprint=fingerprint.encode(),
-            follows_runs=bool(fingerprint),
+            fingerprint=fingerprints[0].encode(),
+            follows_runs=bool(fingerprints[0]),
             details=(c.CPartDetails * len(own))(*(p.details for p in parts)),
         )
         if problem is not None:

@@ -62,30 +62,30 @@ def broadcast(data: bytes, root: int = 0) -> bytes:
     return buffer.raw
 
 
-def require_same(names: list[str], fingerprints: list[str]) -> None:
-    expected = json.loads(broadcast(json.dumps(fingerprints).encode()))
-    for name, own, other in zip(names, fingerprints, expected):
-        if own != other and not (own.startswith("call-") and other.startswith("call-")):
-            raise ValueError(
-                f"process {process()}: {name} differs from that of process 0; all need the same code, data"
-                " and first parameters, so seed the generators before you make the model, and read the rank from worker.rank"
-            )
+def of_leader(value: Any) -> Any:
+    """The value of process 0, as JSON has it."""
+    return json.loads(broadcast(json.dumps(value).encode()))
+
+
+def first_finding(text: str | None, who: str = "process") -> str:
+    """The text of the first process that has one, after its number. Empty if none has."""
+    own = f"{who} {process()}: {text}".encode() if text else b""
+    texts = (broadcast(own, root) for root in range(_count.value))
+    return next(filter(None, texts), b"").decode()
 
 
 def require_same_calls(runs: list[list[str]]) -> None:
     """Raises in all processes if the collectives of a worker differed from those of worker 0."""
-    firsts = json.loads(broadcast(json.dumps(runs).encode()))
+    firsts = of_leader(runs)
     errors = (
-        f"rank {process()}: found a {call}, expected a {expected} as on rank 0"
+        f"found a {call}, expected a {expected} as on rank 0"
         for own, first in zip(runs, firsts)
         for call, expected in zip(own, first)
         # A process that was no worker in some runs of a sweep cannot pair them.
         if call != expected and len(runs) == len(firsts)
     )
-    error = next(errors, "").encode()
-    for root in range(_count.value):
-        if found := broadcast(error, root):
-            raise ValueError(found.decode())
+    if error := first_finding(next(errors, None), "rank"):
+        raise ValueError(error)
 
 
 @contextlib.contextmanager

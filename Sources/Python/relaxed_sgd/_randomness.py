@@ -73,6 +73,10 @@ def seed_all(seed: int) -> None:
     seeded(in_use(), seed, lambda: None)
 
 
+def states() -> list[Any]:
+    return [generator.state() for generator in in_use()]
+
+
 def seed_of(minibatch: Minibatch) -> int:
     """A seed of 31 bits for this minibatch alone, by multiply-shift hashing.
 

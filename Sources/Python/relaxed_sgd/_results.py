@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import statistics
 import textwrap
 from collections import defaultdict
@@ -12,6 +13,7 @@ from ._job import Job
 from ._keywords import respell
 from ._runs import Run, Runs
 from ._session import Session
+from ._studies.records import amend, key_of, runs_in
 from ._torch_problem import TorchProblem
 
 
@@ -19,24 +21,26 @@ def results(job: Job, session: Session, folder: str) -> Runs:
     """`folder` has temporary files, and is left out of the table."""
     finished = defaultdict(list)
     for _, run in sorted(session.study.runs.items()):
-        finished[frozenset(run.record["identity"].items())].append(run)
-    runs = []
+        finished[key_of(run.record["identity"])].append(run)
+    runs, made = [], [run.record for run in session.study.runs.values()]
     for index in range(job.progress().runs):
         record = job.record(index)
-        known = finished[frozenset((record.get("identity") or {}).items())]
+        known = finished[key_of(record.get("identity"))]
         # An exception leaves its run unfinished.
         run = known.pop(0) if known else session.run(record, *job.parameters(index))
         run.record = record
         runs.append(_attached(run, session))
     records = [run.record for run in runs]
+    content = json.loads(job.text(c.RECORDS) or "{}")
+    amend([*records, *runs_in(content)], made)
     tables = [respell(job.text(c.OUTPUT).replace(folder, ""))]
     if runs and runs[-1].status == "interrupted":
         # The command has not reached its table.
         tables = [Runs(runs, "", "").table()]
     elif names := _comparison.metrics(records):
         tables.append(_comparison.table(records, names))
-    labels = _comparison.labels(records, with_seed=True)
-    tables += [_on_clients(run, label) for run, label in zip(runs, labels)]
+    if any(run.clients for run in runs):
+        tables += map(_on_clients, runs, _comparison.labels(records))
     own = [] if session.problem is None else session.problem._notes()
     notes = [
         respell(job.text(c.NOTES).replace(folder, "")),
@@ -47,7 +51,7 @@ def results(job: Job, session: Session, folder: str) -> Runs:
     ]
     shown = "\n\n".join(text.strip("\n") for text in tables if text)
     text = "\n".join(text.strip("\n") for text in [shown, *notes] if text)
-    return Runs(runs, text, job.text(c.RECORDS))
+    return Runs(runs, text, json.dumps(content))
 
 
 def shared(runs: Runs, session: Session) -> Runs:

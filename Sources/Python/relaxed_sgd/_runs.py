@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
 
 from . import _comparison, _options, _processes
-from . import _library as c
 from ._arrays import Floats
 from ._computer import Snapshot
 from ._job import Job
@@ -75,7 +74,7 @@ class Run:
         """
         if self._problem is None:
             raise ValueError(
-                "load_into needs a run of a TorchProblem that was not pickled;"
+                "load_into needs a run of a TorchProblem that was not pickled or loaded;"
                 " use TorchProblem.load(run, model)"
             )
         self._problem.load(self, model, client=client)
@@ -173,7 +172,7 @@ class Runs(Sequence[Run]):
         return self._table
 
     def table(self, *columns: str) -> str:
-        """A line for each run, with every setting in which the runs differ.
+        """A line for each run, under the name that a report gives its series.
 
         Args:
             *columns: Figures of the kept models, named as for `plot`. Default: the loss, the
@@ -241,15 +240,11 @@ class Runs(Sequence[Run]):
         return frame
 
     def _summaries(self) -> list[dict[str, Any]]:
-        series = _comparison.series([run.record for run in self._runs])
-        if all(len(seeds) == 1 for seeds in series):
+        summaries = _comparison.summaries([run.record for run in self._runs])
+        if not summaries:
             raise ValueError("summary needs several seeds")
-        texts = (
-            c.text(c.library().relaxed_summarise, json.dumps(s).encode())
-            for s in series
-        )
         rows = []
-        for summary in filter(None, map(json.loads, texts)):
+        for summary in summaries:
             row = {
                 "algorithm": summary["algorithm"],
                 "workers": summary["workers"],

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import math
-import uuid
 import zlib
 from collections import defaultdict
 from collections.abc import Callable
@@ -13,16 +12,16 @@ from typing import Any
 import numpy as np
 
 from . import _library as c
-from . import _processes, _wire
+from . import _processes, _randomness, _wire
 from ._arrays import Floats
 from ._computer import RunState
-from ._fingerprint import fingerprint
 from ._own.part import Answer, bytes_of, floats_at, write
 from ._own.parts import Parts
 from ._point import Point
 from ._problem import Problem
 from ._runs import Run
 from ._studies.study import Study
+from ._torch_problem import TorchProblem
 
 
 class Session:
@@ -49,44 +48,25 @@ class Session:
             )
         # By the serial of a run. Only the caller's thread adds one.
         self.states: dict[int, RunState] = defaultdict(RunState)
-        self.fingerprint = ""
+        # The states of the global generators at the beginning of the run.
+        self._generators: list[Any] = []
         # The run's lowest test loss, the checksum of its x, and what was evaluated for that x.
         self._best: tuple[float, int, Floats] | None = None
-
-    def take_fingerprints(self, known: list[str] | None) -> list[str]:
-        """Gives the problem and each part a fingerprint, and returns them."""
-        names = ["the problem", *(part.name for part in self.parts.all)]
-        found = known or [
-            self._fingerprint(*pair)
-            for pair in zip(names, [self.problem, *self.parts.sources])
-        ]
-        if self.parts.spans_processes:
-            _processes.require_same(names, found)
-        self.fingerprint = found[0]
-        for part, own in zip(self.parts.all, found[1:]):
-            part.details.fingerprint = own.encode()
-        return found
-
-    def _fingerprint(self, name: str, source: object) -> str:
-        try:
-            return fingerprint(source)
-        except Exception as error:  # noqa: BLE001
-            self.study.notes.append(
-                f"{name} has no fingerprint ({error}), so its runs are neither resumed nor pooled with those of other calls"
-            )
-            return f"call-{uuid.uuid4().hex[:11]}"
 
     def answer(self, call: c.CCall, serial: int) -> Answer:
         problem = self.problem
         if call.kind == c.PLAN:
             return Answer(text=self.study.answer(json.loads(bytes_of(call))))
         if call.kind == c.FINISHED or problem is None:
-            x = floats_at(call.values, call.count)
-            self.study.add(
-                call.number,
-                self.run(json.loads(bytes_of(call)), x, serial, with_figures=True),
-            )
+            x, record = floats_at(call.values, call.count), json.loads(bytes_of(call))
+            if self._has_raced_for_numbers(record):
+                record.update(deterministic=False, variesBy="threads")
+            self.study.add(call.number, self.run(record, x, serial, with_figures=True))
         elif call.kind == c.BEGIN:
+            # Workers that share a generator draw different numbers, so processes must, too.
+            process = [_processes.process()] if self.parts.spans_processes else []
+            _randomness.seed_all(_randomness.seed_from(call.seed, *process))
+            self._generators = _randomness.states()
             self.states.clear()
             self.states[serial], self._best = (
                 RunState(bool(call.first), call.seed, call.number),
@@ -108,6 +88,18 @@ class Session:
             write(labels, call.values)
             return Answer(number=True)
         return Answer()
+
+    def _has_raced_for_numbers(self, record: Any) -> bool:
+        """Whether threads may have drawn in any order. Only a TorchProblem seeds each gradient."""
+        return (
+            self.problem is not None
+            and not isinstance(self.problem, TorchProblem)
+            # Own parts move the generators by seeding them.
+            and not self.parts.all
+            and record["identity"]["clock"] in ("native", "wall")
+            and record["settings"]["workers"] > 1
+            and self._generators != _randomness.states()
+        )
 
     def evaluated(self, x: Floats) -> Floats:
         """The parameters to evaluate and keep in the place of the run's x."""

@@ -7,9 +7,10 @@ import functools
 import math
 import os
 import tempfile
+import threading
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from . import _keywords, _options, _processes, _randomness
 from . import _library as c
@@ -23,9 +24,15 @@ from ._results import results, shared
 from ._runs import Run, Runs
 from ._serving import serve
 from ._session import Session
+from ._studies import state
+from ._studies.agreement import require_agreement
+from ._studies.code import Code, Values, difference
 from ._studies.saved import SavedRuns
-from ._studies.study import Share, Study, one_thread
+from ._studies.study import Mismatch, Share, Study, one_thread
+from ._studies.witnesses import Witnesses
 
+# Some back ends of joblib use threads, which share the generators and the user's objects.
+_ONE_SHARE = threading.RLock()
 _BY_CLIENT = "by:client"
 _ON_CLIENTS = (
     '; clients sets partition="by:client", and partition="iid" pools their rows'
@@ -110,17 +117,25 @@ def _listed(value: Any) -> Any:
     return list(value) if isinstance(value, Iterator) else value
 
 
+class _Caller(NamedTuple):
+    """The process that has shared out its runs."""
+
+    process: tuple[str, int]
+    folder: str
+    fingerprints: list[str]
+    imported: Values
+
+
+def _this_process() -> tuple[str, int]:
+    return os.uname().nodename, os.getpid()
+
+
 def _make_share(
-    verb: str,
-    data: Any,
-    given: dict[str, Any],
-    fingerprints: list[str],
-    folder: str,
-    share: Share,
+    verb: str, data: Any, given: dict[str, Any], caller: _Caller, share: Share
 ) -> dict[int, Run]:
     """Runs in another process, which may have served an earlier call in another folder."""
     with contextlib.suppress(OSError):
-        os.chdir(folder)
+        os.chdir(caller.folder)
     study = Study(share=share)
     alone = {
         **given,
@@ -130,7 +145,8 @@ def _make_share(
         "jobs": 1,
         "quiet": True,
     }
-    _run_study(verb, data, alone, study, fingerprints)
+    with _ONE_SHARE:
+        _run_study(verb, data, alone, study, caller)
     return {place: study.runs[place] for place in share.places}
 
 
@@ -139,7 +155,7 @@ def _run_study(
     data: Any,
     whole: dict[str, Any],
     study: Study,
-    fingerprints: list[str] | None = None,
+    caller: _Caller | None = None,
 ) -> Runs:
     given = dict(whole)
     # --quiet would also drop the table, which is printed only on request here.
@@ -150,43 +166,86 @@ def _run_study(
         raise ValueError(
             "callback needs a Problem or TorchProblem, and must be a function"
         )
+    advice = ""
+    if problem is not None and problem._clients and given.get("partition") is None:
+        given["partition"], advice = _BY_CLIENT, _ON_CLIENTS
     parts = Parts(problem, spans_processes=_spans_processes(given))
     options = parts.named(given)
     session = Session(problem, parts, callback, study)
-    fingerprints = session.take_fingerprints(fingerprints)
-    with contextlib.ExitStack() as stack:
-        if parts.all:
-            stack.enter_context(_randomness.preserved())
+    study.code = code = Code(
+        problem, zip((part.name for part in parts.all), parts.sources), callback
+    )
+    study.notes += code.notes
+    with contextlib.closing(study), contextlib.ExitStack() as stack:
+        folder, files, operands = stack.enter_context(
+            _data_files(data, given.get("test"))
+        )
+
+        def words(named: dict[str, Any]) -> list[str]:
+            return [verb, *_options.words(verb, {**named, **files}), *operands]
+
         # Without any code of the user's, the library's own threads make the runs.
-        if (problem or parts.all) and (jobs := options.pop("jobs", None)) is not None:
-            stack.enter_context(one_thread())
-            if as_count(jobs, "jobs") > 1:
-                study.processes = (
-                    jobs,
-                    functools.partial(
-                        _make_share, verb, data, whole, fingerprints, os.getcwd()
-                    ),
-                )
-        if problem is not None:
-            if options.get("test") is not None:
-                raise ValueError(
-                    "test: give the test rows to the Problem or TorchProblem"
-                )
-            advice = ""
-            if problem._clients and options.get("partition") is None:
-                options["partition"], advice = _BY_CLIENT, _ON_CLIENTS
-            return _runs_of(
-                [verb, *_options.words(verb, options)], session, is_quiet, "", advice
+        if problem or parts.all:
+            stack.enter_context(_randomness.preserved())
+            if (jobs := options.pop("jobs", None)) is not None:
+                stack.enter_context(one_thread())
+                if as_count(jobs, "jobs") > 1:
+                    own = _Caller(
+                        _this_process(), os.getcwd(), code.fingerprints, code.imported
+                    )
+                    study.processes = (
+                        jobs,
+                        functools.partial(_make_share, verb, data, whole, own),
+                    )
+            if caller is not None:
+                stack.enter_context(_on_behalf_of(caller, code))
+            witnesses = Witnesses(
+                session, {**given, "clock": options.get("clock")}, words
             )
-        folder = stack.enter_context(tempfile.TemporaryDirectory(prefix="relaxed-"))
-        if options.get("test") is not None:
-            options["test"] = path_of(
-                aligned(options["test"], data), "test", Path(folder)
-            )
-        words = [verb, *_options.words(verb, options)]
-        if data is not None:
-            words += ["--", path_of(data, "data", Path(folder))]
-        return _runs_of(words, session, is_quiet, folder + os.sep, "")
+            if parts.spans_processes:
+                study.notes += require_agreement(code, witnesses, saves=study.saves)
+            if study.saves or study.processes or caller:
+                study.witnesses = witnesses
+            else:
+                code.reached.clear()
+        return _runs_of(words(options), session, is_quiet, folder, advice)
+
+
+def _on_behalf_of(
+    caller: _Caller, code: Code
+) -> contextlib.AbstractContextManager[None]:
+    """Checks this process's modules, and leaves them unchanged for its next share."""
+    # Pickling can change a fingerprint without changing any result.
+    code.fingerprints = caller.fingerprints
+    if caller.process == _this_process():
+        return contextlib.nullcontext()
+    if found := difference(code.imported, caller.imported):
+        raise Mismatch(f"other processes import your modules anew, and there {found}")
+    return state.restored(code.reached)
+
+
+@contextlib.contextmanager
+def _data_files(
+    data: Any, test: Any
+) -> Iterator[tuple[str, dict[str, str], list[str]]]:
+    """Yields the folder of temporary files, the option `test`, and the words for the data."""
+    if isinstance(data, Problem):
+        if test is not None:
+            raise ValueError("test: give the test rows to the Problem or TorchProblem")
+        yield "", {}, []
+        return
+    with tempfile.TemporaryDirectory(prefix="relaxed-") as name:
+        folder = Path(name)
+        files = (
+            {}
+            if test is None
+            else {"test": path_of(aligned(test, data), "test", folder)}
+        )
+        yield (
+            name + os.sep,
+            files,
+            [] if data is None else ["--", path_of(data, "data", folder)],
+        )
 
 
 def _runs_of(
@@ -221,14 +280,15 @@ def _runs_of(
                 "\n  ".join([str(error), *parts.running.waits()])
             ) from None
 
-    with Job() as job:
+    witnesses = session.study.witnesses
+    with Job() if witnesses is None else witnesses.job() as job:
         try:
             job.start(
                 words,
                 problem,
                 parts.all,
                 reports_points=bool(session.callback),
-                fingerprint=session.fingerprint,
+                fingerprints=session.study.code.fingerprints,
             )
             try:
                 serve(job, session, show_progress)

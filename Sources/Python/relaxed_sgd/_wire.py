@@ -9,8 +9,9 @@ from __future__ import annotations
 import importlib
 import json
 import math
+import os
 import sys
-from typing import Any
+from typing import Any, BinaryIO
 
 import numpy as np
 
@@ -132,6 +133,14 @@ def decoded(data: bytes) -> Any:
         return made(json.loads(bytes(take(int.from_bytes(take(8), "little")))))
     except (LookupError, TypeError, RuntimeError, AttributeError, SyntaxError) as error:
         raise ValueError(f"the data are damaged: {error}") from None
+
+
+def texts_in(file: BinaryIO) -> list[str]:
+    """The texts of the encoded tuple that follows in a file. Its arrays are not read."""
+    length = min(
+        int.from_bytes(file.read(8), "little"), os.fstat(file.fileno()).st_size
+    )
+    return [item for item in json.loads(file.read(length))[1:] if isinstance(item, str)]
 
 
 def _tensor(kind: str, shape: tuple[int, ...], memory: Any) -> Any:

@@ -93,11 +93,11 @@ def test_runs_of_two_calls_make_one_table_plot_and_report(tmp_path):
     first = train(problem, seeds=2, **WATCHED)
     runs = first + train(problem, algorithm="dsgd", step_size=0.1, seeds=2, **WATCHED)
     assert len(runs) == 4 and len(runs.to_pandas(summary=True)) == 2
-    assert re.search(rf"dsgd seed=2 step_size=0.1 +{runs[3].loss:.5g} ", str(runs))
+    assert re.search(rf"dsgd, step-size 0.1, seed 2 +{runs[3].loss:.5g} ", str(runs))
     ax = runs.plot("hours", ax=Figure().subplots())
     assert [text.get_text() for text in ax.get_legend().texts] == [
-        "gradient-aggregation step_size=0.5",
-        "dsgd step_size=0.1",
+        "gradient-aggregation, step-size 0.5",
+        "dsgd, step-size 0.1",
     ]
     last = runs[3].record["points"][-1]
     assert ax.lines[3].get_xydata()[-1].tolist() == [

@@ -1,0 +1,82 @@
+"""Holds the fingerprints of all the user's code in a call, and says where two calls differ."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Iterable
+from typing import Any
+
+from .._fingerprint import Reading, fingerprint
+from .bytecode import only_watches
+
+PROBLEM, CALLBACK = "the problem", "the callback"
+
+# By the name of a part: `Reading.values`, and under "" the part's fingerprint.
+Values = dict[str, dict[str, str]]
+
+
+class Code:
+    """What a call's problem, own parts and callback read, before any run has changed it."""
+
+    def __init__(
+        self,
+        problem: object = None,
+        parts: Iterable[tuple[str, object]] = (),
+        callback: object = None,
+    ) -> None:
+        sources = {PROBLEM: problem, **dict(parts)}
+        if callback is not None and not only_watches(callback):
+            sources[CALLBACK] = callback
+        self.values: Values = {}
+        # The values that another process finds in its own modules, and those without effect.
+        self.imported: Values = {}
+        self.start_times: Values = {}
+        self.reached: list[Any] = []
+        self.notes: list[str] = []
+        # Those of the problem with the callback, and of each part.
+        self.fingerprints: list[str] = []
+        for name, source in sources.items():
+            read = Reading(source)
+            self.values[name] = {} if read.failure else {**read.values, "": read.digest}
+            self.imported[name] = {
+                k: v for k, v in read.values.items() if k in read.imported
+            }
+            self.start_times[name] = read.start_times
+            self.reached += read.reached
+            self.fingerprints.append(
+                f"call-{uuid.uuid4().hex[:11]}" if read.failure else read.digest
+            )
+            if read.failure:
+                self.notes.append(
+                    f"{name} has no fingerprint ({read.failure}), so its runs are neither resumed nor pooled with those of other calls"
+                )
+        if CALLBACK in sources:
+            self.fingerprints[0] = fingerprint(
+                (self.fingerprints.pop(), self.fingerprints[0])
+            )
+
+    def values_of(self, identity: dict[str, str]) -> Values:
+        """The values of the parts that a run uses."""
+        used = {
+            name: values
+            for name, values in self.values.items()
+            if name in (PROBLEM, CALLBACK)
+            or values.get("") in identity.get("code", "").split("+")
+        }
+        return {CALLBACK: {"": "none"}, **used}
+
+
+def difference(here: Values, there: Values) -> str | None:
+    """Names the first part that differs, with some of its numbers or else its innermost value."""
+    for part, own in here.items():
+        other = there.get(part, {})
+        names = [name for name in own if other.get(name, own[name]) != own[name]]
+        numbers = [
+            f"{n} ({own[n]}, not {other[n]})"
+            for n in names
+            if n and "#" not in own[n] + other[n]
+        ]
+        if names:
+            shown = ", ".join(numbers[:4]) or names[0]
+            return f"{part} differs" + f" in {shown}" * bool(shown)
+    return None

@@ -1,0 +1,49 @@
+"""Reads and amends the content of a record file, which has one run or a list of them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+from .. import _comparison
+from .._comparison import Record
+
+Identity = dict[str, str]
+
+# The keys that describe the process that wrote the file.
+_HEAD = (
+    *("schema", "version", "commandLine", "machine", "toolchain", "startedAt"),
+    *("seed", "processSeconds", "processorSeconds"),
+)
+
+
+def key_of(identity: Identity | None, *without: str) -> frozenset[tuple[str, str]]:
+    return frozenset(i for i in (identity or {}).items() if i[0] not in without)
+
+
+def runs_in(content: dict[str, Any]) -> list[Record]:
+    return list(content.get("runs", [content]))
+
+
+def amend(records: Iterable[Record], known: Iterable[Record]) -> None:
+    """Adds to the library's records what only Python knows, from the last equal run in `known`."""
+    by_identity = {key_of(record["identity"]): record for record in known}
+    for record in records:
+        if "witness" not in record:
+            own = by_identity.get(key_of(record.get("identity")), {})
+            record.update(
+                {
+                    k: own[k]
+                    for k in ("witness", "deterministic", "variesBy")
+                    if k in own
+                }
+            )
+
+
+def with_runs(content: dict[str, Any], records: list[Record]) -> dict[str, Any]:
+    """The content with other runs, and their summary."""
+    changed = {key: content[key] for key in _HEAD if key in content}
+    changed["runs"] = [{k: v for k, v in r.items() if k not in _HEAD} for r in records]
+    if summary := _comparison.summaries(records):
+        changed["summary"] = summary
+    return changed

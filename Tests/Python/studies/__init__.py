@@ -1,0 +1,1 @@
+"""Tests of many runs: saving, resuming, sharing out, watching and comparing them."""
