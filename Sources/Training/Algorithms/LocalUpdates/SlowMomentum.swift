@@ -24,22 +24,23 @@ public struct SlowMomentum: StatefulAlgorithm {
         rule: "after H local steps from x: u = beta u + (x - mean of x_n) / gamma; x -= alpha gamma u")
 
     private let average: PeriodicAverage
-    private let outer: OuterStep
+    private let outer: SharedOuterAverage.Maker
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         average = try PeriodicAverage(&settings, for: run)
         let defaults = OuterStep.Defaults(optimizer: "momentum", momentum: "0.7", names: (nil, "alpha", "beta"))
-        outer = try OuterStep(&settings, defaults, for: run)
+        outer = SharedOuterAverage.Maker(
+            try OuterStep(&settings, defaults, for: run), dividesByStepSize: true, for: run)
     }
 
     public func ranks(workers: Int) -> Int { average.ranks(workers: workers) }
     public var stopLatency: UInt64? { average.stopLatency }
     public var exchange: ExchangeShape { average.exchange }
 
-    public struct State { let mean: OuterAverage }
+    public struct State { let mean: any ModelAverage }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
-        try State(mean: OuterAverage(average.makeState(for: worker).mean, outer, dividesByStepSize: true, for: worker))
+        try State(mean: outer.average(average.makeState(for: worker).mean, for: worker))
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {

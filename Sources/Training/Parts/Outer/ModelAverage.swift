@@ -14,6 +14,9 @@ protocol ModelAverage {
     /// Begins a step. Returns how many workers compute in it, or nil if this rank takes no part. Default: N.
     func beginStep(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws -> Int?
 
+    /// Computes a worker's gradient, and descends along it.
+    func localStep(_ worker: RankWorker, _ step: RankWorker.Step) throws
+
     /// Replaces x by the mean of the workers' models. `step` is the last one of the round.
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws
 }
@@ -21,6 +24,11 @@ protocol ModelAverage {
 extension ModelAverage {
     func beginStep(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) -> Int? {
         worker.workers
+    }
+
+    func localStep(_ worker: RankWorker, _ step: RankWorker.Step) throws {
+        try worker.computeGradient()
+        worker.descend(step.size)
     }
 }
 

@@ -10,7 +10,7 @@ struct OuterAverage: ModelAverage {
     private let size: Float
     private let dividesByStepSize: Bool
     /// x_0.
-    private let start: Vector
+    let start: Vector
 
     /// With `dividesByStepSize`, the gradient is (x_0 - x_H) / gamma and the step size is eta gamma, so that a velocity
     /// follows the schedule of gamma. Adaptive optimizers ignore this, because they remove the scale of a gradient.
@@ -31,6 +31,11 @@ struct OuterAverage: ModelAverage {
 
     func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
         try mean.average(worker, step, over: communicator)
-        optimizer.move(from: start, towards: worker.x, size, unit: dividesByStepSize ? step.size : 1)
+        move(worker.x, step)
+    }
+
+    /// Replaces the mean x_H by the result of the outer step.
+    func move(_ x: Vector, _ step: RankWorker.Step) {
+        optimizer.move(from: start, towards: x, size, unit: dividesByStepSize ? step.size : 1)
     }
 }

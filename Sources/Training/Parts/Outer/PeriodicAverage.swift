@@ -74,10 +74,11 @@ public struct PeriodicAverage: Sendable {
         mean.beginRound(at: worker.x)
         while let step = try worker.nextStep() {
             if let computing = try mean.beginStep(worker, step, over: communicator) {
-                if !(serverSitsOut && worker.isServer) { try worker.computeGradient() }
                 if !worker.isServer {
-                    worker.descend(step.size)
+                    try mean.localStep(worker, step)
                     worker.recordStaleness(UInt64((computing - 1) * alone))
+                } else if !serverSitsOut {
+                    try worker.computeGradient()
                 }
             }
             alone += 1

@@ -27,14 +27,14 @@ protocol ModelHome: AnyObject, SendableMetatype {
 extension ModelHome {
     func fill(with start: [Float]) {}
     func ownModels(in group: any RankGroup, atEndOf segment: Int?) -> OwnModels? { nil }
-    func parameters(_ own: OwnModels?) -> [Float] { own?.mean.values.map(Float.init) ?? [] }
+    func parameters(_ own: OwnModels?) -> [Float] { own?.mean.values ?? [] }
 }
 
 /// The models of all workers after the same step.
 struct OwnModels {
-    let all: [[Float]]
+    private(set) var all: [[Float]]
     /// Those whose workers take part in the run at that step, and their mean.
-    let present: [[Float]]
+    private(set) var present: [[Float]]
     let mean: ModelMean
 
     init(_ all: [[Float]], present ranks: [Int], weights: ModelWeights?, team: WorkerTeam) {
@@ -42,4 +42,7 @@ struct OwnModels {
         present = ranks.map { all[$0] }
         mean = ModelMean(of: present, weights: weights.map { weights in ranks.map { weights.values[$0] } }, team: team)
     }
+
+    /// Frees all but the mean.
+    mutating func dropModels() { (all, present) = ([], []) }
 }

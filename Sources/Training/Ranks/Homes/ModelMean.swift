@@ -6,14 +6,44 @@ internal import Platform
 struct ModelMean {
     /// With fewer floats in all models together, waking the team takes longer than it saves.
     private static let fewestForTeam = 1 << 19
+    /// The most parameters that are in memory in double precision at once.
+    private static let blockLength = 1 << 17
 
-    let values: [Double]
+    private(set) var values: [Float] = []
+    private let weights: [Double]
 
     /// `weights` has one for each model. Default: equal weights.
     init(of models: [[Float]], weights: [Double]? = nil, team: WorkerTeam) {
-        let weights = weights ?? Array(repeating: 1, count: models.count)
+        self.weights = weights ?? Array(repeating: 1, count: models.count)
+        values.reserveCapacity(models.first?.count ?? 0)
+        for block in Self.blocks(of: models) {
+            let rounded = mean(of: models, in: block, team).map { Float($0) }
+            values += rounded
+        }
+    }
+
+    /// (1/N) sum_n norm(x_n - mean)^2; 0 if it is no more than float32 rounding, some units in the last place.
+    func consensusDistance(of models: [[Float]], team: WorkerTeam) -> Double {
+        var (distances, squares) = ([Double](repeating: 0, count: models.count), 0.0)
+        for block in Self.blocks(of: models) {
+            let mean = mean(of: models, in: block, team)
+            squares = mean.reduce(squares) { $0 + $1 * $1 }
+            distances = Self.inShares(of: models.indices, for: models, team) { [distances] ranks in
+                ranks.map { rank in
+                    zip(models[rank][block], mean).reduce(distances[rank]) { sum, pair in
+                        let difference = Double(pair.0) - pair.1
+                        return sum + difference * difference
+                    }
+                }
+            }
+        }
+        let distance = distances.reduce(0, +) / Double(models.count)
+        return distance < squares * 0x1p-44 ? 0 : distance
+    }
+
+    private func mean(of models: [[Float]], in block: Range<Int>, _ team: WorkerTeam) -> [Double] {
         let total = weights.reduce(0, +)
-        values = Self.inShares(of: models.first?.count ?? 0, for: models, team) { range in
+        return Self.inShares(of: block, for: models, team) { [weights] range in
             var sums = [Double](repeating: 0, count: range.count)
             for (model, weight) in zip(models, weights) {
                 for i in range { sums[i - range.lowerBound] += weight * Double(model[i]) }
@@ -22,23 +52,20 @@ struct ModelMean {
         }
     }
 
-    /// (1/N) sum_n norm(x_n - mean)^2; 0 if it is no more than float32 rounding, some units in the last place.
-    func consensusDistance(of models: [[Float]], team: WorkerTeam) -> Double {
-        let distances = Self.inShares(of: models.count, for: models, team) { [values] range in
-            models[range].map { x in zip(x, values).reduce(0) { $0 + (Double($1.0) - $1.1) * (Double($1.0) - $1.1) } }
-        }
-        let distance = distances.reduce(0, +) / Double(models.count)
-        return distance < values.reduce(0) { $0 + $1 * $1 } * 0x1p-44 ? 0 : distance
+    private static func blocks(of models: [[Float]]) -> [Range<Int>] {
+        let count = models.first?.count ?? 0
+        return stride(from: 0, to: count, by: blockLength).map { $0..<min(count, $0 + blockLength) }
     }
 
-    /// Divides 0..<count among the team, and joins what `body` returns for the shares.
+    /// Divides `whole` among the team, and joins what `body` returns for the shares.
     private static func inShares(
-        of count: Int, for models: [[Float]], _ team: WorkerTeam, _ body: @Sendable (Range<Int>) -> [Double]
+        of whole: Range<Int>, for models: [[Float]], _ team: WorkerTeam, _ body: @Sendable (Range<Int>) -> [Double]
     ) -> [Double] {
-        if models.count * (models.first?.count ?? 0) < fewestForTeam { return body(0..<count) }
+        if models.count * (models.first?.count ?? 0) < fewestForTeam { return body(whole) }
         let shares = Locked([[Double]](repeating: [], count: team.count))
         team.run { rank in
-            let own = body(count * rank / team.count..<count * (rank + 1) / team.count)
+            func start(_ rank: Int) -> Int { whole.lowerBound + whole.count * rank / team.count }
+            let own = body(start(rank)..<start(rank + 1))
             shares.withLock { $0[rank] = own }
         }
         return shares.withLock { $0.flatMap(\.self) }

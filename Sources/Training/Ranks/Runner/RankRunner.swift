@@ -84,6 +84,8 @@ final class RankRunner: Runner {
             try group.collect()
             return standstill
         }
+        // The old models need not be in memory together with the new ones.
+        own?.dropModels()
         var standstill = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
         var seconds: Double?
         // If all updates have been made, or those in flight will be discarded, the run only has to end.
@@ -97,7 +99,7 @@ final class RankRunner: Runner {
         note(home.steps, in: &state)
         isAtProbe = isProbe(segment)
         if !isAtProbe { recorder.endSegment(updates: state.updates, hasSteps: true) }
-        own = nil  // The old models need not be in memory together with the new ones.
+        own = nil
         own = home.ownModels(in: group, atEndOf: standstill == .paused ? segment : nil)
         if standstill == .overflowed || group.local.workers.contains(where: \.sawNonFinite) { return .notFinite }
         return standstill == .ended ? .over : .goesOn

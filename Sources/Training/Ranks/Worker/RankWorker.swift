@@ -243,6 +243,18 @@ public final class RankWorker: @unchecked Sendable {
         optimizer?.descend(x, along: gradient, stepSize, share: share, in: range ?? 0..<x.count)
     }
 
+    /// `computeGradient` and `descend` with a gradient that other ranks of the virtual clock use, too. The step is made
+    /// before the modelled time passes, in which those ranks run.
+    func computeAndDescend(_ stepSize: Float, borrowing g: Vector) throws {
+        recorder.beginGradient()
+        try compute {
+            let isFinite = minibatches.timedGradient(at: x, into: g)
+            if !isFinite { g.fill(with: 0) }
+            optimizer?.descend(x, along: g, stepSize, share: 1, in: 0..<x.count)
+            return isFinite
+        }
+    }
+
     // MARK: Updates
 
     /// Records an update of the window's model: the gradient was computed at version `read` and applied as update `t`,

@@ -24,12 +24,14 @@ public struct DiLoCo: StatefulAlgorithm {
 
     private let average: PeriodicAverage
     private let outer: OuterStep
+    private let whole: SharedOuterAverage.Maker
     private let fragments: Fragments?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         average = try PeriodicAverage(&settings, for: run)
         let defaults = OuterStep.Defaults(optimizer: "nesterov", size: 0.7, names: (nil, "step", "momentum"))
         outer = try OuterStep(&settings, defaults, for: run)
+        whole = SharedOuterAverage.Maker(outer, dividesByStepSize: false, for: run)
         fragments = try Fragments(&settings, average, parameters: run.problem.parameterCount)
     }
 
@@ -44,13 +46,13 @@ public struct DiLoCo: StatefulAlgorithm {
 
     public struct State {
         /// Nil with fragments.
-        var whole: PeriodicAverage.State?
+        var whole: (any ModelAverage)?
         var parts: [Fragments.Part] = []
     }
 
     public func makeState(for worker: RankWorker) throws(InputError) -> State {
         if let fragments { return State(parts: try fragments.makeParts(outer, for: worker)) }
-        return State(whole: try average.makeState(for: worker, outer: outer))
+        return State(whole: try whole.average(average.makeState(for: worker).mean, for: worker))
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {

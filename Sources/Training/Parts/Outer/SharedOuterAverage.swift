@@ -1,0 +1,70 @@
+// Lets workers that take turns share the memory of their rounds. The thread of all ranks uses it.
+
+internal import Messaging
+internal import Platform
+
+/// An `OuterAverage` with the same results. N workers have one x_0, one outer optimizer and one gradient instead of N.
+final class SharedOuterAverage: ModelAverage {
+    /// Makes the averages of a run's ranks, from rank 0 on.
+    final class Maker: @unchecked Sendable {
+        // Sendable: only the coordinator uses it, before the run.
+
+        private let outer: OuterStep
+        private let dividesByStepSize, isShared: Bool
+        private weak var shared: Shared?
+
+        init(_ outer: OuterStep, dividesByStepSize: Bool, for run: RunPlan) {
+            (self.outer, self.dividesByStepSize) = (outer, dividesByStepSize)
+            isShared = run.ranksTakeTurns && run.options.startSpread == nil
+        }
+
+        func average(_ mean: any ModelAverage, for worker: RankWorker) throws(InputError) -> any ModelAverage {
+            if worker.rank > 0, !worker.isServer, let shared { return SharedOuterAverage(mean, shared) }
+            let own = try OuterAverage(mean, outer, dividesByStepSize: dividesByStepSize, for: worker)
+            guard isShared, !worker.isServer else { return own }
+            let first = Shared(own, gradient: worker.gradient)
+            shared = first
+            return SharedOuterAverage(mean, first)
+        }
+    }
+
+    private final class Shared {
+        let outer: OuterAverage
+        let gradient: Vector
+        /// The rounds that the fastest worker has begun.
+        var rounds = 0
+
+        init(_ outer: OuterAverage, gradient: Vector) { (self.outer, self.gradient) = (outer, gradient) }
+    }
+
+    private let mean: any ModelAverage
+    private let shared: Shared
+    private var rounds = 0
+
+    private init(_ mean: any ModelAverage, _ shared: Shared) { (self.mean, self.shared) = (mean, shared) }
+
+    func beginRound(at x: Vector) {
+        rounds += 1
+        if rounds > shared.rounds {
+            shared.rounds = rounds
+            shared.outer.start.copy(from: x)
+        }
+        mean.beginRound(at: x)
+    }
+
+    func closingStep(of worker: RankWorker) -> UInt64? { mean.closingStep(of: worker) }
+
+    func localStep(_ worker: RankWorker, _ step: RankWorker.Step) throws {
+        try worker.computeAndDescend(step.size, borrowing: shared.gradient)
+    }
+
+    /// The first worker that has the mean makes the outer step. It cannot finish another round before all have its result.
+    func average(_ worker: RankWorker, _ step: RankWorker.Step, over communicator: Communicator) throws {
+        try mean.average(worker, step, over: communicator)
+        if rounds == shared.rounds {
+            shared.outer.move(worker.x, step)
+        } else {
+            worker.x.copy(from: shared.outer.start)
+        }
+    }
+}
