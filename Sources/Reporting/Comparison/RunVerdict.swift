@@ -50,19 +50,41 @@ package struct RunVerdict: Encodable, Sendable {
             isByTime
             ? "first at the target: \(best.isBound ? "< " : "")\(Quantity.seconds(best.mean)) with \(best.label)"
             : "lowest \(loss.header(for: first)): \(loss.format(best.mean)) with \(best.label)"
+        let work = isByTime ? nil : Self.unequalWork(of: usable, best: best.label)
+        let remark = work.map { "; " + $0.text } ?? ""
         if whole.count < all.count {
             text = result + "; no winner, because runs were interrupted"
+        } else if let work, work.favoursBest {
+            text = result + "; no winner, because " + work.text
         } else if whole.contains(where: { $0.summary.runs.count < 2 }) {
-            text = result + "; one seed shows no winner, so try \(Setting.seeds) 3"
+            text = result + "; one seed shows no winner, so try \(Setting.seeds) 3" + remark
         } else if case let tied = scores.filter({ !Self.leads(best.values, $0.least) }), !tied.isEmpty {
             let names = tied.prefix(3).map(\.label) + (tied.count > 3 ? ["\(tied.count - 3) more"] : [])
             let noise =
                 "the noise of the seeds" + (tied.contains(where: \.isBound) ? " and the gaps between evaluations" : "")
-            text = result + "; a tie with \(names.joined(separator: " and ")), within \(noise)"
+            text = result + "; a tie with \(names.joined(separator: " and ")), within \(noise)" + remark
         } else {
             let reason = scores.isEmpty ? "as the only one to get there" : "by more than the noise of the seeds"
-            (text, winner) = (result + "; it wins " + reason, best.label)
+            (text, winner) = (result + "; it wins " + reason + remark, best.label)
         }
+    }
+
+    /// Compares the gradients of runs that had a given length, with those that a server has dropped. Nil if they are
+    /// about equal: runs round their lengths to whole steps, and end with gradients in flight.
+    private static func unequalWork(of all: [Contestant], best: String) -> (text: String, favoursBest: Bool)? {
+        func rows(_ run: RunRecord) -> Double {
+            Double(run.samples) + Double(run.exchange?.droppedGradients ?? 0) * Double(run.settings.batchSize)
+        }
+        let completed = all.filter { $0.summary.runs.allSatisfy { $0.status == .completed && $0.samples > 0 } }
+        let work = completed.map { (label: $0.label, rows: Double.mean(of: $0.summary.runs.map(rows))) }
+            .sorted { $0.rows < $1.rows }
+        guard let least = work.first else { return nil }
+        let larger = work.filter { $0.rows > 1.25 * least.rows }
+        guard let more = larger.first(where: { $0.label == best }) ?? larger.last else { return nil }
+        let ratio = Quantity.number(more.rows / least.rows, digits: 3)
+        return (
+            "\(more.label) computed the gradients of \(ratio) times as many rows as \(least.label)", more.label == best
+        )
     }
 
     private static func score(of contestant: Contestant, in column: RunColumn) -> Score? {
