@@ -5,6 +5,7 @@ import sys
 
 import numpy as np
 import relaxed_sgd as rs
+from second_gradients import assert_equal_to_plain_loops
 from support import Logistic, loops_of_the_manual
 
 COUNT = int(sys.argv[1])
@@ -89,6 +90,7 @@ def synchronous():
             == twin.record["points"][-1]["bytesSent"]
         )
     assert_same_bits(own[0])
+    assert_equal_to_plain_loops(COUNT, clock="mpi")
     assert all(
         run.status == "timeLimit" for run in real(own, epochs=100_000, max_seconds=0.1)
     )
@@ -117,6 +119,9 @@ def federated():
 
 async def counting(worker, scale=2):
     def apply(x, read, step_size, tau, state):
+        state["pushes"] = state.get("pushes", 0) + 1
+        if state["pushes"] in (3, 7):
+            return False
         state["updates"] = state.get("updates", 0) + 1
         x[1] += scale * (x[0] - read)
         x[0], x[2], x[3] = state["updates"], os.getpid() % 1000, worker.workers
@@ -139,6 +144,7 @@ async def serve(server):
         sender, read = await server.receive_any()
         await server.record_staleness(int(server.x[0] - read))
         server.x[:2] += 1, 2 * (server.x[0] - read)
+        server.x[2] = server.step_size
         await server.send(server.x, sender)
 
 
@@ -150,11 +156,14 @@ def asynchronous():
         flat,
     )
     for run in (window, server):
+        # Only the process of the server reads its step size.
+        assert "unreadOptions" not in run.record["exchange"]
         assert not run.record["deterministic"]
         tau = run.record["staleness"]
         assert [tau["count"], round(2 * tau["mean"] * tau["count"])] == run.parameters[
             :2
         ].tolist(), (tau, run.parameters)
+    assert window.record["exchange"]["droppedGradients"] == 2
     assert window.parameters[3] == COUNT - 1
     assert rs.process() < COUNT - 1 or window.parameters[2] == os.getpid() % 1000
 

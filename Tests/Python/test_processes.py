@@ -42,6 +42,9 @@ async def loop(worker):
 async def own_root(worker):
     async for step in worker.steps():
         await worker.broadcast(1, worker.rank)
+async def apart(worker):
+    async for step in worker.steps():
+        worker.x += worker.rank == 2
 def train(data=Logistic().problem(), **options):
     return rs.train(data, algorithm=loop, batch_size=4, clock="mpi", **options)
 """
@@ -56,6 +59,7 @@ def train(data=Logistic().problem(), **options):
         ("train(); LAST and 1 / 0; train()", "ZeroDivisionError"),
         ("train(); Thread(target=Event().wait).start(); LAST and 1 / 0", "ZeroDiv"),
         ("loop = own_root; train(steps=2)", "expected a started broadcast from 0"),
+        ("loop = rs.Algorithm(apart, model='same'); train()", "different x"),
         ("train(); LAST and sys.exit(); train()", "has ended early"),
         ("train('missing' if LAST else 'rows')", "missing"),
         ("train(epochs=1 + LAST)", "process 2: found"),

@@ -139,6 +139,10 @@ int relaxed_run_record(relaxed_job job, int64_t run, char *text, size_t capacity
 /// Summarises a JSON list with the records of one series, as an entry of `summary` does. Writes in the same way.
 int relaxed_summarise(const char *records, char *text, size_t capacity, size_t *length);
 
+/// Groups and names the runs of a record file's JSON, as report does. Writes a JSON list in the same way: each series has a
+/// `name`, and the indices of its `runs`.
+int relaxed_series(const char *record, char *text, size_t capacity, size_t *length);
+
 typedef struct relaxed_run_facts {
     int64_t parameter_count;
     /// The `serial` of the run's requests; 0 for a built-in model.
@@ -231,7 +235,7 @@ enum relaxed_part_kind {
 enum relaxed_home {
     /// The mean of the workers' x.
     RELAXED_MEAN = 0,
-    /// The x of rank 0, because all workers have the same.
+    /// The x of rank 0, because all workers have the same. The run fails if they differ at an evaluation.
     RELAXED_RANK_ZERO = 1,
     /// The window of a server that runs no program. A step is one push.
     RELAXED_WINDOW = 2,
@@ -415,7 +419,7 @@ enum relaxed_operation {
     /// Moves the window along the gradient `values` with the run's optimizer. Result: tau as `number`.
     RELAXED_PUSH = 13,
     /// Sends `length` bytes to the window. When they arrive, an extra RELAXED_RESUME has the window as `values`, tau as
-    /// `number`, and `step_size`: change the window, and answer with anything. Result: tau as `number`.
+    /// `number`, and `step_size`: change the window, and answer, or drop the push. Result: tau as `number`.
     RELAXED_PUSH_OWN = 14,
     /// Result: the ranks that `participants` draws for the current step, as `values`, and in `bytes` as int64_t.
     RELAXED_DRAW_CLIENTS = 15,
@@ -432,8 +436,14 @@ enum relaxed_operation {
     RELAXED_LEAVE = 20,
     /// Result: the number of each worker's rows, in `bytes` as int64_t.
     RELAXED_WORKER_ROWS = 21,
+    /// RELAXED_COMPUTE_GRADIENT for the rank's latest minibatch. Its rows and its time count again.
+    RELAXED_REPEAT_GRADIENT = 22,
+    /// Answers the arrival of a RELAXED_PUSH_OWN: it makes no update and has no tau, and its result is -1.
+    RELAXED_DROP = 23,
     /// Add this to an operation whose messages do not grow with --as-parameters.
-    RELAXED_FIXED_SIZE = 256
+    RELAXED_FIXED_SIZE = 256,
+    /// Add this until the program has used a step size. If none ever does, the run notes that --step-size had no effect.
+    RELAXED_WITHOUT_STEP_SIZE = 512
 };
 
 typedef struct relaxed_answer {

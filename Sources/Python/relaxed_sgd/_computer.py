@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import struct
 import zlib
+from contextlib import AbstractContextManager
 from typing import Any, NamedTuple, Protocol
 
 from ._arrays import Floats, Indices
@@ -33,6 +34,8 @@ class RunState:
         self.workers: dict[int, Buffers] = {}
         self.round = 0
         self.common: Buffers | None = None
+        # Whether own loops have begun. They may compute their first minibatch twice.
+        self.has_loops = False
         # By the checksum of an evaluated x. The run may keep an earlier one than its last.
         self.evaluated: dict[int, Snapshot] = {}
 
@@ -73,3 +76,26 @@ class Computer(Protocol):
 
     def reset(self) -> None:
         """Forgets the last run and its vectors."""
+
+
+class WorkerModel(Protocol):
+    """A model on the vectors of one worker, whose loop may use and change it."""
+
+    module: Any
+
+    def gradient(
+        self, x: Floats, minibatch: Minibatch, out: Floats, state: RunState
+    ) -> None:
+        """As for a `Computer`."""
+
+    def check_parameters(self) -> None:
+        """Raises unless all parameters are still views of x."""
+
+    def take_gradients(self) -> None:
+        """Copies the gradients that the loop has replaced to the vector. None counts as 0."""
+
+    def show_gradients(self) -> None:
+        """Makes all gradients views of the vector, before that is overwritten."""
+
+    def descending(self) -> AbstractContextManager[None]:
+        """Surrounds a step, which then leaves parameters without a gradient as they are."""

@@ -41,8 +41,8 @@ OWN_STEPS, SAME_STEPS, STEPS_OF_CLIENTS = range(3)
 RETURN, NEXT_STEP, COMPUTE_GRADIENT, DESCEND, COMPUTE, SUM, MIX, NEIGHBOURS = range(8)
 BARRIER, SEND, RECEIVE, TRY_RECEIVE, PULL, PUSH, PUSH_OWN = range(8, 15)
 DRAW_CLIENTS, RECORD_STALENESS, RECEIVE_UNTIL = range(15, 18)
-START_TASK, AWAIT_TASK, LEAVE, WORKER_ROWS = range(18, 22)
-FIXED_SIZE = 256
+START_TASK, AWAIT_TASK, LEAVE, WORKER_ROWS, REPEAT_GRADIENT, DROP = range(18, 24)
+FIXED_SIZE, WITHOUT_STEP_SIZE = 256, 512
 
 
 class CProblem(ctypes.Structure):
@@ -200,6 +200,7 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     "mpi_broadcast": (c_int64, c_void_p, c_size_t),
     "mpi_end": (c_int,),
     "summarise": (c_char_p, *_TEXT),
+    "series": (c_char_p, *_TEXT),
     "hold": (_HANDLE, c_uint64, POINTER(_HANDLE)),
     "release": (_HANDLE,),
     "codec_open": (c_char_p, c_int, POINTER(_HANDLE)),

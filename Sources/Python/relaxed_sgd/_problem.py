@@ -10,8 +10,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from . import _randomness
 from ._arrays import Floats, as_count, as_floats, as_number, as_numbers, as_numpy
-from ._computer import Computer, Figures, Minibatch, RunState, Snapshot
+from ._computer import Computer, Figures, Minibatch, RunState, Snapshot, WorkerModel
 from ._own.part import required_parameters
 
 
@@ -147,11 +148,14 @@ class Problem:
 
     def _computer(self, *, is_alone: bool) -> Computer:
         """A computer for one thread. `is_alone` says that no other thread computes."""
-        return _FunctionComputer(self)
+        return _FunctionComputer(self, is_alone=is_alone)
 
     def _during_job(self) -> contextlib.AbstractContextManager[None]:
         """Surrounds all computations of a call of train or staleness, on its thread."""
         return contextlib.nullcontext()
+
+    def _check_unchanged(self) -> None:
+        """Raises if runs would no longer start from the same model."""
 
     def _explained(self, error: ValueError) -> ValueError | None:
         """A clearer error for one that a computation has raised, if there is one."""
@@ -197,14 +201,14 @@ class Problem:
     def _model_at(self, x: Floats, snapshot: Snapshot | None) -> Any:
         raise ValueError("model needs a TorchProblem; use parameters")
 
-    def _attached(self, x: Floats, gradient: Floats) -> tuple[Any, Computer]:
-        """A worker's own model on its vectors, and the computer that uses this model."""
+    def _attached(self, x: Floats, gradient: Floats) -> WorkerModel:
+        """A worker's own model on its vectors."""
         raise ValueError("model needs a TorchProblem; use x and gradient")
 
 
 class _FunctionComputer:
-    def __init__(self, problem: Problem) -> None:
-        self._problem = problem
+    def __init__(self, problem: Problem, *, is_alone: bool) -> None:
+        self._problem, self._is_alone = problem, is_alone
         self._shape = problem.x0.shape
         # A parameter with a default, such as step=0.1, has a meaning of the user's own.
         further = required_parameters(problem.gradient)[2:]
@@ -213,6 +217,10 @@ class _FunctionComputer:
     def gradient(
         self, x: Floats, minibatch: Minibatch, out: Floats, state: RunState
     ) -> None:
+        # Only the first run measures the time of a gradient, and those draws must not shift its own.
+        is_first = minibatch.step == 0 and minibatch.rank >= 0
+        if is_first and self._is_alone and not state.has_loops:
+            _randomness.seed_all(minibatch.seed)
         keywords = {name: getattr(minibatch, name) for name in self._wanted}
         # A copy, because the run changes its x. A list of iterates, or JAX, may keep theirs.
         point = _read_only(x.copy(), self._shape)

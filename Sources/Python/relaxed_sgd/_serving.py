@@ -15,8 +15,9 @@ from . import _processes
 from ._arrays import Floats
 from ._computer import Minibatch
 from ._job import POLL_SECONDS, Job
+from ._own import awaits
 from ._own.algorithm import OwnAlgorithm
-from ._own.part import Answer, bytes_of, floats_at
+from ._own.part import Answer, bytes_of, floats_at, truth_of
 from ._point import Point
 from ._session import Session
 
@@ -29,7 +30,12 @@ def serve(job: Job, session: Session, between_requests: Callable[[], None]) -> N
     problem, request, result = session.problem, c.CRequest(), c.TIMEOUT
     workers = _WorkerThreads(job, session)
     server = _Server(job, session, c.ANY_RANK, POLL_SECONDS)
-    with contextlib.nullcontext() if problem is None else problem._during_job():
+    with contextlib.ExitStack() as stack:
+        if any(isinstance(part, OwnAlgorithm) for part in session.parts.all):
+            stack.enter_context(awaits.listening())
+        if problem is not None:
+            problem._check_unchanged()
+            stack.enter_context(problem._during_job())
         try:
             # The number of threads is known at the first evaluation.
             while result == c.TIMEOUT or (result == c.OK and request.kind == c.CALL):
@@ -101,7 +107,7 @@ class _Server:
         if request.kind != c.GRADIENT:
             trained = floats_at(request.x, self._count)
             x = session.evaluated(trained)
-            if self._evaluated is None:
+            if self._evaluated is None and session.callback is not None:
                 self._evaluated = x
             figures = computer.figures(x, state, is_test=request.kind == c.TEST)
             if request.kind == c.TEST:
@@ -113,10 +119,8 @@ class _Server:
         minibatch = Minibatch(indices, request.rank, request.step, request.seed)
         if request.rank != c.NO_RANK:
             x, out = self._lent(request, self._count)
-            own, running = (
-                session.parts.computer_of(request.rank),
-                session.parts.running,
-            )
+            running = session.parts.running
+            own = None if running is None else running.model_of(request.rank)
             if (
                 session.problem is not None
                 and running is not None
@@ -141,6 +145,10 @@ class _Server:
         call, parts = self._job.call_of(request), self._session.parts
         if call.kind == c.POINT:
             return Answer(number=self._ends_at_point(call))
+        problem = self._session.problem
+        if call.kind == c.FINISHED and parts.running and problem is not None:
+            # A loop reaches the frozen parameters through worker.model.
+            problem._check_unchanged()
         if c.PLAN <= call.kind < c.APPLY:
             return self._session.answer(call, request.serial)
         part = parts.all[int(call.part)]
@@ -150,6 +158,11 @@ class _Server:
         if self._computer is None:
             # The runs of a built-in model have no serial, so the views would pile up.
             self._views.clear()
+        else:
+            state = self._session.states[request.serial]
+            # Measuring the time of a gradient may have left buffers.
+            state.workers.pop(call.rank, None)
+            state.has_loops = True
         return part.start(call, *self._lent(request, call.count))
 
     def _ends_at_point(self, call: c.CCall) -> bool:
@@ -163,10 +176,8 @@ class _Server:
             x.reshape(problem.x0.shape).copy(),
             lambda: problem._model_at(x, snapshot),
         )
-        result = callback(point)
         # A logger's result, such as a count of bytes, must not end the run.
-        is_truth = "bool" in str(getattr(result, "dtype", type(result)))
-        return is_truth and bool(result)
+        return bool(truth_of(callback(point)))
 
     def _lent(self, request: c.CRequest, count: int) -> tuple[Floats, Floats]:
         addresses = request.x, request.gradient

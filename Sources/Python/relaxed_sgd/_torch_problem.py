@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Literal
 
 from ._arrays import Floats, as_count
-from ._computer import SHARED, Computer, Figures, RunState, Snapshot
+from ._computer import SHARED, Computer, Figures, RunState, Snapshot, WorkerModel
 from ._problem import Problem
 
 if TYPE_CHECKING:
@@ -19,7 +19,8 @@ class TorchProblem(Problem):
     """A PyTorch model with its loss and its data.
 
     Every run starts from the parameters that the model has now. Runs use copies of the
-    modules, so the model stays as it is until `Run.load_into`.
+    modules, so the model stays as it is until `Run.load_into`. The copies share its frozen
+    parameters, so changing those later is an error.
 
     Args:
         model: Its trained parameters must be float32 on the CPU.
@@ -134,6 +135,9 @@ class TorchProblem(Problem):
             step_size=step_size,
             name=type(model).__name__ if name is None else name,
         )
+        # A view saves a copy of the model.
+        self._x0 = objective.x0.view()
+        self._x0.flags.writeable = False
         self._clients = list(own)
         self._found_labels = self._given_labels
 
@@ -195,6 +199,9 @@ class TorchProblem(Problem):
         finally:
             torch.set_autocast_cache_enabled(had_cache)
 
+    def _check_unchanged(self) -> None:
+        self._objective.frozen.check()
+
     def _explained(self, error: ValueError) -> ValueError | None:
         frames = traceback.extract_tb(error.__traceback__)
         if frames[-1].name != "_verify_batch_size":
@@ -228,9 +235,10 @@ class TorchProblem(Problem):
     def _model_at(self, x: Floats, snapshot: Snapshot | None) -> Any:
         return self._objective.finished_model(x, snapshot)
 
-    def _attached(self, x: Floats, gradient: Floats) -> tuple[Any, Computer]:
-        computer = self._objective.computer(is_alone=True)
-        return computer.attach(x, gradient), computer
+    def _attached(self, x: Floats, gradient: Floats) -> WorkerModel:
+        from ._torch.worker_model import TorchWorkerModel
+
+        return TorchWorkerModel(self._objective.computer(is_alone=True), x, gradient)
 
 
 def _by_name(sets: Any, keyword: str) -> dict[Any, Any]:

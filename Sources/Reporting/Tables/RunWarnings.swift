@@ -36,7 +36,9 @@ enum RunWarnings {
         let silent = whole.count {
             $0.settings.workers > 1 && $0.exchange?.clock != "native" && $0.exchange?.messagesPerIteration == 0
         }
+        let unread: String? = whole.first?.exchange?.figures["unreadOptions"]
         return [
+            unread,
             few.map { "it made only \(Quantity.plural($0, "iteration"))" },
             silent == 0 ? nil : "its workers never communicated" + Quantity.some(silent, of: runs.count),
             runs.first?.tuning?.warning,

@@ -1,6 +1,7 @@
 // The algorithm whose loop a host program runs. One thread runs all its ranks, or each has a process.
 
 internal import Collectives
+internal import Measurement
 internal import Messaging
 internal import Platform
 
@@ -55,6 +56,9 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
     let count = WorkCount()
     let progress: any HostedProgress
     let team: HostedTeam
+    let unread: UnreadOptions
+    /// Nil unless the host promises that all workers have the same x.
+    let sameModels: SameModels?
     /// Whether the run's length is given in the algorithm's own steps.
     let countsSteps: Bool
 
@@ -77,7 +81,7 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
             if home.hasWindow {
                 PushedGradients(count, workers: workers, quota: options.rounds.map { [period] in $0 * period })
             } else if home.hasLeader {
-                ServedGradients(count, perRound: options.rounds == nil ? draw.count * period : nil)
+                ServedGradients(count, perRound: countsSteps ? nil : draw.count * period)
             } else {
                 SteppedGradients(
                     count, workers: workers,
@@ -85,6 +89,8 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
                     waitsForAll: home.hasOwnModels)
             }
         team = HostedTeam(workers: workers, faults: options.faults)
+        unread = UnreadOptions(options)
+        sameModels = home == .rankZero ? SameModels(of: algorithm.name) : nil
         serverOptimizer = home.hasWindow ? try ServerOptimizer(for: run) : nil
         // The default is the same on every clock, so that real processes do what was simulated.
         let isDefault = options.exchange.collective == nil
@@ -112,6 +118,20 @@ struct HostedAlgorithm: RoundLeader, StaleAlgorithm, CountingAlgorithm {
         shape.isAsynchronous = home.hasWindow
         if collective != nil { shape.period = period }
         return shape
+    }
+
+    func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { unread.figures }
+
+    func addFindings(to letter: inout ControlMessage) {
+        letter.add(count.hasRaced)
+        letter.add(unread.readers)
+        letter.add(all: sameModels?.takeSketches() ?? [])
+    }
+
+    func takeFindings(from letter: inout ControlMessage) throws(InputError) {
+        if letter.take(Bool.self) { count.hasRaced = true }
+        unread.merge(letter.take())
+        for sketch in letter.takeAll(SameModels.Sketch.self) { try sameModels?.check(sketch) }
     }
 
     func run(_ worker: RankWorker, over communicator: Communicator) throws {

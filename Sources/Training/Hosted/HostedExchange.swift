@@ -49,6 +49,8 @@ final class HostedExchange {
     func serve(from first: HostAnswer?, _ perform: (HostOperation) throws -> HostResult?) throws -> Bool {
         var next = first
         while let asked = next {
+            algorithm.unread.note(asked.operation)
+            if task == 0 && !asked.ignoresStepSize { algorithm.unread.noteStepSize() }
             var result: HostResult?
             let factor = asked.hasFixedSize ? 1 / algorithm.plan.options.clock.messageScale : 1
             let bytes = try link.exchange(sizeFactor: factor) { result = try perform(asked.operation) }
@@ -62,6 +64,7 @@ final class HostedExchange {
     func perform(_ operation: HostOperation) throws -> HostResult? {
         switch operation {
         case .end: return nil
+        case .drop: throw InputError(at: "the operation drop of rank \(rank)", "needs a push that has arrived")
         case .sum(let values): return try sum(values)
         case .mix(let values): return try mix(values)
         case .barrier:

@@ -6,14 +6,17 @@
 protocol HostedProgress: AnyObject, Sendable {
     /// The step of the schedule for a rank that begins its own `step`. `gradients` counts those it has computed.
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64
-    /// The steps of the schedule before and after a push of that rank.
-    func push(of rank: Int, gradients: Int) -> Range<UInt64>
+    /// Counts a push of that rank, unless `apply` drops it by returning false. `apply` gets the step of the schedule.
+    /// Returns the steps before and after the push.
+    func push(of rank: Int, gradients: Int, apply: (UInt64) -> Bool) -> Range<UInt64>
     /// The most gradients of one worker; nil for no limit.
     var quota: Int? { get }
 }
 
 extension HostedProgress {
-    func push(of rank: Int, gradients: Int) -> Range<UInt64> { preconditionFailure("there is no window") }
+    func push(of rank: Int, gradients: Int, apply: (UInt64) -> Bool) -> Range<UInt64> {
+        preconditionFailure("there is no window")
+    }
     var quota: Int? { nil }
 }
 
@@ -30,9 +33,10 @@ final class PushedGradients: HostedProgress, @unchecked Sendable {
 
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64 { steps }
 
-    func push(of rank: Int, gradients: Int) -> Range<UInt64> {
+    func push(of rank: Int, gradients: Int, apply: (UInt64) -> Bool) -> Range<UInt64> {
         let (before, new) = (steps, gradients - pushed[rank])
         pushed[rank] = gradients
+        guard apply(before) else { return before..<before }
         count.evaluated += new
         steps += UInt64(count.computed == 0 ? 1 : new)
         return before..<steps
@@ -42,7 +46,7 @@ final class PushedGradients: HostedProgress, @unchecked Sendable {
 /// For a server: a step of the schedule has the gradients of a usual round.
 final class ServedGradients: HostedProgress, @unchecked Sendable {
     private let count: WorkCount
-    /// Nil if the run's length is given in rounds.
+    /// Nil if the run's length is given in rounds or steps.
     private let perRound: Int?
     /// The rounds since the latest gradient, and those that have counted without one.
     private var (idleRounds, idleSteps) = (0, UInt64(0))

@@ -11,7 +11,8 @@ final class HostedRank {
     private let exchange: HostedExchange
     /// The steps that it has begun, the host's number of the latest, and the version of the window at the latest pull.
     private var (begun, step, read) = (UInt64(0), UInt64(0), UInt64(0))
-    private var gradients = 0
+    /// Its gradients so far, and those before its latest push.
+    private var (gradients, pushed) = (0, 0)
 
     private var communicator: Communicator { link.communicator }
     private var link: any RankLink { seat.link }
@@ -42,9 +43,10 @@ final class HostedRank {
         case .nextStep:
             try exchange.require(!isClient, "nextStep", "the server")
             return try nextStep()
-        case .gradient:
+        case .gradient(let isRepeated):
             try exchange.require(!worker.isServer, "gradient", "a worker")
-            try computeGradient()
+            try exchange.require(!isRepeated || gradients > 0, "repeatGradient", "a gradient before it")
+            try computeGradient(isRepeated: isRepeated)
         case .descend(let stepSize): worker.descend(stepSize)
         case .compute(let seconds): try link.pass(seconds: seconds)
         case .pull:
@@ -82,7 +84,11 @@ final class HostedRank {
     /// Skips the steps in which this worker is absent.
     private func nextStep() throws -> HostResult {
         while true {
-            let next = try worker.nextStep(at: seat.progress(at: begun, gradients: gradients))
+            let progress = try seat.progress(at: begun, gradients: gradients)
+            let mayEvaluate = progress >= worker.pauses.next
+            if mayEvaluate { try checkModel() }
+            let next = try worker.nextStep(at: progress)
+            if next == nil && !mayEvaluate { try checkModel() }
             guard let next, gradients < algorithm.progress.quota ?? .max else { break }
             (exchange.step, step) = (begun, algorithm.home.hasWindow ? communicator.newestVersion : begun)
             begun += 1
@@ -91,25 +97,38 @@ final class HostedRank {
         return .absent
     }
 
+    /// A worker that has been absent cannot have the model of the others.
+    private func checkModel() throws(InputError) {
+        guard worker.stoppedSteps == 0, algorithm.team.leavers[worker.rank] == nil else { return }
+        try algorithm.sameModels?.check(SameModels.Sketch(of: worker.x, rank: worker.rank, after: begun))
+    }
+
     /// Unlike `RankWorker.computeGradient`, this leaves the weight of the worker's rows to the host.
-    private func computeGradient() throws {
+    private func computeGradient(isRepeated: Bool) throws {
         let (minibatches, rows) = (worker.minibatches, algorithm.plan.options.batchSize)
         algorithm.count.begun += 1
         try worker.compute(steps: 1) { _ in
             1
         } body: {
-            minibatches.nextGradient(rows: rows, by: minibatches.source!, at: worker.x, into: worker.gradient)
+            if !isRepeated { worker.sampler.advance(rows: rows) }
+            return minibatches.gradientOfChosenRows(by: minibatches.source!, at: worker.x, into: worker.gradient)
         }
         gradients += 1
         seat.note(gradients: gradients)
     }
 
     private func push(_ message: HostedPush) throws -> HostResult {
-        guard let t = try seat.push(message, to: window("push"), read: read, gradients: gradients, exchange) else {
+        defer { pushed = gradients }
+        switch try seat.push(message, to: window("push"), read: read, gradients: gradients, exchange) {
+        case .applied(let t):
+            worker.recordUpdate(read: read, t: t)
+            return .pushed(tau: t - read)
+        case .dropped:
+            for _ in pushed..<gradients { worker.recordDropped() }
+            algorithm.count.begun -= gradients - pushed
             return .absent
+        case .lost: return .absent
         }
-        worker.recordUpdate(read: read, t: t)
-        return .pushed(tau: t - read)
     }
 
     private func window(_ operation: String) throws(InputError) -> Window {

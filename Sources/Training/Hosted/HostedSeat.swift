@@ -16,6 +16,12 @@ enum HostedPush {
     }
 }
 
+enum PushOutcome {
+    /// `t` counts the window's updates before this one.
+    case applied(t: UInt64)
+    case dropped, lost
+}
+
 /// `gradients` is always the number that this rank has computed.
 protocol HostedSeat: AnyObject {
     var link: any RankLink { get }
@@ -30,8 +36,7 @@ protocol HostedSeat: AnyObject {
     func leave(_ exchange: HostedExchange) throws
     /// Returns the task's number.
     func startTask(beside exchange: HostedExchange) throws -> Int
-    /// Returns the window's updates before this one; nil if the message is lost.
     func push(_ message: HostedPush, to window: Window, read: UInt64, gradients: Int, _ exchange: HostedExchange) throws
-        -> UInt64?
+        -> PushOutcome
     func record(staleness: Int, of client: Int)
 }

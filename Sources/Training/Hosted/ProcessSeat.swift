@@ -67,14 +67,15 @@ final class ProcessSeat: HostedSeat {
     }
 
     func push(_ message: HostedPush, to window: Window, read: UInt64, gradients: Int, _ exchange: HostedExchange) throws
-        -> UInt64?
+        -> PushOutcome
     {
-        func submit(_ bytes: UnsafeRawBufferPointer, _ kind: Kind) throws -> UInt64 {
+        func submit(_ bytes: UnsafeRawBufferPointer, _ kind: Kind) throws -> PushOutcome {
             let receipt = try unsafe window.submit(
                 bytes, byteCount: message.bytes, read: read, kind: kind.rawValue, stamp: gradients)
             progress = receipt.progress
+            if receipt.part < 0 { return .dropped }
             worker.countedStepSize = worker.stepSize(ofUpdate: progress - UInt64(receipt.part))
-            return receipt.t
+            return .applied(t: receipt.t)
         }
         switch message {
         case .gradient(let gradient): return try unsafe submit(UnsafeRawBufferPointer(gradient.floats), .gradient)
@@ -89,24 +90,27 @@ final class ProcessSeat: HostedSeat {
 }
 
 extension HostedAlgorithm: SubmittingAlgorithm {
-    /// The outcome's `part` is the number of steps of the schedule that a push makes.
+    /// The outcome's `part` is the number of steps of the schedule that a push makes, or -1 if the host drops it.
     func handler(on server: RankWorker, _ schedule: RankSchedule) throws -> Submission.Handler {
         let gradient = try Vector(count: plan.problem.parameterCount)
         return { push in
             count.computed = max(count.computed, push.stamp)
-            let steps = progress.push(of: push.sender, gradients: push.stamp)
-            let size = schedule.stepSize(ofUpdate: steps.lowerBound)
-            if ProcessSeat.Kind(rawValue: push.kind) == .gradient {
-                unsafe UnsafeMutableRawBufferPointer(gradient.floats).copyMemory(from: push.bytes)
-                serverOptimizer!.descend(push.x, along: gradient, size)
-            } else {
-                _ = unsafe host.ask(
-                    .apply(
-                        message: .init(bytes: push.bytes), of: push.sender, window: push.x.memory(), tau: push.tau,
-                        stepSize: size))
-            }
             var outcome = Submission.Outcome()
-            (outcome.progress, outcome.part) = (steps.upperBound, steps.count)
+            let steps = progress.push(of: push.sender, gradients: push.stamp) { step in
+                let size = schedule.stepSize(ofUpdate: step)
+                if ProcessSeat.Kind(rawValue: push.kind) == .gradient {
+                    unsafe UnsafeMutableRawBufferPointer(gradient.floats).copyMemory(from: push.bytes)
+                    serverOptimizer!.descend(push.x, along: gradient, size)
+                } else {
+                    let answer = unsafe host.ask(
+                        .apply(
+                            message: .init(bytes: push.bytes), of: push.sender, window: push.x.memory(), tau: push.tau,
+                            stepSize: size))
+                    outcome.isUpdate = answer?.drops != true
+                }
+                return outcome.isUpdate
+            }
+            (outcome.progress, outcome.part) = (steps.upperBound, outcome.isUpdate ? steps.count : -1)
             outcome.closesWindow = steps.upperBound >= schedule.stepCount
             return outcome
         }

@@ -55,32 +55,44 @@ final class VirtualSeat: HostedSeat {
     }
 
     func push(_ message: HostedPush, to window: Window, read: UInt64, gradients: Int, _ exchange: HostedExchange) throws
-        -> UInt64?
+        -> PushOutcome
     {
         guard team.passage(from: worker.rank, to: worker.server, at: exchange.step) == .arrives else {
             try rank.losePush(byteCount: message.bytes, to: worker.server)
-            _ = algorithm.progress.push(of: worker.rank, gradients: gradients)
-            return nil
+            _ = algorithm.progress.push(of: worker.rank, gradients: gradients) { _ in true }
+            return .lost
         }
         var steps: Range<UInt64> = 0..<0
-        let t = try window.push(byteCount: message.bytes) { (x: Vector, t: UInt64) in
-            steps = algorithm.progress.push(of: worker.rank, gradients: gradients)
-            let size = worker.stepSize(ofUpdate: steps.lowerBound)
-            worker.countedStepSize = size
-            switch message {
-            case .gradient(let gradient): algorithm.serverOptimizer!.descend(x, along: gradient, size)
-            case .own(_, nil): _ = exchange.resume(with: .arrival(window: x.memory(), tau: t - read, stepSize: size))
-            case .own(_, let content?):
-                _ = unsafe content.withUnsafeBytes {
-                    unsafe algorithm.host.ask(
-                        .apply(
-                            message: .init(bytes: $0), of: worker.rank, window: x.memory(), tau: t - read,
-                            stepSize: size))
-                }
+        let (t, isUpdate) = try window.post(byteCount: message.bytes) { (x: Vector, t: UInt64) in
+            var isUpdate = true
+            steps = algorithm.progress.push(of: worker.rank, gradients: gradients) { step in
+                isUpdate = apply(message, to: x, tau: t - read, size: worker.stepSize(ofUpdate: step), exchange)
+                return isUpdate
             }
+            return isUpdate
         }
         if steps.upperBound >= worker.schedule.stepCount { rank.closeWindows() }
-        return t
+        return isUpdate ? .applied(t: t) : .dropped
+    }
+
+    /// Returns false if the host drops the message.
+    private func apply(_ message: HostedPush, to x: Vector, tau: UInt64, size: Float, _ exchange: HostedExchange)
+        -> Bool
+    {
+        worker.countedStepSize = size
+        switch message {
+        case .gradient(let gradient):
+            algorithm.serverOptimizer!.descend(x, along: gradient, size)
+            return true
+        case .own(_, nil):
+            return exchange.resume(with: .arrival(window: x.memory(), tau: tau, stepSize: size))?.drops != true
+        case .own(_, let content?):
+            let answer = unsafe content.withUnsafeBytes {
+                unsafe algorithm.host.ask(
+                    .apply(message: .init(bytes: $0), of: worker.rank, window: x.memory(), tau: tau, stepSize: size))
+            }
+            return answer?.drops != true
+        }
     }
 
     func record(staleness: Int, of client: Int) { team.members[client]?.recordStaleness(UInt64(staleness)) }

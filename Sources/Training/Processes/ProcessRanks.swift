@@ -196,7 +196,7 @@ final class ProcessRanks: RankGroup {
         var letter = ControlMessage()
         if !group.isLeader { addReport(to: &letter, isLast: isLast) }
         for (process, var letter) in try group.gather(letter).enumerated().dropFirst() {
-            takeReport(of: process, from: &letter, isLast: isLast)
+            try takeReport(of: process, from: &letter, isLast: isLast)
         }
     }
 
@@ -207,7 +207,7 @@ final class ProcessRanks: RankGroup {
         // Before the first step, all processes have the same windows.
         if !isLast && local.schedule != nil { fabric.addWindows(to: &letter) }
         letter.add(plan.ownWork)
-        letter.add(plan.counting?.count.hasRaced ?? false)
+        plan.counting?.addFindings(to: &letter)
         letter.add(all: local.schedule == nil || isLast ? [] : plan.run.capabilities.host?.exportState() ?? [])
         let own = workers[fabric.localRanks]
         for worker in own {
@@ -218,14 +218,14 @@ final class ProcessRanks: RankGroup {
         if isLast { letter.add(all: own.residuals) }
     }
 
-    private func takeReport(of process: Int, from letter: inout ControlMessage, isLast: Bool) {
+    private func takeReport(of process: Int, from letter: inout ControlMessage, isLast: Bool) throws(InputError) {
         let (seconds, ranks) = (letter.take(Double.self), layout.ranks(of: process, among: plan.rankCount))
         local.schedule?.note(reached: seconds, modelled: seconds)
         if letter.take(Bool.self) { local.stop.request() }
         polling[process] = letter.take()
         if !isLast && local.schedule != nil { fabric.takeWindows(of: ranks, from: &letter) }
         plan.workElsewhere.withLock { $0[process] = letter.take(RankPlan.Work.self) }
-        if letter.take(Bool.self) { plan.counting?.count.hasRaced = true }
+        try plan.counting?.takeFindings(from: &letter)
         if case let state = letter.takeAll(UInt8.self), !state.isEmpty {
             plan.run.capabilities.host?.importState(state)
         }

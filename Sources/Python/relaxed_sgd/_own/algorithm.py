@@ -6,18 +6,23 @@ import contextlib
 import inspect
 import numbers
 from collections.abc import Callable, Coroutine
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from .. import _library as c
-from .. import _randomness, _wire
+from .. import _randomness
 from .._arrays import Floats
-from .._computer import Computer
-from .._options import text_of
+from .._computer import WorkerModel
+from .._options import is_list, text_of
 from .._problem import Problem
+from .exchange import Exchange
+from .function_table import FunctionTable
 from .part import Answer, Part, bytes_of, ranks_of
-from .rank import Team
-from .travellers import Travellers
-from .worker import Worker, apply_push
+from .process_exchange import ProcessExchange
+from .program import Program
+from .rank import Rank
+from .simulated_exchange import SimulatedExchange
+from .window import Window
+from .worker import Worker
 
 Loop = Callable[..., Coroutine[Any, Any, None]]
 
@@ -37,6 +42,8 @@ class Algorithm:
         server: `async def server(worker)`, which runs as rank N. Its x is the model, its steps
             are the rounds, and the workers only answer its messages.
         name: The name in tables and records. Default: that of `loop`.
+        step_size: It replaces the common `step_size` for this algorithm, which is then not
+            tuned. If the loop has a parameter of this name, it sets that instead.
         **settings: Values for the further parameters of `loop` and `server`.
     """
 
@@ -47,6 +54,7 @@ class Algorithm:
         model: Literal["mean", "same", "window"] = "mean",
         server: Loop | None = None,
         name: str | None = None,
+        step_size: Any = None,
         **settings: Any,
     ) -> None:
         if model not in _HOMES or (server is not None and model != "mean"):
@@ -58,6 +66,13 @@ class Algorithm:
         named = getattr(getattr(loop, "func", loop), "__name__", "algorithm")
         self._name = str(named if name is None else name)
         defaults = {k: v for own in self._parameters for k, v in own.items()}
+        if "step_size" in defaults and step_size is not None:
+            settings["step_size"], step_size = step_size, None
+        if is_list(step_size):
+            raise ValueError(
+                "step_size: found a list, expected one value; make an Algorithm for each"
+            )
+        self._step_size = step_size
         for key in settings.keys() - defaults.keys() - set(_KNOWN):
             raise ValueError(f"{key}: {self._name} has no such parameter")
         self._values = {**defaults, **settings}
@@ -108,14 +123,12 @@ class Algorithm:
         return self._loops[index](worker, **own)
 
 
-class _Run(Team):
-    def __init__(
-        self, home: int, has_graph: bool, travellers: Travellers | None
-    ) -> None:
-        super().__init__(home, has_graph, travellers)
-        self.loops: dict[int, Coroutine[Any, Any, None]] = {}
-        # By rank: an operation that waits until the library knows all started collectives.
-        self.held: dict[int, Answer] = {}
+class _Run(NamedTuple):
+    exchange: Exchange
+    # Those of this process, by rank.
+    programs: dict[int, Program]
+    # The number of each worker's rows.
+    rows: list[int]
 
 
 class OwnAlgorithm(Part):
@@ -137,72 +150,70 @@ class OwnAlgorithm(Part):
 
     def _new_run(self) -> _Run:
         own = self._algorithm
-        travellers = (
-            Travellers([*own._loops, *own._values.values()])
-            if self.spans_processes
-            else None
-        )
-        run = _Run(own._home, self._has_graph, travellers)
-        self.calls.append(run.calls)
-        return run
+        window = Window((-1,) if self._problem is None else self._problem.x0.shape)
+        if not self.spans_processes:
+            return _Run(SimulatedExchange(window), {}, [])
+        functions = FunctionTable([*own._loops, *own._values.values()])
+        exchange = ProcessExchange(window, functions)
+        self.calls.append(exchange.calls)
+        return _Run(exchange, {}, [])
 
     def start(self, call: c.CCall, x: Floats, gradient: Floats) -> Answer:
         """Begins a rank, whose vectors are the run's own memory."""
         problem = self._problem
-        run = self._state(call, self._new_run)
+        run: _Run = self._state(call, self._new_run)
 
-        def attach() -> tuple[Any, Computer]:
+        def attach() -> WorkerModel:
             if problem is None:
                 raise ValueError("model needs a TorchProblem; use x and gradient")
             return problem._attached(x, gradient)
 
         shape = x.shape if problem is None else problem.x0.shape
-        worker = Worker(run, call, (x.reshape(shape), gradient.reshape(shape)), attach)
-        if not run.workers:
+        rank = Rank(call.rank, call.number, self._algorithm._home, call.seconds)
+        run.exchange.add(rank)
+        worker = Worker(
+            rank,
+            run.exchange,
+            call,
+            (x.reshape(shape), gradient.reshape(shape)),
+            rows_of=run.rows.__getitem__,
+            has_graph=self._has_graph,
+            attach=attach,
+        )
+        if not run.programs:
             # Ranks that share a generator draw different numbers, so processes must, too.
             labels = [call.rank] if self.spans_processes else []
             _randomness.seed_all(_randomness.seed_from(call.seed, *labels))
-        run.workers[call.rank] = worker
-        run.loops[call.rank] = self._algorithm._begin(worker, bytes_of(call).decode())
-        return self._resume(run, worker, None) if run.rows else Answer(c.WORKER_ROWS)
+        loop = self._algorithm._begin(worker, bytes_of(call).decode())
+        program = run.programs[call.rank] = Program(self.name, worker, loop)
+        if run.rows:
+            return program.resume(None)
+        return Answer(c.WORKER_ROWS + c.WITHOUT_STEP_SIZE)
 
     def answer(self, call: c.CCall) -> Answer:
-        run = self._state(call, self._new_run)
+        run: _Run = self._state(call, self._new_run)
         if call.kind == c.APPLY:
-            function, message = _wire.decoded(bytes_of(call))
-            shape = (-1,) if self._problem is None else self._problem.x0.shape
-            apply_push(run.travellers.find(*function), message, call, shape, run.state)
-            return Answer()
-        worker: Worker = run.workers[call.rank]
+            return Answer(run.exchange.apply(call))
         if not run.rows:
-            run.rows = ranks_of(call)
-            return self._resume(run, worker, None)
-        if call.first:
-            return worker._advance(call.first, call)
-        worker.seconds = call.seconds
-        return self._resume(run, worker, call)
+            run.rows.extend(ranks_of(call))
+            return run.programs[call.rank].resume(None)
+        return run.programs[call.rank].resume(call)
 
-    def computer_of(self, rank: int) -> Computer | None:
-        """The computer of the rank's own model in the latest run, if it has one."""
-        run = self._states[max(self._states)]
-        computer: Computer | None = run.workers[rank]._computer
-        return computer
+    def model_of(self, rank: int) -> WorkerModel | None:
+        """The rank's own model in the latest run, if it has one."""
+        return self._latest()[rank].worker._model
 
     def round(self) -> int | None:
         """The server's round in the latest run, if it has a server."""
-        worker: Worker = next(iter(self._states[max(self._states)].workers.values()))
-        return (
-            worker.step
-            if self._algorithm._home == c.SERVER and not self.spans_processes
-            else None
-        )
+        if self._algorithm._home != c.SERVER or self.spans_processes:
+            return None
+        return next(iter(self._latest().values())).worker.step
 
     def waits(self) -> list[str]:
         """Where the ranks of the latest run wait."""
         places: dict[str, list[int]] = {}
-        for rank, loop in self._states[max(self._states)].loops.items():
-            if (frame := getattr(loop, "cr_frame", None)) is not None:
-                place = f"{frame.f_code.co_filename}:{frame.f_lineno}"
+        for rank, program in self._latest().items():
+            if place := program.place():
                 places.setdefault(place, []).append(rank)
         return [
             f"{place}: rank {', '.join(map(str, ranks[:8]))}"
@@ -210,41 +221,14 @@ class OwnAlgorithm(Part):
             for place, ranks in places.items()
         ]
 
-    def _resume(self, run: _Run, worker: Worker, result: c.CCall | None) -> Answer:
-        asked = run.held.pop(worker.rank, None) or self._next(run, worker, result)
-        if worker._announced == worker._started:
-            return asked
-        worker._announced += 1
-        run.held[worker.rank] = asked
-        return Answer(c.START_TASK)
-
-    def _next(self, run: _Run, worker: Worker, result: c.CCall | None) -> Answer:
-        loop = run.loops[worker.rank]
-        try:
-            asked = loop.send(result)
-            while not isinstance(asked, Answer):
-                asked = loop.throw(
-                    RuntimeError(
-                        "an algorithm can only await the methods of its worker"
-                    )
-                )
-        except StopIteration:
-            if not worker._has_ended:
-                raise RuntimeError(
-                    f"{self.name}: rank {worker.rank} returned at step {worker.step}, before"
-                    " the run's end; loop over all of worker.steps(), or as the worker of a"
-                    " server, loop indefinitely; await worker.leave() ends one worker"
-                ) from None
-            return Answer()
-        return asked
+    def _latest(self) -> dict[int, Program]:
+        run: _Run = self._states[max(self._states)]
+        return run.programs
 
     def _drop(self, state: _Run) -> None:
-        for loop in state.loops.values():
-            # A loop that awaits in `finally` cannot be closed. Its run is over.
-            with contextlib.suppress(RuntimeError):
-                loop.close()
-        # The workers refer to the run, and would keep its vectors until a collection.
-        state.workers.clear()
+        for program in state.programs.values():
+            program.close()
+        state.programs.clear()
 
 
 def _parameters(function: Any) -> dict[str, Any]:

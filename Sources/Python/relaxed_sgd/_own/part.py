@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ctypes
 import inspect
+import math
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
@@ -35,7 +36,7 @@ class Part:
         self.facts = {"kind": kind, **facts}
         self.details = c.CPartDetails()
         self.spans_processes = False
-        # Across processes: `Team.calls` of each run.
+        # Across processes: `ProcessExchange.calls` of each run.
         self.calls: list[list[str]] = []
         self._states: dict[int, Any] = {}
         self._oldest = 0
@@ -89,6 +90,12 @@ def ranks_of(call: c.CCall) -> list[int]:
 
 def write(floats: Floats, address: int) -> None:
     ctypes.memmove(address, floats.ctypes.data, floats.nbytes)
+
+
+def truth_of(result: Any) -> bool | None:
+    """The result of the user's function, if that is a truth value of any library."""
+    is_truth = "bool" in str(getattr(result, "dtype", type(result)))
+    return bool(result) if is_truth and math.prod(np.shape(result)) == 1 else None
 
 
 def required_parameters(function: Callable[..., Any]) -> list[str]:

@@ -9,8 +9,7 @@ from typing import Any
 
 from .. import _library as c
 from .._codec import Codec, ErrorFeedback
-from .._computer import Computer
-from .._options import Text, is_list
+from .._options import Text, is_list, text_of
 from .._problem import Problem
 from .algorithm import Algorithm, OwnAlgorithm
 from .codec import OwnCodec
@@ -45,14 +44,16 @@ class Parts:
         for part in self.all:
             part.spans_processes = self.spans_processes
         kinds = {part.facts["kind"] for part in self.all}
-        if c.SCHEDULE in kinds and named.get("tune") is not None:
+        private = [s._step_size for s in self.sources if isinstance(s, Algorithm)]
+        has_common_schedule = any(
+            isinstance(part, OwnSchedule) and source not in private
+            for part, source in zip(self.all, self.sources)
+        )
+        if has_common_schedule and named.get("tune") is not None:
             raise ValueError("tune cannot be combined with a function as step_size")
         if c.ALGORITHM in kinds and named.get("clock") is None:
             named["clock"] = "virtual"
         return named
-
-    def computer_of(self, rank: int) -> Computer | None:
-        return None if self.running is None else self.running.computer_of(rank)
 
     def close(self) -> None:
         self.running = None
@@ -89,7 +90,10 @@ class Parts:
             if isinstance(s, Algorithm) and s._identity() == own._identity()
         ]
         parts[-1].details.shown_name = parts[0].name.encode()
-        return name
+        if own._step_size is None:
+            return name
+        size = self._schedule(own._step_size, "step_size")
+        return f"{name}:step-size={text_of(size, 'step_size')}"
 
     def _codec(self, value: Any, keyword: str) -> str:
         if isinstance(value, ErrorFeedback):

@@ -37,24 +37,26 @@ class TorchComputer:
         self._x: Floats | None = None
         self._out: Floats | None = None
         self._is_attached = False
-        self._evaluated: tuple[Floats, torch.nn.Module] | None = None
+        self._evaluated: tuple[int, Replica] | None = None
 
-    def attach(self, x: Floats, gradient: Floats) -> torch.nn.Module:
+    def attach(self, x: Floats, gradient: Floats) -> Replica:
         """Gives the model to a single worker, whose code may use and change it."""
         self._is_attached = True
         self._bind(x, gradient)
-        return self._replica.model
+        return self._replica
 
     def gradient(
         self, x: Floats, minibatch: Minibatch, out: Floats, state: RunState
     ) -> None:
-        self._bind(x, out)
+        if not self._is_attached:
+            self._bind(x, out)
         # numpy fills bytes faster than floats.
         out.view(np.uint8).fill(0)
         objective, rank = self._objective, minibatch.rank
         is_new_round = state.common is not None and rank not in state.workers
         if objective.tracked and (is_new_round or not self._is_attached):
-            own = state.workers.get(rank) if minibatch.step > 0 else None
+            continues = minibatch.step > 0 or state.has_loops
+            own = state.workers.get(rank) if continues else None
             first = state.common or objective.first_buffers
             self._places.write(own or buffers.cloned(first.items()))
         indices, most = minibatch.indices, objective.max_rows
@@ -69,14 +71,19 @@ class TorchComputer:
             state.workers[rank] = self._places.read()
 
     def figures(self, x: Floats, state: RunState, *, is_test: bool) -> Figures:
-        objective = self._objective
-        if objective.tracked and (key := zlib.crc32(x.data)) not in state.evaluated:
+        objective, key = self._objective, zlib.crc32(x.data)
+        if objective.tracked and key not in state.evaluated:
             state.evaluated[key] = objective.snapshot(state)
-        snapshot = state.snapshot_at(x)
+        snapshot = state.evaluated.get(key)
         # The training loss and the test loss are usually asked for at the same x.
-        if self._evaluated is None or not np.array_equal(x, self._evaluated[0]):
-            self._evaluated = x, objective.finished_model(x, snapshot)
-        return objective.figures(self._evaluated[1], snapshot, is_test=is_test)
+        if self._evaluated is None or self._evaluated[0] != key:
+            self._evaluated = key, objective.finished_replica(x, snapshot)
+        replica = self._evaluated[1]
+        replica.point_at(replica.views(x))
+        figures = objective.figures(replica.model, snapshot, is_test=is_test)
+        # Only its buffers are worth their memory.
+        replica.point_at([p.data for p in objective.template.parameters])
+        return figures
 
     def reset(self) -> None:
         replica, template = self._replica, self._objective.template
@@ -94,15 +101,8 @@ class TorchComputer:
         if x is not self._x:
             replica.point_at(self._views_of(x))
             self._x = x
-        elif self._is_attached:
-            for parameter, view in zip(replica.parameters, self._views_of(x)):
-                if parameter.data_ptr() != view.data_ptr():
-                    raise ValueError(
-                        "model: a parameter is no longer a view of worker.x;"
-                        " change parameters in place, as with p.data.copy_(...)"
-                    )
         # backward() adds to these in place, so unused parameters keep a gradient of 0.
-        if out is not self._out or self._is_attached:
+        if out is not self._out:
             for parameter, view in zip(replica.parameters, self._views_of(out)):
                 parameter.grad = view
             self._out = out

@@ -17,6 +17,7 @@ from .._randomness import Result
 from . import buffers
 from .computer import TorchComputer
 from .evaluation import Metrics, evaluate
+from .frozen import Frozen
 from .loss import Task
 from .probe import check_model, couples_rows, note_on_modes, probe
 from .replica import Replica
@@ -70,15 +71,16 @@ class Objective:
             self.template.model.train()
         parameters = self.template.parameters
         self.shapes = [tuple(p.shape) for p in parameters if p.numel() > 0]
-        self.template.point_at([p.detach().clone() for p in parameters])
         self.x0: Floats = torch.cat(
             [p.detach().reshape(-1) for p in parameters]
         ).numpy()
+        self.template.point_at(self.template.views(self.x0))
 
-        trial = self._replica_at(self.x0)
+        trial = self._replica_at(self.x0.copy())
         before = buffers.cloned(trial.model.named_buffers())
         with torch.enable_grad():
             self.draws, row_bytes = randomness.fixed(lambda: probe(trial, task, train))
+        self.frozen = Frozen(self.template.model)
         statistics = buffers.statistics(trial.model)
         others = [
             n for n in buffers.changed(before, trial.model) if n not in statistics
@@ -152,9 +154,11 @@ class Objective:
         return out
 
     def train_figures(self, x: Any) -> Figures:
+        self.frozen.check()
         return self.figures(self.finished_model(x, None), None, is_test=False)
 
     def test_figures(self, x: Any) -> Figures:
+        self.frozen.check()
         return self.figures(self.finished_model(x, None), None, is_test=True)
 
     def figures(
@@ -193,17 +197,26 @@ class Objective:
 
         Buffers that the snapshot lacks are estimated from the training rows.
         """
-        model = self._replica_at(x).model
+        return self.finished_replica(self._checked(x), snapshot, client).model
+
+    def finished_replica(
+        self, x: Floats, snapshot: Snapshot | None, client: int = SHARED
+    ) -> Replica:
+        """The same on the memory of x."""
+        replica = self._replica_at(x)
+        model = replica.model
         if snapshot is None or self._is_pooled:
             _measured(
                 lambda: buffers.estimate(model, self.train, self._evaluation_rows)
             )
         self._put(snapshot, client, model)
-        return model.eval()
+        model.eval()
+        return replica
 
     def load(
         self, x: Floats, model: Any, snapshot: Snapshot | None, client: int
     ) -> None:
+        self.frozen.check()
         state = self.finished_model(x, snapshot, client).state_dict()
         # load_state_dict would raise only after it has copied the tensors that fit.
         ours, theirs = _shapes(state), _shapes(model.state_dict())
@@ -235,9 +248,9 @@ class Objective:
             )
         )
 
-    def _replica_at(self, x: Any) -> Replica:
+    def _replica_at(self, x: Floats) -> Replica:
         replica = Replica(self.template.model)
-        replica.point_at(replica.views(self._checked(x)))
+        replica.point_at(replica.views(x))
         return replica
 
     def _checked(self, x: Any) -> Floats:

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+import numpy as np
 import torch
 
 from .._arrays import Floats
@@ -52,8 +53,9 @@ class Replica:
 
     def views(self, vector: Floats) -> list[torch.Tensor]:
         """A part of the vector for each parameter, with its shape."""
-        sizes = [p.numel() for p in self.parameters]
-        parts = torch.from_numpy(vector).split(sizes)
+        ends = np.cumsum([p.numel() for p in self.parameters])
+        # Each gets a storage of its own, or pickle would save the whole vector for each.
+        parts = map(torch.from_numpy, np.split(vector, ends[:-1]))
         return [part.view(p.shape) for part, p in zip(parts, self.parameters)]
 
     def point_at(self, views: list[torch.Tensor]) -> None:

@@ -125,20 +125,26 @@ class Rows:
             yield np.arange(start, min(start + size, self.count), dtype=np.int64)
 
     def labels(self) -> Any:
-        """The target of each row, or None unless that is one number.
+        """The target that training sees for each row. It reads all rows.
 
-        It reads all rows, unless the data set has `targets`.
+        If that is not one number, it is the data set's `targets`, or else None.
         """
-        known = getattr(self._dataset, "targets", None)
-        if known is not None:
-            rows = slice(None) if self._chosen is None else self._chosen
-            return np.asarray(known)[rows] if _is_column(known) else None
         targets = []
         for part in self.in_order(256):
-            targets.append(self.batch(part).target)
-            if not (torch.is_tensor(targets[-1]) and _is_column(targets[-1])):
-                return None
+            targets.append(found := self.batch(part).target)
+            if not (
+                torch.is_tensor(found)
+                and _is_column(found)
+                and found.numel() == len(part)
+            ):
+                return self._stored_labels()
         return torch.cat(targets)
+
+    def _stored_labels(self) -> Any:
+        known = getattr(self._dataset, "targets", None)
+        if known is None or not _is_column(known):
+            return None
+        return np.asarray(known)[slice(None) if self._chosen is None else self._chosen]
 
     def _columns(self, columns: Mapping[str, Any]) -> list[Any]:
         try:

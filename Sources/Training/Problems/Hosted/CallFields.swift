@@ -101,14 +101,15 @@ extension HostAnswer {
         self.init(text: nil)
         self.content = content
         let peer = number < 0 ? nil : number
-        let fixedSize = 256
+        let (fixedSize, withoutStepSize) = (256, 512)
+        ignoresStepSize = code & withoutStepSize != 0
         (hasFixedSize, messageBytes, isYes) = (code & fixedSize != 0, length, number != 0)
         // The values of `relaxed_operation`.
         operation =
-            switch code & ~fixedSize {
+            switch code & ~(fixedSize | withoutStepSize) {
             case 0: .end
             case 1: .nextStep
-            case 2: .gradient
+            case 2: .gradient(isRepeated: false)
             case 3: .descend(stepSize: Float(real))
             case 4: .compute(seconds: real)
             case 5: .sum(values: try values())
@@ -128,6 +129,8 @@ extension HostAnswer {
             case 19: .awaitTask(number: number)
             case 20: .leave
             case 21: .workerRows
+            case 22: .gradient(isRepeated: true)
+            case 23: .drop
             default: throw InputError(at: "operation", found: "\(code)", expected: "a relaxed_operation")
             }
     }

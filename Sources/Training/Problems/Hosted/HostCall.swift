@@ -40,7 +40,8 @@ package enum HostCall {
 
 /// What a rank of a host's algorithm does next.
 package enum HostOperation: Sendable {
-    case end, nextStep, gradient, neighbours, barrier, pull, drawClients, startTask, leave, workerRows
+    case end, nextStep, neighbours, barrier, pull, drawClients, startTask, leave, workerRows, drop
+    case gradient(isRepeated: Bool)
     case descend(stepSize: Float)
     case compute(seconds: Double)
     case sum(values: Vector)
@@ -77,6 +78,10 @@ package struct HostAnswer: Sendable {
     /// For `start` and `resume`: the next operation, and whether its messages keep their size with --as-parameters.
     var operation = HostOperation.end
     var hasFixedSize = false
+    /// Whether the program has not used a step size so far.
+    var ignoresStepSize = false
+    /// For a push that has arrived.
+    var drops: Bool { if case .drop = operation { true } else { false } }
     /// For `encode`.
     var messageBytes = 0
     /// For the calls that ask a question.

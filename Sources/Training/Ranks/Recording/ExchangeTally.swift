@@ -23,11 +23,14 @@ struct ExchangeTally {
         guard state.updates > 0 else { return figures }
         let iterations = Double(state.updates)
         figures.secondsPerIteration = state.seconds / iterations
-        if plan.exchange.mayDrop {
-            let dropped = workers.reduce(0) { $0 + $1.recorder.dropped + $1.recorder.collected(at: state.updates) }
+        let dropped = workers.reduce(0) { $0 + $1.recorder.dropped + $1.recorder.collected(at: state.updates) }
+        if plan.exchange.mayDrop || plan.counting != nil && dropped > 0 {
+            let used =
+                plan.counting == nil
+                ? iterations * Double(plan.algorithm.gradientsPerUpdate)
+                : Double(plan.work.visited / plan.run.options.batchSize)
             figures.droppedGradients = dropped
-            figures.droppedShare =
-                Double(dropped) / (Double(dropped) + iterations * Double(plan.algorithm.gradientsPerUpdate))
+            figures.droppedShare = Double(dropped) / (Double(dropped) + used)
         }
         figures.faults = faultFigures
         let traffic = traffic

@@ -78,6 +78,11 @@ final class Minibatches {
     /// Returns whether it is finite.
     func nextGradient(rows: Int, by source: any MinibatchGradients, at x: Vector, into g: Vector) -> Bool {
         samplers[0].advance(rows: rows)
+        return gradientOfChosenRows(by: source, at: x, into: g)
+    }
+
+    /// The same for the rows that were chosen last.
+    func gradientOfChosenRows(by source: any MinibatchGradients, at x: Vector, into g: Vector) -> Bool {
         source.hosted?.announce(samplers[0].minibatch)
         let chosen = samplers[0].chosen
         let isFinite = x.withSpan { x in g.withMutableSpan { source.gradient(at: x, chosen: chosen.span, into: &$0) } }

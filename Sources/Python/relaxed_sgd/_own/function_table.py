@@ -14,7 +14,7 @@ _FACTS = ("rank", "workers", "rows", "weight", "seed")
 _REMEDY = "define it in the loop or beside it, put arrays into the message, and keep the rest in its fifth parameter"
 
 
-class Travellers:
+class FunctionTable:
     """The functions that a loop can reach, in an order that all processes share.
 
     No code travels: only a place in this list, and the numbers that the function reads from the loop.

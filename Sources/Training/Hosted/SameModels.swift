@@ -1,0 +1,64 @@
+// Checks a host's promise that all workers have the same x. The thread of all ranks uses it, and the coordinator in pauses.
+
+internal import Messaging
+internal import Platform
+
+/// Compares the workers' models where the run may evaluate. Workers get there at different times, or in different
+/// processes, so each leaves a sketch of its x.
+final class SameModels: @unchecked Sendable {
+    // Sendable: only one rank runs at a time, and the coordinator only in pauses.
+
+    /// Sums of x with random signs. The distance of two sketches estimates that of their models.
+    struct Sketch: BitwiseCopyable {
+        let rank: Int
+        let step: UInt64
+        fileprivate let sums: SIMD8<Double>
+
+        init(of x: Vector, rank: Int, after step: UInt64) {
+            (self.rank, self.step) = (rank, step)
+            var sums = SIMD8<Double>.zero
+            for lane in 0..<8 {
+                let range = x.chunk(lane, of: 8)
+                sums[lane] = x.withSpan { x in
+                    var sum = 0.0
+                    for i in range {
+                        let sign = (UInt32(truncatingIfNeeded: i &* i) &* 0x9E37_79B9) & 0x8000_0000
+                        sum += Double(Float(bitPattern: x[i].bitPattern ^ sign))
+                    }
+                    return sum
+                }
+            }
+            self.sums = sums
+        }
+    }
+
+    /// As a share of the norm. Workers that add the same terms in different orders differ by rounding.
+    private static let tolerance = 1e-5
+
+    private let algorithm: String
+    /// By step.
+    private var firsts: [UInt64: Sketch] = [:]
+
+    init(of algorithm: String) { self.algorithm = algorithm }
+
+    /// Throws if another worker had a different model after the same step.
+    func check(_ sketch: Sketch) throws(InputError) {
+        guard let first = firsts[sketch.step] else {
+            firsts[sketch.step] = sketch
+            return
+        }
+        func norm(_ sums: SIMD8<Double>) -> Double { (sums * sums).sum().squareRoot() }
+        guard norm(sketch.sums - first.sums) > Self.tolerance * norm(first.sums) else { return }
+        throw InputError(
+            at: algorithm,
+            found: "different x on the ranks \(first.rank) and \(sketch.rank) after \(sketch.step) steps",
+            expected: "the same model on all workers; assign the results of sum and mean, which do not work in place, "
+                + "or evaluate the mean of the models")
+    }
+
+    /// Removes the sketches so far, for another process.
+    func takeSketches() -> [Sketch] {
+        defer { firsts = [:] }
+        return firsts.values.sorted { $0.step < $1.step }
+    }
+}
