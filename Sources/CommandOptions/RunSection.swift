@@ -52,7 +52,8 @@ public final class RunSection: OptionSection {
             help: [
                 .train: "N, or all: one per core. Default: chosen for the job.",
                 .machine: onePerCore, .survey: "The most workers. Default: one per core.",
-                .benchCollectives: "N, or several: 2-16 means 2, 4, 8 and 16. Default: one per core; on the virtual clock, 8.",
+                .benchCollectives:
+                    "N, or several: 2-16 means 2, 4, 8 and 16. Default: one per core; on the virtual clock, 8.",
                 .staleness: "N, or several: 1-8 means 1, 2, 4 and 8. Default: 1, 2, 4 and so on, and all cores.",
                 .advise: "N, or several: 2-16 means 2, 4, 8 and 16. Default: 8.",
                 .theory: eight, .topology: eight, .generateQuadratic: eight, .simulate: "N, the number of workers.",

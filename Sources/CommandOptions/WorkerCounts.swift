@@ -11,7 +11,9 @@ extension GivenOptions {
         guard let text = self.workers else { return nil }
         var counts: [Int] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            let ends = part.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false).map { Int(Self.spelledOut($0)) }
+            let ends = part.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false).map {
+                Int(Self.spelledOut($0))
+            }
             guard let first = ends[0], let last = ends[ends.count - 1], first <= last, bounds.contains(first),
                 bounds.contains(last)
             else {

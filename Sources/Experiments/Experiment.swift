@@ -27,7 +27,9 @@ public final class Experiment {
         let machine = try Topology.ofThisMachine()
         try self.init(
             requests.map { try PreparedRun.all(of: $0, on: machine) }, on: machine,
-            team: WorkerTeam(placement: Placement(.physicalFirst, workers: machine.threads(evaluating: requests[0].problem), on: machine)))
+            team: WorkerTeam(
+                placement: Placement(
+                    .physicalFirst, workers: machine.threads(evaluating: requests[0].problem), on: machine)))
     }
 
     /// Each of `series` has the seeds of one request. `team` is reused by the runs that have its placement.
@@ -61,7 +63,9 @@ public final class Experiment {
     }
 
     /// `formerIdentity` returns the identity that earlier versions would have recorded for a run.
-    package func resume(_ stored: [RunRecord], of path: String, formerIdentity: ((_ index: Int) -> RunIdentity)?) throws -> Int {
+    package func resume(_ stored: [RunRecord], of path: String, formerIdentity: ((_ index: Int) -> RunIdentity)?) throws
+        -> Int
+    {
         var identities = runs.map(\.identity)
         if let formerIdentity, stored[0].identity?.isCanonical == false {
             identities = runs.indices.map(formerIdentity)

@@ -83,15 +83,20 @@ public struct PreparedRun: Sendable {
         }
         guard request.tuningTrials ?? 1 >= 1 else { throw InputError(at: Setting("tune"), "needs at least one trial") }
         if request.hasPilot && !(request.problem is any SampledProblem) {
-            throw InputError(at: "\(Setting.stepSize) pilot", "needs a built-in model; for your own, use \(Setting("tune")) step-size")
+            throw InputError(
+                at: "\(Setting.stepSize) pilot",
+                "needs a built-in model; for your own, use \(Setting("tune")) step-size")
         }
         // All seeds have the same number of workers.
         let choice = try request.coresToChooseFrom.flatMap {
-            try WorkerCountTrial.choose(for: request.problem, options: request.options(seed: first), cores: $0, place: place)
+            try WorkerCountTrial.choose(
+                for: request.problem, options: request.options(seed: first), cores: $0, place: place)
         }
         let workers = choice?.workers ?? request.workers
         let given = workers == request.workers ? request.team : nil
-        var team = try given ?? place(request.options.clock.kind.isVirtual ? machine.threads(evaluating: request.problem) : workers)
+        var team =
+            try given
+            ?? place(request.options.clock.kind.isVirtual ? machine.threads(evaluating: request.problem) : workers)
         if request.options.algorithm.facts.isSerial && !request.options.clock.kind.isModel {
             team = try team.startingAtFreeCPU(on: machine)
         }
@@ -155,7 +160,8 @@ public struct PreparedRun: Sendable {
             near: needs.stepSize, seeds: request.seeds, budget: request.tuningTrials)
         guard request.tunesByHeldOutRows else { return tuner }
         if options.partition?.groupColumn != nil {
-            throw InputError(at: "\(Setting("tune")) with by=held-out", "cannot be combined with \(Setting.partition) by:COLUMN")
+            throw InputError(
+                at: "\(Setting("tune")) with by=held-out", "cannot be combined with \(Setting.partition) by:COLUMN")
         }
         tuner.heldOut = try request.heldOut ?? RunRequest.holdingOut(problem, team: WorkerTeam(placement: placement))
         return tuner
@@ -187,7 +193,8 @@ public struct PreparedRun: Sendable {
         pilot?.wasDiscarded = nil
         // The estimate of the fastest N depends on the step size.
         guard result.stepSize != nil, let old = workerChoice, old.estimates != nil,
-            let choice = try WorkerCountTrial.choose(for: problem, options: options, cores: old.cores, place: { .unpinned(workers: $0) })
+            let choice = try WorkerCountTrial.choose(
+                for: problem, options: options, cores: old.cores, place: { .unpinned(workers: $0) })
         else { return }
         try use(choice, on: machine)
     }
@@ -199,7 +206,9 @@ public struct PreparedRun: Sendable {
         guard pilot?.stepSize != nil, pilot?.wasDiscarded == nil, options.clock.processes == nil else { return nil }
         if record.status != .diverged {
             // A falling step size can freeze a model that has blown up. The test rows only raise that suspicion.
-            guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else { return nil }
+            guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else {
+                return nil
+            }
             let evaluator = try problem.makeEvaluator(team: team)
             func loss(_ x: [Float]) throws -> Double {
                 var gradient: [Double] = []
@@ -251,8 +260,12 @@ public struct PreparedRun: Sendable {
     private func completed(_ record: RunRecord) -> RunRecord {
         var record = labelled(record)
         (record.theory, record.defaults) = (theory, origin.defaults)
-        let repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.defaultsOfPilot).map { "\($0.0) \($0.1)" }
-        let figures = [workerChoice?.figure, tuning?.figure, pilot?.figure(repeatedBy: repeating.joined(separator: " "))]
+        let repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.defaultsOfPilot).map {
+            "\($0.0) \($0.1)"
+        }
+        let figures = [
+            workerChoice?.figure, tuning?.figure, pilot?.figure(repeatedBy: repeating.joined(separator: " ")),
+        ]
         for case let figure? in figures { record.add(figure) }
         if tuner != nil || awaitsPilot { record.status = .interrupted }
         record.notes = origin.notes + notes(on: record) + record.warnings
@@ -263,11 +276,15 @@ public struct PreparedRun: Sendable {
         var notes: [Note] = []
         let hasThreads = !options.clock.kind.isVirtual && options.clock.processes == nil && options.replay == nil
         for (worker, cpu) in zip(placement.workers, record.settings.cpus) where cpu == nil && hasThreads {
-            if let lost = worker.cpu { notes.append(Note("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU")) }
+            if let lost = worker.cpu {
+                notes.append(Note("CPU \(lost) went offline, so worker \(worker.rank) ran on any CPU"))
+            }
         }
         if options.recordingCost == .always && record.staleness.counts == .mergeDelay {
             notes.append(
-                Note("\(Setting.measureCost) has no effect: replicas count updates when they merge, which costs nothing; use layout=shared"))
+                Note(
+                    "\(Setting.measureCost) has no effect: replicas count updates when they merge, which costs nothing; use layout=shared"
+                ))
         }
         return notes
     }

@@ -67,9 +67,12 @@ public struct RunRequest {
     var hasPilot: Bool { pilotsStepSize && !tunesStepSize }
 
     /// `problem` with a quarter of its training rows as the test rows.
-    package static func holdingOut(_ problem: any MinibatchProblem, team: WorkerTeam) throws(InputError) -> any MinibatchProblem {
+    package static func holdingOut(_ problem: any MinibatchProblem, team: WorkerTeam) throws(InputError)
+        -> any MinibatchProblem
+    {
         if let sample = try (problem as? any SampledProblem)?.sample(share: 1, team: team) { return sample }
-        throw InputError(at: "\(Setting("tune")) with by=held-out", "needs a built-in model, and enough rows to hold some out")
+        throw InputError(
+            at: "\(Setting("tune")) with by=held-out", "needs a built-in model, and enough rows to hold some out")
     }
 
     var keepsSchedule: Bool {
@@ -88,7 +91,8 @@ public struct RunRequest {
         identity[RunIdentity.keepsSchedule] = tunesStepSize && keepsSchedule ? "" : nil
         identity["tune-by"] = tunesStepSize && tunesByHeldOutRows ? "held-out" : nil
         if hasPilot {
-            identity[.stepSize] = (options.stepSize.start == nil ? "" : "pilot from ") + options.stepSize.description(calling: "pilot")
+            identity[.stepSize] =
+                (options.stepSize.start == nil ? "" : "pilot from ") + options.stepSize.description(calling: "pilot")
         }
         if survey != nil { identity[.stepSize] = "theory" }
         return identity

@@ -105,7 +105,8 @@ final class RunScheduler {
                 untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, mostAtOnce) : 1))
             untuned.removeFirst(some.count)
             for seeds in some where runs[seeds.lowerBound].awaitsPilot && !stop.isRequested {
-                guard let result = try pilot.search(for: runs[seeds.lowerBound], mostAtOnce: mostAtOnce, stop: stop) else { break }
+                guard let result = try pilot.search(for: runs[seeds.lowerBound], mostAtOnce: mostAtOnce, stop: stop)
+                else { break }
                 for index in seeds { try runs[index].use(result, on: machine) }
             }
             try tune(some.filter { runs[$0.lowerBound].tuner != nil }, call)

@@ -8,7 +8,8 @@ extension [PreparedRun] {
     func width(most: Int) -> Int {
         guard count > 1, let bytes = map(\.memoryBytes).max(), let workers = map(\.workers).max() else { return 1 }
         return RunScheduler.width(
-            most, bytes: bytes, workers: workers, freeBytes: availableMemoryBytes(), freeAddresses: availableAddressBytes())
+            most, bytes: bytes, workers: workers, freeBytes: availableMemoryBytes(),
+            freeAddresses: availableAddressBytes())
     }
 
     /// Makes the runs, `width` at a time. The calling thread regularly gets those that have ended since the last call.

@@ -26,14 +26,17 @@ package struct AlgorithmChoice {
 
     /// `given` has the settings that differ from their defaults. Throws if the algorithms cannot use one of them.
     package init(
-        _ named: [Algorithm]?, focus: Focus?, given: Set<Setting>, clock: ClockKind, measuresStaleness: Bool, isHosted: Bool
+        _ named: [Algorithm]?, focus: Focus?, given: Set<Setting>, clock: ClockKind, measuresStaleness: Bool,
+        isHosted: Bool
     ) throws(InputError) {
         (self.named, self.focus, self.measuresStaleness) = (named, focus, measuresStaleness)
         let inPlace = isHosted ? [] : [Algorithm(Hogwild.self)]
         let all = measuresStaleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
         standard = all.filter { SettingUse.missing([$0], given) == nil }
         leftOut = (measuresStaleness && named == nil ? all : []).compactMap { algorithm in
-            SettingUse.missing([algorithm], given).map { "\(algorithm.name) is left out, because it cannot use \($0.setting)" }
+            SettingUse.missing([algorithm], given).map {
+                "\(algorithm.name) is left out, because it cannot use \($0.setting)"
+            }
         }
         guard let named else {
             guard standard.isEmpty, let use = SettingUse.missing(all.suffix(1), given) else { return }
@@ -42,7 +45,8 @@ package struct AlgorithmChoice {
         try SettingUse.check(named, given.subtracting(focus?.own ?? []), clock: clock)
         if let focus { try SettingUse.check([named[focus.index]], given.intersection(focus.own), clock: clock) }
         if given.contains(.order), named.allSatisfy({ $0.facts.name == GradientDescent.facts.name }) {
-            throw InputError(at: .order, "cannot be combined with \(Setting.algorithm) gd, which uses all rows in every step")
+            throw InputError(
+                at: .order, "cannot be combined with \(Setting.algorithm) gd, which uses all rows in every step")
         }
     }
 
@@ -76,13 +80,15 @@ extension SettingUse {
     /// Throws if the algorithms cannot use a given setting.
     package static func check(_ algorithms: [Algorithm], _ given: Set<Setting>, clock: ClockKind) throws(InputError) {
         guard let use = missing(algorithms, given) else { return }
-        let other = (use.isForAll ? algorithms.filter { !use.suits($0.facts) }.prefix(1) : algorithms[...]).map(\.description)
+        let other = (use.isForAll ? algorithms.filter { !use.suits($0.facts) }.prefix(1) : algorithms[...]).map(
+            \.description)
         if use.setting == .clock && clock == .mpi {
             throw InputError(at: other.joined(), "needs shared memory, so it cannot run with \(use.setting) mpi")
         }
         throw InputError(
             at: use.setting,
-            "cannot be combined with \(Setting.algorithm) \(other.joined(separator: ",")); it is for \(use.algorithmNames)")
+            "cannot be combined with \(Setting.algorithm) \(other.joined(separator: ",")); it is for \(use.algorithmNames)"
+        )
     }
 }
 
@@ -91,7 +97,9 @@ extension ExchangeOptions {
     ///
     /// Some algorithms are the baselines of the others: see `AlgorithmFacts.takes`. Liars and the rule against them
     /// apply to all, and so do the settings in `own`.
-    package func applying(to algorithm: Algorithm, among compared: [Algorithm], own: Set<Setting> = []) -> ExchangeOptions {
+    package func applying(to algorithm: Algorithm, among compared: [Algorithm], own: Set<Setting> = [])
+        -> ExchangeOptions
+    {
         func takes(_ settings: Setting...) -> Bool {
             !own.isDisjoint(with: settings) || algorithm.facts.takes(settings[0], among: compared)
         }

@@ -20,7 +20,8 @@ extension LoadedVariant {
             } else if let other = byModel[model] ?? byRows[rows] {
                 loaded = try LoadedVariant(request, sharing: other, isSameModel: byModel[model] != nil, team: team)
             } else if number > 0 && request.data.inputs.contains("-") {
-                throw InputError(at: "standard input", "can be read only once, but the runs differ in how they read the data")
+                throw InputError(
+                    at: "standard input", "can be read only once, but the runs differ in how they read the data")
             } else {
                 loaded = try LoadedVariant(request, on: machine, team: team)
             }

@@ -29,9 +29,12 @@ package struct ExperimentPlan {
     package init(_ requests: [VariantRequest], resuming resumed: String?) throws {
         let (first, machine) = (requests[0], try Topology.ofThisMachine())
         let stored = try resumed.map { try RunRecords.contents(of: $0) }
-        var bases = DefaultsBasis.candidates(for: stored?.runs ?? [], cpus: stored?.cpus, variesWorkers: first.variesWorkers, on: machine)
+        var bases = DefaultsBasis.candidates(
+            for: stored?.runs ?? [], cpus: stored?.cpus, variesWorkers: first.variesWorkers, on: machine)
         // Only process 0 has the record.
-        if let group = first.processes?.group { bases[0].isFormer = try group.share(ControlMessage(bases[0].isFormer))[0].first(Bool.self) }
+        if let group = first.processes?.group {
+            bases[0].isFormer = try group.share(ControlMessage(bases[0].isFormer))[0].first(Bool.self)
+        }
         var requests = requests
         for index in requests.indices { requests[index].data.hasFormerDefaults = bases[0].isFormer }
         (self.machine, team) = (machine, try WorkerTeam(placement: Self.readers(of: first, on: machine)))
@@ -49,15 +52,20 @@ package struct ExperimentPlan {
 
     /// The workers of a single variant read, if the user has chosen them.
     private static func readers(of request: VariantRequest, on machine: Topology) throws(InputError) -> Placement {
-        if !request.isPart, !request.variesWorkers, !request.clock.hasWorkersElsewhere, let workers = request.workers?.first {
+        if !request.isPart, !request.variesWorkers, !request.clock.hasWorkersElsewhere,
+            let workers = request.workers?.first
+        {
             return try Placement(request.placement, workers: workers, on: machine)
         }
         return try helpers(request.problem == nil ? request.data.readers(on: machine) : 1, for: request, on: machine)
     }
 
     /// Places threads that only read or evaluate. Processes take few, because they may share their machine.
-    private static func helpers(_ count: Int, for request: VariantRequest, on machine: Topology) throws(InputError) -> Placement {
-        let most = min(request.placement.defaultWorkerCount(on: machine), request.clock == .mpi ? WorkerCount.usual : .max)
+    private static func helpers(_ count: Int, for request: VariantRequest, on machine: Topology) throws(InputError)
+        -> Placement
+    {
+        let most = min(
+            request.placement.defaultWorkerCount(on: machine), request.clock == .mpi ? WorkerCount.usual : .max)
         return try Placement(request.placement, workers: min(count, most), on: machine)
     }
 
@@ -73,18 +81,24 @@ package struct ExperimentPlan {
             rowNotes[request.keys.rows] = ofRows
             let own = try request.variesWorkers ? addRange(of: loaded) : addRuns(of: loaded, &lines)
             // A limit on the cores has lowered the default.
-            let usesCores = request.workers == nil && !request.clock.hasWorkersElsewhere && machine.defaultWorkerCount < machine.usableCoreCount
+            let usesCores =
+                request.workers == nil && !request.clock.hasWorkersElsewhere
+                && machine.defaultWorkerCount < machine.usableCoreCount
             let limits = usesCores ? try Placement(request.placement, on: machine).notices : []
             add((machine.notices + limits + ofRows + own).distinct, to: first..<series.count)
         }
         // A table of several variants shows the workers if they differ.
-        head = Set(lines.filter { !$0.isEmpty }).count == 1 || variants[0].request.clock == .mpi ? lines.last { !$0.isEmpty } ?? "" : ""
+        head =
+            Set(lines.filter { !$0.isEmpty }).count == 1 || variants[0].request.clock == .mpi
+            ? lines.last { !$0.isEmpty } ?? "" : ""
         removeRepetitions()
     }
 
     private mutating func add(_ notes: [String], to places: Range<Int>) {
         let notes = notes.map { Note($0) }
-        for index in places { for seed in series[index].runs.indices { series[index].runs[seed].origin.notes += notes } }
+        for index in places {
+            for seed in series[index].runs.indices { series[index].runs[seed].origin.notes += notes }
+        }
     }
 
     /// The checked runs of a variant with N `workers`, by algorithm and seed.
@@ -106,7 +120,9 @@ package struct ExperimentPlan {
         series += own.map { (loaded, $0) }
         // A trial explains its own choice.
         let isUsed = own.contains { $0[0].workerChoice == nil && !$0[0].options.algorithm.facts.isSerial }
-        let line = workers.reason.map { "N      \(Quantity.plural(workers.count, "worker")), \($0); \(Setting.workers) sets N\n" }
+        let line = workers.reason.map {
+            "N      \(Quantity.plural(workers.count, "worker")), \($0); \(Setting.workers) sets N\n"
+        }
         lines.append((isUsed ? line : nil) ?? loaded.processLine(workers: workers.count))
         return own.flatMap { $0[0].placement.notices } + loaded.notes(on: own.map { $0[0] })
     }
@@ -125,14 +141,18 @@ package struct ExperimentPlan {
         var (byCount, refusals) = ([Int: [[PreparedRun]]](), [(count: Int, error: InputError)]())
         // The largest run is the most likely to be impossible, so it is checked first.
         for count in counts.sorted(by: >) {
-            do { byCount[count] = try runs(of: loaded, workers: count) } catch let error as InputError where request.workers == nil {
+            do { byCount[count] = try runs(of: loaded, workers: count) } catch let error as InputError
+                where request.workers == nil
+            {
                 refusals.append((count, error))
             }
         }
         let most = byCount.keys.max() ?? 0
         if let first = refusals.first {
             if most < 2 { throw first.error }
-            notes.append("the runs with N = \(refusals.reversed().map { "\($0.count)" }.listed("and")) are left out: \(first.error)")
+            notes.append(
+                "the runs with N = \(refusals.reversed().map { "\($0.count)" }.listed("and")) are left out: \(first.error)"
+            )
         }
         let all = counts.compactMap { byCount[$0] }
         for (number, algorithm) in loaded.algorithms.enumerated() {
@@ -163,28 +183,37 @@ package struct ExperimentPlan {
     /// Adds a note if a pilot finds that the default step size is far too small, which hides what staleness costs.
     package mutating func noteSmallSteps() throws {
         let request = variants[0].request
-        guard request.step == nil, request.tuning == nil, request.parts.isEmpty, request.modelIn == nil, !variants.contains(where: \.hasPilot),
-            let run = series.map({ $0.runs[0] }).min(by: { ($0.needs.isInPlace ? 0 : $0.workers) < ($1.needs.isInPlace ? 0 : $1.workers) }),
+        guard request.step == nil, request.tuning == nil, request.parts.isEmpty, request.modelIn == nil,
+            !variants.contains(where: \.hasPilot),
+            let run = series.map({ $0.runs[0] }).min(by: {
+                ($0.needs.isInPlace ? 0 : $0.workers) < ($1.needs.isInPlace ? 0 : $1.workers)
+            }),
             // Trials with many workers would take about as long as the runs.
             run.needs.isInPlace || run.workers <= WorkerCount.usual
         else { return }
         var pilot = Pilot(on: machine, team: team)
-        let result = try pilot.search(for: run, mostAtOnce: machine.defaultWorkerCount, stop: request.stop ?? StopRequest())
+        let result = try pilot.search(
+            for: run, mostAtOnce: machine.defaultWorkerCount, stop: request.stop ?? StopRequest())
         guard let factor = result?.factor.rounded(), factor >= 4 else { return }
-        add(["small steps hide what staleness costs; \(Setting.stepSize) pilot takes \(Int(factor)) x auto"], to: series.indices)
+        add(
+            ["small steps hide what staleness costs; \(Setting.stepSize) pilot takes \(Int(factor)) x auto"],
+            to: series.indices)
     }
 
     /// Takes part in each run that process 0 begins, until it has no more. Only for the other processes.
     package func follow(stop: StopRequest) throws {
         var (known, key) = ([PreparedRun](), (0, 0))
         // If this fails, process 0 has ended, or it reports the error.
-        while var message = try? variants[0].request.processes?.group.receive(from: 0), let next = message.take(PreparedRun.Place?.self) {
+        while var message = try? variants[0].request.processes?.group.receive(from: 0),
+            let next = message.take(PreparedRun.Place?.self)
+        {
             if key != (next.variant, next.workers) {
                 key = (next.variant, next.workers)
                 known = try variants[next.variant].series(workers: next.workers, team: team.placement).flatMap(\.self)
             }
             let run = known[next.number]
-            try run.starting(at: message.take(Double?.self) ?? run.options.stepSize.start).follow(team: team, stop: stop)
+            try run.starting(at: message.take(Double?.self) ?? run.options.stepSize.start).follow(
+                team: team, stop: stop)
         }
     }
 }

@@ -21,7 +21,8 @@ extension LoadedVariant {
         notes += partitionNotes(on: runs) + [batchSizeNote(runs), guessNote(runs)].compactMap(\.self)
         if runs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
             notes.append(
-                "\(rows.name) is sorted by label, so most blocks of rows have a single class; \(Setting.order) shuffled trains better")
+                "\(rows.name) is sorted by label, so most blocks of rows have a single class; \(Setting.order) shuffled trains better"
+            )
         }
         return notes
     }
@@ -45,18 +46,26 @@ extension LoadedVariant {
 
     /// A warning if the epochs give the run too few updates to learn much; nil otherwise.
     package func fewUpdates(in run: PreparedRun) -> Note? {
-        guard let updates = run.needs.updates, updates < 20, run.options.steps == nil, run.options.rounds == nil else { return nil }
+        guard let updates = run.needs.updates, updates < 20, run.options.steps == nil, run.options.rounds == nil else {
+            return nil
+        }
         let remedies = [
-            "more \(Setting.epochs)", run.workers > 1 && groups == nil && !run.options.algorithm.facts.isSerial ? "fewer \(Setting.workers)" : nil,
+            "more \(Setting.epochs)",
+            run.workers > 1 && groups == nil && !run.options.algorithm.facts.isSerial
+                ? "fewer \(Setting.workers)" : nil,
             run.options.batchSize > 1 ? "a smaller \(Setting.batchSize)" : nil,
         ]
-        return Note(warning: "the run makes only \(Quantity.plural(updates, "update")); use \(remedies.compactMap(\.self).listed("or"))")
+        return Note(
+            warning:
+                "the run makes only \(Quantity.plural(updates, "update")); use \(remedies.compactMap(\.self).listed("or"))"
+        )
     }
 
     /// Says that a falling default step size has started again with `--model-in`, and how to continue it instead. Nil
     /// if it has not.
     package func restartNote(_ run: PreparedRun, _ record: RunRecord) -> Note? {
-        guard record.modelIn != nil, request.step == nil, request.tuning == nil, let last = record.points.last, last.epoch > 0,
+        guard record.modelIn != nil, request.step == nil, request.tuning == nil, let last = record.points.last,
+            last.epoch > 0,
             let start = (try? StepSize(parsing: record.settings.stepSize))?.start
         else { return nil }
         let epochs = request.defaults(on: kind).usualEpochs

@@ -86,9 +86,12 @@ package struct LoadedVariant {
     private mutating func prepareSteps(team: WorkerTeam) throws {
         let seed = request.seeds[0]
         if request.stepsByTheory && survey == nil {
-            survey = try ProblemSurvey(rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
+            survey = try ProblemSurvey(
+                rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
         }
-        if request.tuning?.byHeldOutRows == true && heldOut == nil { heldOut = try RunRequest.holdingOut(rows.problem, team: team) }
+        if request.tuning?.byHeldOutRows == true && heldOut == nil {
+            heldOut = try RunRequest.holdingOut(rows.problem, team: team)
+        }
     }
 
     // MARK: Defaults
@@ -100,8 +103,11 @@ package struct LoadedVariant {
     /// Nil unless the variant asks for a good built-in model, and leaves the algorithm open.
     var plain: PlainDefaults? {
         let choice = request.algorithms
-        guard choice.named == nil, !choice.measuresStaleness, request.problem == nil, !basis.isFormer else { return nil }
-        return PlainDefaults(rows.problem, rows: rowsOfAllProcesses, isDense: kind == .dense && algorithms[0].facts.isDataParallel)
+        guard choice.named == nil, !choice.measuresStaleness, request.problem == nil, !basis.isFormer else {
+            return nil
+        }
+        return PlainDefaults(
+            rows.problem, rows: rowsOfAllProcesses, isDense: kind == .dense && algorithms[0].facts.isDataParallel)
     }
 
     /// A saved model has seen the rows that a pilot would hold out, so by default it continues without one.
@@ -114,7 +120,9 @@ package struct LoadedVariant {
     func runOptions(workers: Int) throws(InputError) -> [TrainingOptions] {
         let replay = try request.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
         var defaults = request.defaults(on: kind)
-        if let rows = plain?.rowsPerUpdate { defaults.batchSize = request.batchSize ?? max(1, (rows + workers / 2) / workers) }
+        if let rows = plain?.rowsPerUpdate {
+            defaults.batchSize = request.batchSize ?? max(1, (rows + workers / 2) / workers)
+        }
         let most = request.workers?.max() ?? largest ?? workers
         let rowsPerWorker = algorithms.allSatisfy(\.facts.isSerial) ? rows.rowCount : max(1, rowsOfAllProcesses / most)
         return try algorithms.map { algorithm throws(InputError) in
@@ -122,7 +130,9 @@ package struct LoadedVariant {
             defaults.fit(&options, rowsPerWorker: rowsPerWorker, epochs: epochs)
             if request.variesWorkers { defaults.lengthenForStaleness(&options, workers: workers) }
             // The large steps of a pilot leave noise in the model unless they fall.
-            if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel, algorithm.facts.batchSize > 1 {
+            if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel,
+                algorithm.facts.batchSize > 1
+            {
                 options.stepSize.annealing = .linear()
             }
             options.replay = replay
@@ -136,7 +146,9 @@ package struct LoadedVariant {
 
     private func epochs(usual: Int, batchSize: Int) -> Int {
         if let plain { return hasPilot ? plain.epochs(usual: usual) : usual }
-        return largest.map { rows.problem.epochsForStaleness(workers: min($0, cores), batchSize: batchSize, usual: usual) } ?? usual
+        return largest.map {
+            rows.problem.epochsForStaleness(workers: min($0, cores), batchSize: batchSize, usual: usual)
+        } ?? usual
     }
 
     // MARK: Runs
@@ -145,10 +157,12 @@ package struct LoadedVariant {
     package func series(workers: Int, team: Placement) throws -> [[PreparedRun]] {
         try groups?.require(workers: workers)
         if request.common.targetAccuracy != nil && !rows.mayPredictClasses {
-            throw InputError(at: Setting("target-accuracy"), "needs a model that predicts classes; use \(Setting.targetLoss)")
+            throw InputError(
+                at: Setting("target-accuracy"), "needs a model that predicts classes; use \(Setting.targetLoss)")
         }
         return try runOptions(workers: workers).enumerated().map { index, options in
-            var runs = try PreparedRun.all(of: runRequest(options, workers: workers, team: team), on: machine, stop: request.stop)
+            var runs = try PreparedRun.all(
+                of: runRequest(options, workers: workers, team: team), on: machine, stop: request.stop)
             for seed in runs.indices {
                 runs[seed].place = (number, workers, index * runs.count + seed)
                 describe(&runs[seed])
@@ -161,7 +175,8 @@ package struct LoadedVariant {
         var run = RunRequest(problem: rows.problem, workers: workers, options: options, seeds: request.seeds)
         (run.options.files, run.options.rowGroups, run.options.mostComparedWorkers) = (files, groups, largest ?? 1)
         if request.variesWorkers, request.workers?.contains(1) ?? true { run.options.probing = .forSpeedUp }
-        run.options.isOnlyRun = algorithms.count == 1 && request.seeds.count == 1 && !request.variesWorkers && !request.isPart
+        run.options.isOnlyRun =
+            algorithms.count == 1 && request.seeds.count == 1 && !request.variesWorkers && !request.isPart
         run.problemIdentity = problemIdentity
         run.problemIdentity?["code"] = request.parts.fingerprint(of: options)
         (run.placement, run.placeOwnRanks) = (request.placement, request.placeOwnRanks)
@@ -180,11 +195,17 @@ package struct LoadedVariant {
         (run.origin.modelIn, run.origin.network) = (start?.path, rows.networkRecord)
         run.origin.dataName = files == nil ? nil : request.data.path
         if basis.isFormer { return }
-        run.origin.defaults = ChosenDefaults(cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, isPlain: plain != nil)
+        run.origin.defaults = ChosenDefaults(
+            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, isPlain: plain != nil)
         guard plain != nil else { return }
-        if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs {
+        if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs
+        {
             run.origin.defaultsOfPilot.append((.epochs, "\(run.options.epochs)"))
         }
-        if let scaling = rows.chosenScaling { run.origin.defaultsOfPilot.append((.standardise, scaling.rawValue)) }
+        if rows.format == .libsvm, kind == .sparse, request.data.scaling == nil,
+            let scaling = (rows as? PreparedData)?.preparation.scaling, scaling != .unscaled
+        {
+            run.origin.defaultsOfPilot.append((.standardise, scaling.rawValue))
+        }
     }
 }

@@ -29,7 +29,8 @@ struct PlainDefaults {
         return (1...cores).last { workers in
             let (own, cost) = (batchSize ?? rowsPerUpdate / workers, workers > Self.nearWorkers ? 4 : 1)
             return (batchSize == nil ? own * workers == rowsPerUpdate : own * workers <= rowsPerUpdate)
-                && own >= cost * Self.fewest.rows && Double(own) * operationsPerRow >= Double(cost) * Self.fewest.operations
+                && own >= cost * Self.fewest.rows
+                && Double(own) * operationsPerRow >= Double(cost) * Self.fewest.operations
                 && Double(rows / workers) * operationsPerRow >= Self.fewest.ofEpoch
         } ?? 1
     }

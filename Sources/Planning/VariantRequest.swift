@@ -48,7 +48,9 @@ package struct VariantRequest {
     /// The ranks up to the last one that the network names.
     package var ranksOfNetwork = 0
     /// Sets the clock and the faults, which name ranks and so depend on N. `parameters` is nil before the data are read.
-    package var addClock: (inout TrainingOptions, _ workers: Int, _ parameters: Int?) throws(InputError) -> Void = { _, _, _ in }
+    package var addClock: (inout TrainingOptions, _ workers: Int, _ parameters: Int?) throws(InputError) -> Void = {
+        _, _, _ in
+    }
     package var processes: RankLayout?
     /// Places this process's share of a number of ranks.
     package var placeOwnRanks: ((Int) throws(InputError) -> Placement?)?
@@ -97,14 +99,16 @@ package struct VariantRequest {
     /// The options of a run of `algorithm`, without those that depend on the number of rows or of workers.
     func options(of algorithm: Algorithm, on kind: RowKind) throws(InputError) -> TrainingOptions {
         if kind == .ratings && stepsByTheory {
-            throw InputError(at: "\(Setting.stepSize) theory", "cannot be used for ratings: the book has no theorem for them")
+            throw InputError(
+                at: "\(Setting.stepSize) theory", "cannot be used for ratings: the book has no theorem for them")
         }
         var options = common
         (options.algorithm, options.seed, options.partition) = (algorithm, seeds[0], data.partition)
         options.stepSize = schedule ?? algorithm.facts.stepSize
         options.needsStaleness = variesWorkers && !algorithm.asksForFastestLayout
         options.countsStalenessTogether = variesWorkers && epochs == nil
-        options.exchange = common.exchange.applying(to: algorithm, among: algorithms.named ?? [], own: algorithms.focus?.own ?? [])
+        options.exchange = common.exchange.applying(
+            to: algorithm, among: algorithms.named ?? [], own: algorithms.focus?.own ?? [])
         defaults(on: kind).fit(&options)
         return options
     }

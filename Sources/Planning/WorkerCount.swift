@@ -42,7 +42,8 @@ extension LoadedVariant {
     /// The cores among which a trial may choose N for algorithms in shared memory. Nil if something else decides N.
     var coresToChooseFrom: Int? {
         let isFree =
-            request.workers == nil && !request.variesWorkers && listedCPUs == nil && groups == nil && request.clock == .native
+            request.workers == nil && !request.variesWorkers && listedCPUs == nil && groups == nil
+            && request.clock == .native
             && !request.watchesWorkers && !request.stepsByTheory
         return isFree ? withRows(request.problem == nil || basis.isFormer ? cores : min(cores, WorkerCount.usual)) : nil
     }
@@ -62,17 +63,21 @@ extension LoadedVariant {
         } else if !describesWorkers, let count = plain?.workers(cores: cores, batchSize: request.batchSize) {
             let rows = request.batchSize.map { $0 * count } ?? plain?.rowsPerUpdate ?? 0
             return WorkerCount(count: count, reason: "as many as pay for updates of \(Quantity.plural(rows, "row"))")
-        } else if cores > WorkerCount.usual, request.problem != nil || !algorithms.allSatisfy({ $0.worksOnlyInPlace || $0.facts.isSerial }) {
+        } else if cores > WorkerCount.usual,
+            request.problem != nil || !algorithms.allSatisfy({ $0.worksOnlyInPlace || $0.facts.isSerial })
+        {
             wanted = WorkerCount(count: WorkerCount.usual, reason: "as more often learn less per epoch")
         }
         let fitting = withRows(wanted.count)
-        return fitting < wanted.count ? WorkerCount(count: fitting, reason: "as the data have too few rows for \(wanted.count)") : wanted
+        return fitting < wanted.count
+            ? WorkerCount(count: fitting, reason: "as the data have too few rows for \(wanted.count)") : wanted
     }
 
     /// Whether a setting is about several workers, so that it would do nothing with one.
     private var describesWorkers: Bool {
         let exchange = request.common.exchange
-        return request.clock != .native || request.data.partition != nil || exchange.collective != nil || exchange.attack != nil
+        return request.clock != .native || request.data.partition != nil || exchange.collective != nil
+            || exchange.attack != nil
             || exchange.aggregate != nil || exchange.layerwise != nil
     }
 
@@ -96,7 +101,9 @@ extension LoadedVariant {
         let (most, first) = (256, refusal(workers: wanted))
         // More workers cannot help if there is too little memory, or if the refusal is not about N.
         let needsMore = first != nil && first != refusal(workers: most)
-        let others = Array(stride(from: min(wanted - 1, WorkerCount.usual), through: 2, by: -1)) + Array(stride(from: wanted + 1, through: needsMore ? most : 0, by: 1))
+        let others =
+            Array(stride(from: min(wanted - 1, WorkerCount.usual), through: 2, by: -1))
+            + Array(stride(from: wanted + 1, through: needsMore ? most : 0, by: 1))
         return (basis.isFormer ? [cores] : others + [withRows(basis.cores), basis.cores]).filter { $0 != wanted }
     }
 

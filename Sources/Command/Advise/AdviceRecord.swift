@@ -1,6 +1,7 @@
 // Formats the advice of `relaxed advise` for one network as JSON, CSV and text. The main thread uses it.
 
 import CommandOptions
+import Planning
 import Reporting
 import SwitchModel
 import Theory
@@ -331,12 +332,5 @@ struct AdviceRecord: AdviceText, JSONRecord {
             if !tooCloseToCall.isEmpty { remarks.append("about as fast as \(chosen.title): \(closeTitles)") }
         }
         return remarks.map { "\n" + $0 }.joined() + "\n"
-    }
-}
-
-extension Quantity {
-    /// The rate with a unit, such as `21.5 Gbps`.
-    static func bitRate(_ bitsPerSecond: Double) -> String {
-        bitsPerSecond.isFinite ? count(bitsPerSecond) + "bps" : "unlimited bandwidth"
     }
 }

@@ -9,6 +9,7 @@ import Glibc
 import Messaging
 import Planning
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Theory

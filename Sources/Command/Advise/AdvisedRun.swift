@@ -7,6 +7,7 @@ import Measurement
 import Messaging
 import Planning
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Theory

@@ -1,5 +1,6 @@
 // The advice of `relaxed advise` for a gradient and a model of different size. The main thread uses it.
 
+import Planning
 import Reporting
 import SwitchModel
 

@@ -1,6 +1,7 @@
 // Formats the best relaxation for each network and number of workers as JSON, CSV, a map and a table. The main thread
 // uses it.
 
+import Planning
 import Reporting
 import SwitchModel
 import Theory

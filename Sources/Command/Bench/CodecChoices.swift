@@ -2,6 +2,7 @@
 
 import CommandOptions
 import Compression
+import Planning
 import Reporting
 
 /// For each bandwidth and algorithm, the codec with which the input arrives soonest.

@@ -36,7 +36,8 @@ final class ExperimentRun {
         let (given, plan, series) = (grid.given, variants[0], planned.series)
         let seeds = plan.request.seeds.count
         let experiment = Experiment(
-            series.map { loaded, runs in runs.map(variants[loaded.number].withTypedOptions) }, on: planned.machine, team: planned.team)
+            series.map { loaded, runs in runs.map(variants[loaded.number].withTypedOptions) }, on: planned.machine,
+            team: planned.team)
         let runs = experiment.runs
         try OptionGrid.check(runs: Double(runs.count))
         if given.jobs ?? 1 > 1 && !runs.contains(where: \.options.clock.kind.isVirtual) {
@@ -58,7 +59,9 @@ final class ExperimentRun {
             plan.output.note("resuming: the record has \(kept) of \(Quantity.plural(runs.count, "run"))")
         }
         // A host's model may have state, such as that of batch normalisation, so its runs never overlap.
-        experiment.mostAtOnce = host?.problem == nil && console.parts.isEmpty ? given.jobs ?? plan.request.placement.defaultWorkerCount(on: planned.machine) : 1
+        experiment.mostAtOnce =
+            host?.problem == nil && console.parts.isEmpty
+            ? given.jobs ?? plan.request.placement.defaultWorkerCount(on: planned.machine) : 1
         stop = console.stopRequest()
         line = ProgressLine(isQuiet: plan.output.isQuiet || host != nil)
         host?.begin(runs)
@@ -115,7 +118,8 @@ final class ExperimentRun {
         let saved = output.recordFile.map { RecordFile($0, environment, arrange: file) }
         saved?.onFailure = { [self] error in
             line.clear()
-            console.note(Note(warning: "\(Relaxed.line(of: error)); the runs go on, and are saved once that is possible"))
+            console.note(
+                Note(warning: "\(Relaxed.line(of: error)); the runs go on, and are saved once that is possible"))
         }
         do { try experiment.run(savingTo: saved, stop: stop, observer) } catch {
             line.clear()
@@ -191,7 +195,8 @@ extension CheckedVariant {
         var (run, texts) = (run, given.texts(without: [Options.run.jobs.facts, Options.output.resume.facts]))
         if request.isPart {
             // A named algorithm would have other defaults.
-            texts[Setting.algorithm.name] = run.origin.defaults?.isPlain == true ? nil : run.options.algorithm.description
+            texts[Setting.algorithm.name] =
+                run.origin.defaults?.isPlain == true ? nil : run.options.algorithm.description
             if texts.removeValue(forKey: Setting.seeds.name) != nil { texts[Setting.seed.name] = "\(run.options.seed)" }
             if request.variesWorkers { texts[Setting.workers.name] = "\(run.workers)" }
             if run.options.exchange.codec == nil { texts[Setting.codec.name] = nil }

@@ -61,7 +61,9 @@ struct SweepAxis {
             }
             if option.name == workers.name {
                 // `staleness` goes through its worker counts itself, because their defaults depend on the largest one.
-                guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-(\d+|all)/) != nil else { continue }
+                guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-(\d+|all)/) != nil else {
+                    continue
+                }
                 let counts = try GivenOptions([name: list], for: verb).workerCounts() ?? []
                 list = counts.map { "\($0)" }.joined(separator: ",")
             } else if !list.contains(",") {

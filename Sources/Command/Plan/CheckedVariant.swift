@@ -22,7 +22,8 @@ struct CheckedVariant {
                 grid.swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
         }
         var plans = try grid.variants.enumerated().map { index, variant throws(InputError) in
-            try CheckedVariant(variant, data: path, variesWorkers: variesWorkers, isPart: !grid.isPlain, isFirst: index == 0)
+            try CheckedVariant(
+                variant, data: path, variesWorkers: variesWorkers, isPart: !grid.isPlain, isFirst: index == 0)
         }
         guard grid.given.withTrain != nil else { return plans }
         if !grid.isPlain { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
@@ -39,15 +40,20 @@ struct CheckedVariant {
 
     /// Throws if an option is invalid, as far as this can be checked without data. All variants write the same
     /// files, so only the first one checks that they are writable.
-    private init(_ variant: OptionGrid.Variant, data path: String?, variesWorkers: Bool, isPart: Bool, isFirst: Bool) throws(InputError) {
+    private init(_ variant: OptionGrid.Variant, data path: String?, variesWorkers: Bool, isPart: Bool, isFirst: Bool)
+        throws(InputError)
+    {
         let given = variant.given
         self.given = given
-        let data = try DataPlan(given, path: path, mayChoose: !variesWorkers && given.algorithm == nil || given.withTrain != nil)
+        let data = try DataPlan(
+            given, path: path, mayChoose: !variesWorkers && given.algorithm == nil || given.withTrain != nil)
         let named = try given.algorithm.map { text throws(InputError) in
             if let listed = variant.algorithms { listed } else { try Algorithm.list(parsing: text) }
         }
         let seeds = try Self.seeds(given)
-        request = VariantRequest(data, try given.algorithmChoice(named, focus: variant.focus, measuresStaleness: variesWorkers), seeds: seeds)
+        request = VariantRequest(
+            data, try given.algorithmChoice(named, focus: variant.focus, measuresStaleness: variesWorkers), seeds: seeds
+        )
         (request.variesWorkers, request.isPart) = (variesWorkers, isPart || given.withTrain != nil)
         request.names = (variant.label, variant.swept, variant.own)
         if !variesWorkers { try Self.checkFiles(named ?? [], given, seeds) }
@@ -124,11 +130,16 @@ extension GivenOptions {
     }
 
     /// The settings that differ from their defaults.
-    var settings: Set<Setting> { Set(texts(without: clockKind == .native ? [Options.clock.clock.facts] : []).keys.map { Setting($0) }) }
+    var settings: Set<Setting> {
+        Set(texts(without: clockKind == .native ? [Options.clock.clock.facts] : []).keys.map { Setting($0) })
+    }
 
-    fileprivate func algorithmChoice(_ named: [Algorithm]?, focus: AlgorithmChoice.Focus?, measuresStaleness: Bool) throws(InputError) -> AlgorithmChoice {
+    fileprivate func algorithmChoice(_ named: [Algorithm]?, focus: AlgorithmChoice.Focus?, measuresStaleness: Bool)
+        throws(InputError) -> AlgorithmChoice
+    {
         try AlgorithmChoice(
-            named, focus: focus, given: settings, clock: clockKind, measuresStaleness: measuresStaleness, isHosted: console.host?.problem != nil)
+            named, focus: focus, given: settings, clock: clockKind, measuresStaleness: measuresStaleness,
+            isHosted: console.host?.problem != nil)
     }
 
     func placementPolicy() throws(InputError) -> PlacementPolicy {

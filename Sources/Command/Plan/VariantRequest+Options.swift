@@ -37,12 +37,16 @@ extension VariantRequest {
 
     private mutating func fillWorkers(from given: GivenOptions) throws(InputError) {
         workers = try variesWorkers ? given.workerCounts() : given.workerCount().map { [$0] }
-        if variesWorkers && given.staleness == "off" { throw InputError(at: .staleness, found: "off", expected: "sampled or exact") }
+        if variesWorkers && given.staleness == "off" {
+            throw InputError(at: .staleness, found: "off", expected: "sampled or exact")
+        }
         if variesWorkers && data.hasOwnFile && workers?.count != 1 {
-            throw InputError(at: data.path ?? "", "needs one number of \(Options.run.workers): fewer workers would read fewer files")
+            throw InputError(
+                at: data.path ?? "", "needs one number of \(Options.run.workers): fewer workers would read fewer files")
         }
         watchesWorkers =
-            given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil || given.measureCost != nil
+            given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil
+            || given.measureCost != nil
         (placement, clock, processes) = (try given.placementPolicy(), given.clockKind, given.processes)
         if processes != nil { placeOwnRanks = given.place(ranks:) }
         ranksOfNetwork = try given.ranksOfNetwork()
@@ -51,7 +55,8 @@ extension VariantRequest {
             if let text = given.faults {
                 options.faults = try Faults(parsing: text, ranks: workers, seed: seed, option: "\(Options.run.faults)")
             }
-            options.clock = try given.clockOptions(workers: workers, computing: options.algorithm.facts.isSerial ? 1 : nil, seed: seed)
+            options.clock = try given.clockOptions(
+                workers: workers, computing: options.algorithm.facts.isSerial ? 1 : nil, seed: seed)
             // Messages take as long as those of a model with this many parameters.
             guard let priced = given.asParameters, let parameters else { return }
             try given.checkNetwork(scale: Double(priced) / Double(parameters))
@@ -63,7 +68,8 @@ extension VariantRequest {
         if given.tune != nil && given.clockKind == .mpi {
             throw InputError(
                 at: "\(Options.run.tune)",
-                "cannot be combined with \(Options.clock.clock) mpi; tune on the virtual clock, and give its step size here")
+                "cannot be combined with \(Options.clock.clock) mpi; tune on the virtual clock, and give its step size here"
+            )
         }
         guard let text = given.stepSize else { return nil }
         if given.tune != nil, !text.hasPrefix("auto") {
@@ -78,7 +84,9 @@ extension VariantRequest {
         return .pilot(schedule: text == "pilot" ? nil : try StepSize(parsing: text, calling: "pilot"))
     }
 
-    private static func options(_ given: GivenOptions, isQuiet: Bool, keptEvents: Int) throws(InputError) -> TrainingOptions {
+    private static func options(_ given: GivenOptions, isQuiet: Bool, keptEvents: Int) throws(InputError)
+        -> TrainingOptions
+    {
         var options = TrainingOptions()
         options.searchesLine = given.lineSearch != nil
         options.startSpread = try given.start.flatMap(TrainingOptions.startSpread(parsing:))

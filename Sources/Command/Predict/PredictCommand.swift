@@ -4,8 +4,10 @@ import ArgumentParser
 import CommandOptions
 import Datasets
 import Objectives
+import Planning
 import Platform
 import Prediction
+import Preparation
 import Reporting
 
 struct PredictCommand: VerbCommand {
@@ -64,7 +66,9 @@ struct PredictCommand: VerbCommand {
             throw InputError(
                 at: "\(Options.tools.write)", found: "probabilities for a \(loss) model", expected: "labels or scores")
         }
-        let placement = try given.place(workers: workers).placement
+        // To rank all items for each user takes far longer than to read.
+        let usual = given.top == nil ? try plan.readers(on: .ofThisMachine()) : nil
+        let placement = try given.place(workers: workers ?? usual).placement
         let isRatings = if case .ratings = model { true } else { false }
         for option in [Options.tools.top.facts, Options.tools.user.facts] where given.has(option) && !isRatings {
             throw InputError(at: option.description, "needs a model of ratings")
@@ -72,13 +76,11 @@ struct PredictCommand: VerbCommand {
         let input = try plan.open(as: isRatings ? .ratings : nil)
         let team = try WorkerTeam(placement: placement)
         let found: Prediction
-        switch model {
-        case .linear(let model): found = try predict(input, by: model, plan, team)
-        case .softmax(let model): found = try predict(input, by: model, plan, team)
-        case .dense(let model): found = try predict(input, by: model, plan, team)
-        case .ratings(let model):
+        if case .ratings(let model) = model {
             if let top = given.top { return try list(top, of: input, by: model, plan, output, team) }
             found = try predict(input, by: model, plan, team)
+        } else {
+            found = try predict(input, by: model, DataReader(plan, team: team))
         }
         if let out = given.out {
             try AtomicFile.write(text(of: found), to: console.file(out), option: "\(Options.output.out)")

@@ -20,9 +20,11 @@ enum Processes {
     static func warnIfAlone(_ verb: Verb) {
         let count = Launcher.processCount()
         guard count > 1, Options.clock.clock.facts.verbs.contains(verb) else { return }
-        console.note(Note(
-            warning: "without \(Options.clock.clock) mpi, each of the \(count) processes runs alone and writes its own "
-                + "results; files of the same name overwrite each other"))
+        console.note(
+            Note(
+                warning:
+                    "without \(Options.clock.clock) mpi, each of the \(count) processes runs alone and writes its own "
+                    + "results; files of the same name overwrite each other"))
     }
 
     static func isAsked(by words: [String]) -> Bool {
@@ -77,4 +79,3 @@ extension GivenOptions {
         try place(ranks: count).map { placement throws(InputError) in try WorkerTeam(placement: placement) }
     }
 }
-

@@ -6,6 +6,7 @@ import Experiments
 import Measurement
 import Planning
 import Platform
+import Preparation
 import Reporting
 import Training
 
@@ -38,7 +39,8 @@ struct StalenessCommand: VerbCommand {
             return RunRecords(byWorkers: runs, summary: summary)
         }
         let display = StalenessDisplay(
-            output, plan.series[0].loaded, workers: Set(plan.series.map { $0.runs[0].workers }).sorted(), marksTurns: plan.takesTurns)
+            output, plan.series[0].loaded, workers: Set(plan.series.map { $0.runs[0].workers }).sorted(),
+            marksTurns: plan.takesTurns)
         try making.run(show: display.show)
 
         let records = StalenessSpeedUps(making.records).runs
@@ -167,7 +169,8 @@ private final class StalenessDisplay {
         running.show(StalenessSpeedUps(records).table + TrainingTables.warning(on: records))
         running.show(TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }).wrapped())
         running.show((StalenessRemarks.text(on: records) + StalenessRemarks.stepSizes(of: records)).wrapped())
-        running.show((StalenessRemarks.batchSizes(of: records) + StalenessRemarks.tunedStepSizes(of: records)).wrapped())
+        running.show(
+            (StalenessRemarks.batchSizes(of: records) + StalenessRemarks.tunedStepSizes(of: records)).wrapped())
         var curves: [(name: String, values: [Int: Double])] = []
         for name in records.map(\.variantName) where !curves.contains(where: { $0.name == name }) {
             let runs = records.filter { $0.variantName == name && $0.staleness.counts == .staleness }
@@ -184,7 +187,9 @@ private final class StalenessDisplay {
         // The plot takes what the tables have left of the screen, unless they need more than a screen anyway.
         let room = Self.screenLines - notes - running.lines - 1
         let plots = (3...6).reversed().map { "\n" + drawing.rendered("mean tau", height: $0) }
-        if let plot = plots.first(where: { room < 0 || $0.count(where: \.isNewline) <= room }), plot != "\n" { running.show(plot) }
+        if let plot = plots.first(where: { room < 0 || $0.count(where: \.isNewline) <= room }), plot != "\n" {
+            running.show(plot)
+        }
         if !isDetailed {
             running.show(
                 "\(Options.output.details) shows distributions and who delayed whom; "

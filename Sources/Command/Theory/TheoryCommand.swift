@@ -9,6 +9,7 @@ import Messaging
 import Objectives
 import Planning
 import Platform
+import Preparation
 import Reporting
 import SwitchModel
 import Theory
@@ -96,6 +97,7 @@ struct TheoryCommand: VerbCommand {
                 at: "\(Options.run.partition)", found: algorithms.map(\.name).listed("and"),
                 expected: "an algorithm whose theorem has varsigma, such as dsgd")
         }
-        try SettingUse.check(algorithms, given.settings.intersection(Options.exchange.options.map(\.facts.setting)), clock: .virtual)
+        try SettingUse.check(
+            algorithms, given.settings.intersection(Options.exchange.options.map(\.facts.setting)), clock: .virtual)
     }
 }

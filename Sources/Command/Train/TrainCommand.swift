@@ -49,7 +49,9 @@ struct TrainCommand: VerbCommand {
             return records
         }
         let display = TrainingDisplay(output.running(), grid, series.map(\.runs), isDetailed: output.isDetailed)
-        display.begin(series[0].loaded.rows, plan.team.placement, plan.head + (warning.map { $0.description.wrapped() + "\n" } ?? ""))
+        display.begin(
+            series[0].loaded.rows, plan.team.placement,
+            plan.head + (warning.map { $0.description.wrapped() + "\n" } ?? ""))
 
         // If a file cannot be written, the record and the other files are still written.
         var failures: [any Error] = []

@@ -6,6 +6,7 @@ import Measurement
 import Messaging
 import Planning
 import Platform
+import Preparation
 import Reporting
 import Training
 

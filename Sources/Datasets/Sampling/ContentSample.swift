@@ -66,14 +66,18 @@ extension DenseDataset: HashedRows {
     package func hashes(of rows: Range<Int>) -> [UInt64] {
         let bytes = unsafe valueBytes
         let width = bytes.count / rowCount
-        return rows.map { unsafe Checksum.ofBlock(0, UnsafeRawBufferPointer(rebasing: bytes[$0 * width..<($0 + 1) * width])) }
+        return rows.map {
+            unsafe Checksum.ofBlock(0, UnsafeRawBufferPointer(rebasing: bytes[$0 * width..<($0 + 1) * width]))
+        }
     }
 
     package func copy(_ chosen: [Int]) throws(InputError) -> DenseDataset { try copy(chosen.count) { chosen[$0] } }
 }
 
 extension RatingsDataset: HashedRows {
-    package func hashes(of rows: Range<Int>) -> [UInt64] { rows.map { UInt64(self[$0].user) << 32 | UInt64(self[$0].item) } }
+    package func hashes(of rows: Range<Int>) -> [UInt64] {
+        rows.map { UInt64(self[$0].user) << 32 | UInt64(self[$0].item) }
+    }
 
     /// Users and items keep their numbers.
     package func copy(_ chosen: [Int]) throws(InputError) -> RatingsDataset {

@@ -37,10 +37,13 @@ package struct Pilot {
         var result = PilotResult()
         let share = Self.share(of: problem, rowsPerUpdate: request.workers * request.options.batchSize)
         // `auto` is that of all rows, because the sample may lack the longest ones.
-        request.options.stepSize.start = try? TrainingRun.firstStepSize(of: problem, workers: request.workers, request.options)
+        request.options.stepSize.start = try? TrainingRun.firstStepSize(
+            of: problem, workers: request.workers, request.options)
         if let sample = try problem.sample(share: share, team: team) {
             request.problem = sample
-            request.options.steps = run.options.steps.flatMap { run.options.epochs > 1 ? nil : max(min($0, 20), Int(share * Double($0))) }
+            request.options.steps = run.options.steps.flatMap {
+                run.options.epochs > 1 ? nil : max(min($0, 20), Int(share * Double($0)))
+            }
             if let first = try? PreparedRun.all(of: request, on: machine)[0] {
                 result = try Self.climb(from: first, mostAtOnce: mostAtOnce, stop: stop)
                 result.rows = sample.rowCount + (sample.summary.test?.rows ?? 0)

@@ -68,7 +68,9 @@ struct StepSizeTuner {
     }
 
     mutating func add(_ record: RunRecord, of task: Task, isTarget: (TrainingPoint) -> Bool) {
-        if task.seed == 0 { firstObjective = heldOut == nil ? record.points[0].objective ?? .infinity : record.points[0].loss }
+        if task.seed == 0 {
+            firstObjective = heldOut == nil ? record.points[0].objective ?? .infinity : record.points[0].loss
+        }
         trials[task.candidate, default: [:]][task.seed] = StepSizeTuning.Trial(
             stepSize: stepSize(of: task.candidate).start ?? 0, schedule: schedules[task.candidate.schedule].description,
             record, byHeldOutRows: heldOut != nil, isTarget: isTarget)

@@ -20,7 +20,8 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         package var meanObjective: Double?
 
         package init(
-            stepSize: Double, schedule: String, _ record: RunRecord, byHeldOutRows: Bool, isTarget: (TrainingPoint) -> Bool
+            stepSize: Double, schedule: String, _ record: RunRecord, byHeldOutRows: Bool,
+            isTarget: (TrainingPoint) -> Bool
         ) {
             func value(_ point: TrainingPoint) -> Double? { byHeldOutRows ? point.loss : point.objective }
             let (values, all) = (record.points.compactMap(value), record.evaluations)

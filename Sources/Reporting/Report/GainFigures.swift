@@ -6,7 +6,9 @@ import Platform
 extension RunGroup {
     /// The speed-ups of the seeds that have one in time: over the fastest single worker, but in older records over
     /// one of the same algorithm.
-    var speedUps: [RunRecord.SpeedUp] { runs.compactMap { $0.speedUpOverFastest ?? $0.speedUp }.filter { $0.inTimeToLoss != nil } }
+    var speedUps: [RunRecord.SpeedUp] {
+        runs.compactMap { $0.speedUpOverFastest ?? $0.speedUp }.filter { $0.inTimeToLoss != nil }
+    }
 
     /// How many times as fast as one worker the runs reached a loss; nil if one has diverged.
     var speedUp: Estimate? { summary.divergedRuns > 0 ? nil : Estimate(any: speedUps.compactMap(\.inTimeToLoss)) }
@@ -38,7 +40,10 @@ extension ReportFigures {
             baselines.isEmpty
             ? "How many times as fast as one worker of the same algorithm N workers reach its final loss."
             : "How many times as fast as the fastest single worker (\(baselines)) each run reaches one loss.\(fastest ?? "")"
-        curves.append(Figure.Curve(baselines.isEmpty ? "one worker" : "fastest single worker", counts.map { Figure.Point($0, 1) }, color: 7, isDashed: true))
+        curves.append(
+            Figure.Curve(
+                baselines.isEmpty ? "one worker" : "fastest single worker", counts.map { Figure.Point($0, 1) },
+                color: 7, isDashed: true))
         var (x, y) = (Figure.Axis("workers N", .logarithmic), Figure.Axis("speed-up in time to the loss", .logarithmic))
         x.tics = counts.count <= 12 ? counts : []
         y.tics = (-3...3).flatMap { power in [1.0, 2, 5].compactMap { Double("\($0)e\(power)") } }

@@ -92,7 +92,8 @@ extension ReportFigures {
 
     var warningList: String {
         func list(_ texts: [String], _ name: String) -> String {
-            texts.isEmpty ? "" : "<ul class=\"\(name)\">" + texts.map { "<li>\(HTML.escaped($0))</li>" }.joined() + "</ul>\n"
+            texts.isEmpty
+                ? "" : "<ul class=\"\(name)\">" + texts.map { "<li>\(HTML.escaped($0))</li>" }.joined() + "</ul>\n"
         }
         // The warnings of single runs are among those of their series.
         let notes = groups.flatMap { $0.runs[0].notes }.filter { !$0.isWarning }.map(\.description).distinct

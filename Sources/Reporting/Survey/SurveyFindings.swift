@@ -35,17 +35,23 @@ extension ReportFigures {
     private var bestWorkers: Finding? {
         let own = groups.filter { $0.runs[0].isOfTrain && $0.workers > 1 }
             .filter { !$0.runs[0].workersTookTurns }
-        func speedUps(_ group: RunGroup) -> [RunRecord.SpeedUp] { group.runs.compactMap(\.speedUp).filter { $0.inTimeToLoss != nil } }
+        func speedUps(_ group: RunGroup) -> [RunRecord.SpeedUp] {
+            group.runs.compactMap(\.speedUp).filter { $0.inTimeToLoss != nil }
+        }
         let gains = own.map { group in
             // A run that has missed the loss of one worker is no advice.
             let isAdvice = speedUps(group).missMark.isEmpty && group.summary.divergedRuns == 0
-            return (group: group, gain: isAdvice ? Estimate(any: speedUps(group).compactMap(\.inTimeToLoss))?.mean ?? 0 : 0)
+            return (
+                group: group, gain: isAdvice ? Estimate(any: speedUps(group).compactMap(\.inTimeToLoss))?.mean ?? 0 : 0
+            )
         }
         // More workers must gain more than chance does.
         guard let top = gains.map(\.gain).max(),
             let (best, gain) = gains.filter({ $0.gain >= top / 1.05 }).min(by: { $0.group.workers < $1.group.workers })
         else { return nil }
-        let name = best.runs[0].settings.algorithm + (best.runs[0].network != nil && best.runs[0].defaults == nil ? "" : ", the default of relaxed train")
+        let name =
+            best.runs[0].settings.algorithm
+            + (best.runs[0].network != nil && best.runs[0].defaults == nil ? "" : ", the default of relaxed train")
         let times = (speedUps(best).boundMark == ">" ? "at least " : "") + Quantity.number(gain, digits: 2)
         let isUnknown = own.flatMap(\.runs).contains {
             $0.status != .diverged && $0.speedUp?.ownLoss == nil

@@ -36,7 +36,9 @@ enum RunWarnings {
         let silent = whole.count {
             $0.settings.workers > 1 && $0.exchange?.clock != "native" && $0.exchange?.messagesPerIteration == 0
         }
+        let unread: String? = whole.first?.exchange?.figures["unreadOptions"]
         return [
+            unread,
             few.map { "it made only \(Quantity.plural($0, "iteration"))" },
             silent == 0 ? nil : "its workers never communicated" + Quantity.some(silent, of: runs.count),
         ].compactMap(\.self) + onStepSize(of: runs)
@@ -50,7 +52,8 @@ enum RunWarnings {
     /// Says that the tuned step size has lost over a tenth of what a smaller one gained on the test rows.
     private static func overfitting(_ run: RunRecord) -> String? {
         guard let tuning = run.tuning,
-            let chosen = tuning.trials.first(where: { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }),
+            let chosen = tuning.trials.first(where: { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }
+            ),
             chosen.secondsToTarget == nil, let own = chosen.testLoss,
             let best = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
         else { return nil }

@@ -58,7 +58,8 @@ package enum StalenessRemarks {
     /// A line for each algorithm whose step size a search or a pilot has found, with the step size at each N.
     package static func tunedStepSizes(of records: [RunRecord]) -> String {
         var lines: [(name: String, steps: [String])] = []
-        for record in records where record.settings.options?["tune"] != nil || record.pilot != nil && record.speedUp != nil {
+        for record in records
+        where record.settings.options?["tune"] != nil || record.pilot != nil && record.speedUp != nil {
             if lines.last?.name != record.variantName { lines.append((record.variantName, [])) }
             let step = "\(record.settings.stepSize) (N = \(record.settings.workers))"
             if lines[lines.count - 1].steps.last != step { lines[lines.count - 1].steps.append(step) }
@@ -71,7 +72,8 @@ package enum StalenessRemarks {
         records.map(\.variantName).distinct.map { name in
             let own = records.filter { $0.variantName == name && $0.defaults?.isPlain != true }.map(\.settings)
             let others = own.filter { $0.batchSize != own[0].batchSize }.map { "\($0.batchSize) at N = \($0.workers)" }
-            return others.isEmpty ? "" : "\(name): a worker's rows limit the batch size to \(others.distinct.joined(separator: ", "))\n"
+            return others.isEmpty
+                ? "" : "\(name): a worker's rows limit the batch size to \(others.distinct.joined(separator: ", "))\n"
         }.joined()
     }
 

@@ -68,7 +68,9 @@ package struct StalenessSpeedUps {
         let singles = runs.filter { $0.settings.workers == 1 && $0.status != .interrupted && goal(of: $0) != nil }
         func progress(_ run: RunRecord) -> Double { run.points[0].loss - run.kept.loss }
         let most = singles.map(progress).max() ?? 0
-        guard let loss = singles.filter({ progress($0) >= leastProgress * most }).compactMap(goal).max() else { return nil }
+        guard let loss = singles.filter({ progress($0) >= leastProgress * most }).compactMap(goal).max() else {
+            return nil
+        }
         func seconds(_ run: RunRecord) -> Double { run.crossing { $0.loss <= loss }?.seconds(at: loss) ?? .infinity }
         return singles.min { seconds($0) < seconds($1) }.map { ($0, loss) }
     }
@@ -100,8 +102,11 @@ package struct StalenessSpeedUps {
     /// For each race a table with a column for each N, and the means over the seeds. Each begins with an empty line.
     package var table: String {
         let compared = runs.filter { $0.speedUpOverFastest?.loss != nil }
-        let tables = Self.races(among: compared, ignoring: .seed).map { Self.table(of: $0.map { compared[$0] }) }.joined()
-        let hasMisses = compared.compactMap(\.speedUpOverFastest).contains { $0.ownLoss != nil && $0.inTimeToLoss != nil }
+        let tables = Self.races(among: compared, ignoring: .seed).map { Self.table(of: $0.map { compared[$0] }) }
+            .joined()
+        let hasMisses = compared.compactMap(\.speedUpOverFastest).contains {
+            $0.ownLoss != nil && $0.inTimeToLoss != nil
+        }
         return tables + (hasMisses && !tables.isEmpty ? Self.missNote + "\n" : "")
     }
 
@@ -110,7 +115,8 @@ package struct StalenessSpeedUps {
         if counts == [1] { return "" }
         let marked = Set(race.filter(\.workersTookTurns).map(\.settings.workers))
         var table = TextTable(
-            [.text("speed-up at N")] + counts.map { .number("\($0)" + (marked.contains($0) ? StalenessRemarks.turnsMark : "")) })
+            [.text("speed-up at N")]
+                + counts.map { .number("\($0)" + (marked.contains($0) ? StalenessRemarks.turnsMark : "")) })
         let members = Dictionary(grouping: race, by: \.variantName)
         for name in race.map(\.variantName).distinct {
             let byCount = Dictionary(grouping: members[name] ?? [], by: \.settings.workers)
@@ -126,7 +132,9 @@ package struct StalenessSpeedUps {
     /// A run of the series that reached the common loss soonest with all its seeds, and their mean speed-up. More workers
     /// must gain more than chance does. Nil if the evaluations were too far apart to tell.
     static func fastest(among race: [RunRecord]) -> (run: RunRecord, speedUp: Double)? {
-        let series = Dictionary(grouping: race) { "\($0.variantName) \($0.settings.workers)" }.sorted { $0.key < $1.key }
+        let series = Dictionary(grouping: race) { "\($0.variantName) \($0.settings.workers)" }.sorted {
+            $0.key < $1.key
+        }
         var timed: [(run: RunRecord, speedUp: Double)] = []
         for (_, seeds) in series where !seeds.contains(where: { $0.status == .diverged }) {
             let reached = seeds.compactMap(\.speedUpOverFastest).filter { $0.loss != nil && $0.ownLoss == nil }
@@ -144,7 +152,8 @@ package struct StalenessSpeedUps {
     private static func text(ofMean ratios: [Double]) -> String {
         if ratios.isEmpty { return "-" }
         let mean = Double.mean(of: ratios)
-        return (0.01..<1).contains(mean) ? Quantity.fixed(mean, decimals: 2) : Quantity.number(mean, digits: mean < 1 ? 1 : 3)
+        return (0.01..<1).contains(mean)
+            ? Quantity.fixed(mean, decimals: 2) : Quantity.number(mean, digits: mean < 1 ? 1 : 3)
     }
 
     /// Says how many seeds reached the loss, unless all did.

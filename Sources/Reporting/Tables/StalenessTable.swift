@@ -23,7 +23,8 @@ public struct StalenessTable: Sendable {
             [
                 .number("N", width: digits), .number("updates/s"),
                 .number(loss, width: 7),
-                .number("mean tau", width: 13), .number("interrupted"), .number("p50"), .number("p99", width: min(5, max(3, 17 - digits - loss.count))),
+                .number("mean tau", width: 13), .number("interrupted"), .number("p50"),
+                .number("p99", width: min(5, max(3, 17 - digits - loss.count))),
                 .number("max", width: 7), .number("lost", width: 4),
             ], width: nil)
     }

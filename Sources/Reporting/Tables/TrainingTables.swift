@@ -103,7 +103,9 @@ public enum TrainingTables {
         let settings = record.settings
         // The line on the search has its own warning.
         let doubts = RunWarnings.onStepSize(of: [record]).filter { $0 != record.tuning?.warning }
-        let warnings = ([RunWarnings.poorEnd([record])].compactMap(\.self) + doubts).map { Note(warning: $0).description }
+        let warnings = ([RunWarnings.poorEnd([record])].compactMap(\.self) + doubts).map {
+            Note(warning: $0).description
+        }
         let lines = [
             "\(settings.algorithm), \(settings.objective), step size \(settings.stepSize), order \(settings.order), "
                 + "batch \(settings.batchSize), seed \(settings.seed)",
@@ -113,7 +115,8 @@ public enum TrainingTables {
                 "the clock has priced all messages as " + RunColumn.pricedBytes.format($0)
             },
         ]
-        return warnings + (lines + record.allFigures.map { $0.text.map(text) } + [exchange(of: record)]).compactMap(\.self)
+        return warnings
+            + (lines + record.allFigures.map { $0.text.map(text) } + [exchange(of: record)]).compactMap(\.self)
     }
 
     private static func end(of record: RunRecord) -> String {

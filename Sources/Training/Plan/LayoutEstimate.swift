@@ -40,7 +40,9 @@ final class LayoutEstimate {
         sample = try FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow)
         self.problem = problem
         (epochs, hasDominantClass) = (run.options.epochs, problem.hasDominantClass)
-        let factor = run.options.stepSize.start.map { $0 / problem.automaticInPlaceStepSize / Double(run.options.batchSize) }
+        let factor = run.options.stepSize.start.map {
+            $0 / problem.automaticInPlaceStepSize / Double(run.options.batchSize)
+        }
         stepShare = Self.usualStepShare * max(1, factor ?? 1) * 4 * (run.capabilities.linearRows?.curvature ?? 0.25)
     }
 
@@ -70,7 +72,9 @@ final class LayoutEstimate {
     }
 
     /// What merging a whole replica of a sparse model adds to the time of a row.
-    private static func mergingSecondsPerRow(_ problem: any InPlaceProblem, workers: Int, stepShare: Double = usualStepShare) -> Double {
+    private static func mergingSecondsPerRow(
+        _ problem: any InPlaceProblem, workers: Int, stepShare: Double = usualStepShare
+    ) -> Double {
         let rows = MergePeriod.usualRows(replicas: workers, rows: problem.rowCount / workers, stepShare: stepShare)
         let parameters = Double(problem.parameterCount)
         if problem.parameterCount < ReplicaCopy.longestWhole { return floatSeconds * parameters / rows }
@@ -105,7 +109,8 @@ final class LayoutEstimate {
             return (.frequent, split)
         }
         // After a merge, a replica must also return to its worker's cache.
-        let replicated = (alone + 3 * Self.mergingSecondsPerRow(problem, workers: workers, stepShare: stepShare)) / count
+        let replicated =
+            (alone + 3 * Self.mergingSecondsPerRow(problem, workers: workers, stepShare: stepShare)) / count
         return replicated < split ? (.perCore, replicated) : (.frequent, split)
     }
 

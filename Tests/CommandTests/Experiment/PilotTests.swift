@@ -15,14 +15,17 @@ import Testing
         rows.map { "\(($0 * $0 * seed + $0) % 211 % 2) \($0 + 1):1\n" }.joined()
     }
 
-    private func gain(_ run: StoredRun) -> Double { 1 - (run.lastPoint["loss"] as? Double ?? .nan) / (run["constantLoss"] ?? 0) }
+    private func gain(_ run: StoredRun) -> Double {
+        1 - (run.lastPoint["loss"] as? Double ?? .nan) / (run["constantLoss"] ?? 0)
+    }
 
     @Test(arguments: ["rows --test test --standardise none", "table.csv --label class --ignore price --hold-out 5"])
     func `the plain command gains most of what is possible, and auto does not`(data: String) throws {
         try workspace.write("rows", Self.rareFeatures(0..<1_000))
         try workspace.write("test", Self.rareFeatures(1_000..<1_200))
         try workspace.write("table.csv", tableRows(400))
-        let output = try workspace.relaxed("train \(data) --json run").output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let output = try workspace.relaxed("train \(data) --json run").output.split(whereSeparator: \.isWhitespace)
+            .joined(separator: " ")
         let run = try StoredRun.all(in: workspace.text("run"))[0]
         #expect(gain(run) > 0.85)
         #expect(try gain(workspace.runs("train \(data) --step-size auto")[0]) < 0.8)
@@ -32,10 +35,13 @@ import Testing
     }
 
     @Test(arguments: ["asgd", "dsgd", "fedavg", "signed-momentum"])
-    func `a named algorithm gets a pilot on request, whatever the seed, the test rows and the jobs`(algorithm: String) throws {
+    func `a named algorithm gets a pilot on request, whatever the seed, the test rows and the jobs`(algorithm: String)
+        throws
+    {
         try workspace.write("rows", Self.rareFeatures(0..<400))
         try workspace.write("test", Self.noise(0..<50, seed: 3))
-        let line = "train rows --algorithm \(algorithm) --workers 2 --batch-size 8 --epochs 2 --clock virtual --compute 1ms"
+        let line =
+            "train rows --algorithm \(algorithm) --workers 2 --batch-size 8 --epochs 2 --clock virtual --compute 1ms"
         let trials = try ["--jobs 1", "--jobs 3 --seed 5 --test test"].map { more -> [Double?] in
             let trials: [[String: Any]]? = try workspace.runs("\(line) --step-size pilot \(more)")[0]["pilot.trials"]
             return (trials ?? []).map { $0["heldOutLoss"] as? Double }
@@ -52,7 +58,9 @@ import Testing
 
     @Test func `a run that fails with the pilot's step size is repeated with auto`() throws {
         // The sample lacks the long row, along which a larger step overshoots.
-        let rows = (0..<8_000).map { $0 % 200 == 0 ? "1.5 3:60\n" : "\($0 % 2 * 2 - 1).5 1:\($0 % 2) 2:\(Double($0) / 1e5)\n" }
+        let rows = (0..<8_000).map {
+            $0 % 200 == 0 ? "1.5 3:60\n" : "\($0 % 2 * 2 - 1).5 1:\($0 % 2) 2:\(Double($0) / 1e5)\n"
+        }
         try workspace.write("rows", rows.joined())
         let line = "train rows --objective squared --standardise none --workers 1 --epochs 1"
         let output = try workspace.relaxed(line + " --json run").output
@@ -73,7 +81,8 @@ import Testing
     @Test func `tuning says when it overfits, and held-out rows prevent that`() throws {
         try workspace.write("rows", Self.noise(0..<200, seed: 3))
         try workspace.write("test", Self.noise(0..<200, seed: 7))
-        let line = "train rows --test test --algorithm sgd,minibatch-sgd --batch-size 2 --epochs 2 --json run --tune step-size"
+        let line =
+            "train rows --test test --algorithm sgd,minibatch-sgd --batch-size 2 --epochs 2 --json run --tune step-size"
         for (judge, overfits) in [("", true), (":by=held-out", false)] {
             let head = try workspace.relaxed(line + judge).output.components(separatedBy: "-----")[0]
             #expect(head.contains("step-size:by=held-out") == overfits, "\(head)")

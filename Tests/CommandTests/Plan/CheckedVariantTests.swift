@@ -48,8 +48,10 @@ struct CheckedVariantTests {
 
     @Test func `the default algorithm can use the options that are given`() throws {
         func chosen(_ texts: [String: String], _ isDense: Bool) throws -> [String] {
-            try CheckedVariant(GivenOptions(texts, for: .train), data: "data").request.algorithms.running(on: isDense ? .dense : .sparse)
-                .map(\.name)
+            try CheckedVariant(GivenOptions(texts, for: .train), data: "data").request.algorithms.running(
+                on: isDense ? .dense : .sparse
+            )
+            .map(\.name)
         }
         #expect(try chosen([:], false) == ["hogwild"] && chosen([:], true) == ["gradient-aggregation"])
         #expect(try chosen(["clock": "virtual"], false) == ["gradient-aggregation"])

@@ -1,8 +1,8 @@
 import CommandOptions
 import MPILink
-import Platform
 import Messaging
 import Planning
+import Platform
 import Testing
 
 @testable import Command

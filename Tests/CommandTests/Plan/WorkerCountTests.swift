@@ -13,10 +13,13 @@ import Testing
 
     @Test(arguments: [
         ("local-sgd --batch-size 4", 8, "the default in virtual time"), ("dsgd", 2, "too few rows for 8"),
-        ("dsgd --batch-size 25", 6, "too few rows"), ("dsgd:topology=hypercube --batch-size 25", 4, "not possible with 6"),
+        ("dsgd --batch-size 25", 6, "too few rows"),
+        ("dsgd:topology=hypercube --batch-size 25", 4, "not possible with 6"),
         ("dsgd --faults stop:9:0:1", 10, "not possible with 2"), ("dsgd:topology=file:graph", 11, "not possible"),
         ("dsgd --network racks", 12, "the ranks that the network names"),
-    ]) func `N follows the rows and the options, and a line says why`(options: String, workers: Int, reason: String) throws {
+    ]) func `N follows the rows and the options, and a line says why`(options: String, workers: Int, reason: String)
+        throws
+    {
         try workspace.write("graph", (0..<10).map { "\($0) \($0 + 1)\n" }.joined())
         try workspace.write("racks", "group 0-5\ngroup 6-11\nwithin 50us 10Gbps\nbetween 1ms 1Gbps\n")
         let outcome = try workspace.relaxed("train rows \(clock) --algorithm \(options) --json run")
@@ -39,14 +42,17 @@ import Testing
 
     @Test func `staleness in virtual time has fixed counts, without those that cannot run`() throws {
         func counts(_ algorithm: String) throws -> [Int?] {
-            try workspace.runs("staleness rows \(clock) --batch-size 8 --algorithm \(algorithm)").map { $0["settings.workers"] }
+            try workspace.runs("staleness rows \(clock) --batch-size 8 --algorithm \(algorithm)").map {
+                $0["settings.workers"]
+            }
         }
         #expect(try counts("asgd") == [1, 2, 4, 8] && counts("dsgd:topology=torus") == [4, 8])
     }
 
     @Test(arguments: ["hogwild", "hogwild:layout=per-core"])
     func `a batch that exceeds the rows of a worker is reported as it ran`(algorithm: String) throws {
-        let line = "staleness table.csv --label class --algorithm \(algorithm) --workers 1,4 --batch-size 128 --epochs 1"
+        let line =
+            "staleness table.csv --label class --algorithm \(algorithm) --workers 1,4 --batch-size 128 --epochs 1"
         #expect(try workspace.runs(line).map { $0["settings.batchSize"] } == [128, 64])
         #expect(try workspace.relaxed(line).output.contains("limit the batch size to 64 at N = 4"))
     }
@@ -71,11 +77,14 @@ import Testing
             #expect(errors.contains("the record has \(seeds - 1) of \(seeds) runs"))
         }
         let runs = try StoredRun.all(in: workspace.text("old"))
-        #expect(runs.allSatisfy { $0["settings.workers"] == 3 && $0["settings.batchSize"] == 64 && $0.json["pilot"] == nil })
+        #expect(
+            runs.allSatisfy { $0["settings.workers"] == 3 && $0["settings.batchSize"] == 64 && $0.json["pilot"] == nil }
+        )
     }
 
     @Test func `notes reach the terminal, the record and the page`() throws {
-        try workspace.write("gaps.csv", "<b>,y\n" + (0..<30).map { "\($0 % 7),\($0 < 11 ? "" : "\($0 % 2)")\n" }.joined())
+        try workspace.write(
+            "gaps.csv", "<b>,y\n" + (0..<30).map { "\($0 % 7),\($0 < 11 ? "" : "\($0 % 2)")\n" }.joined())
         let said = try workspace.relaxed("train gaps.csv --label y --algorithm dsgd \(clock) --json run").errorLines
         let notes: [[String: Any]] = try #require(try StoredRun.all(in: workspace.text("run"))[0]["notes"])
         let texts = notes.filter { $0["isWarning"] as? Bool == false }.compactMap { $0["text"] as? String }

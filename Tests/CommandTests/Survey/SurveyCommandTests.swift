@@ -23,7 +23,9 @@ import Testing
         let record = try record("mine.json")
         let train = try workspace.runs("train data.csv --label class --ignore price")[0]
         let timed = try StoredRun.all(in: workspace.text("mine.json")).filter { $0["defaults.isPlain"] == true }
-        #expect(timed.map { $0["settings.batchSize"] } == [64, 32] && timed.allSatisfy { $0.text("identity.step-size") == train["identity.step-size"] })
+        #expect(
+            timed.map { $0["settings.batchSize"] } == [64, 32]
+                && timed.allSatisfy { $0.text("identity.step-size") == train["identity.step-size"] })
         #expect(outcome.output.contains("gradient-aggregation, the default"))
         let rows = try #require(record["rows"] as? [[String: Any]])
         #expect(

@@ -122,7 +122,7 @@ struct DataParallelRefusalTests {
                 "data.csv --label class --hidden 3 --algorithm sgd",
                 ["sgd on a model with hidden", "gradient-aggregation"]
             ),
-            ("data.csv --label class --algorithm csgd --objective hinge", ["--objective", "dense rows"]),
+            ("data.csv --label class --algorithm csgd --objective hinge --hidden 2", ["--hidden", "hinge"]),
             ("data.csv --label class --algorithm csgd --no-intercept", ["--no-intercept is for libsvm"]),
             ("data.csv --label class --algorithm csgd --positive unheard", ["unheard"]),
         ] {
@@ -135,7 +135,10 @@ struct DataParallelRefusalTests {
         try workspace.write("data", String(repeating: "1 4294967294:1\n-1 1:1\n", count: 200))
         for (words, fragment) in [
             ("data.csv --label class --algorithm ec-sgd --hidden 1000000,1000000", "a model of 10000"),
-            ("data --algorithm csgd --workers 400 --order shuffled --clock virtual", "a model of 4294967295 parameters"),
+            (
+                "data --algorithm csgd --workers 400 --order shuffled --clock virtual",
+                "a model of 4294967295 parameters"
+            ),
         ] {
             try expectRefusal("train \(words) \(Self.outputs)", in: workspace, [fragment, "free memory"])
         }

@@ -46,7 +46,9 @@ import Testing
     }
 
     @Test func `an algorithm that gains from its workers can still lose to one worker of another`() throws {
-        let runs = try [("asgd", 1, 12.0, 1.0), ("asgd", 8, 5, 1), ("hogwild", 1, 2, 1), ("hogwild", 8, 4, 1), ("gd", 1, 9, 1.45)].map {
+        let runs = try [
+            ("asgd", 1, 12.0, 1.0), ("asgd", 8, 5, 1), ("hogwild", 1, 2, 1), ("hogwild", 8, 4, 1), ("gd", 1, 9, 1.45),
+        ].map {
             name, workers, seconds, last in
             try run(workers, rate: 1 / seconds, seconds: seconds, [1.5, 1.48, last]) { $0.settings.algorithm = name }
         }
@@ -54,7 +56,8 @@ import Testing
         #expect(abs((speedUps.runs[1].speedUp?.inTimeToLoss ?? 0) - 2.4) < 1e-9)
         #expect(
             Array(cells(speedUps.table)[1...4]) == [
-                "asgd|0.17|0.40", "hogwild|1.00|0.50", "gd|0.15!|-", "in time to loss 1.01000, over one worker of hogwild; fastest: hogwild, N = 1",
+                "asgd|0.17|0.40", "hogwild|1.00|0.50", "gd|0.15!|-",
+                "in time to loss 1.01000, over one worker of hogwild; fastest: hogwild, N = 1",
             ])
     }
 

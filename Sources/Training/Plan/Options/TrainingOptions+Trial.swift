@@ -1,5 +1,6 @@
 // Turns the options of a run into those of a trial, whose whole curve is judged. Any thread may use it.
 
+internal import Datasets
 internal import Messaging
 package import Platform
 internal import SwitchModel
@@ -38,7 +39,9 @@ extension TrainingOptions {
         var trial = TrainingOptions(algorithm)
         (trial.batchSize, trial.order, trial.orderVariant) = (batchSize, order, orderVariant)
         (trial.stepRule, trial.optimizerKinds, trial.exchange) = (stepRule, optimizerKinds, exchange)
-        (trial.startParameters, trial.searchesLine, trial.shareOfUsualBatch) = (startParameters, searchesLine, shareOfUsualBatch)
+        (trial.startParameters, trial.searchesLine, trial.shareOfUsualBatch) = (
+            startParameters, searchesLine, shareOfUsualBatch
+        )
         (trial.evaluationsPerEpoch, trial.trainLoss, trial.staleness, trial.probing) = (0, .never, .off, .off)
         trial.epochs = min(epochs, mostEpochs)
         trial.stepSize = stepSize
