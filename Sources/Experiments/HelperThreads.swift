@@ -5,7 +5,7 @@ package import Platform
 package import Training
 
 extension Topology {
-    /// The threads that pay for reading these files: one for each MiB of text. Streams count as large.
+    /// How many threads read these files: one for each MiB of text. Streams count as large.
     package func threads(reading paths: [String?]) -> Int {
         let bytes = paths.compactMap(\.self).map { path -> Double in
             var file = stat()
@@ -18,7 +18,7 @@ extension Topology {
         return threads(wanted: (bytes.max() ?? 0) / 0x1p20)
     }
 
-    /// The threads that pay for a pass over the rows of `problem`. Each gets about half a millisecond of work.
+    /// How many threads share a pass over the rows of `problem`. Each gets about half a millisecond of work.
     package func threads(evaluating problem: any MinibatchProblem) -> Int {
         threads(wanted: Double(problem.rowCount) * (100 + problem.operationsPerRow) / 4e6)
     }

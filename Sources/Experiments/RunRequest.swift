@@ -34,7 +34,7 @@ public struct RunRequest {
     package var ownOptions: [String: String] = [:]
     /// What `problem` contributes to the identity, if that is known. To find it takes a pass over the rows.
     package var problemIdentity: RunIdentity?
-    /// The threads that evaluate. Default: one for each worker, but in virtual time as many as pay.
+    /// The threads that evaluate. Default: one for each worker, but in virtual time the size of the data decides.
     package var team: Placement?
     /// Places this process's share of a number of ranks; nil if the process has all ranks.
     package var placeOwnRanks: ((Int) throws(InputError) -> Placement?)?

@@ -19,7 +19,7 @@ package struct ExperimentPlan {
     package let team: WorkerTeam
     /// Empty in the processes after process 0, which `follow`.
     package var series: [Series] = []
-    /// Lines for the head of the output: why the workers are so many, and in how many processes they run.
+    /// Lines for the head of the output: the reason for the number of workers, or how processes divide them.
     package private(set) var head = ""
     /// Whether some runs in real time have more workers than cores.
     package private(set) var takesTurns = false

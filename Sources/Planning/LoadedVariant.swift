@@ -116,6 +116,13 @@ package struct LoadedVariant {
         return request.step == nil && plain != nil && request.tuning == nil && request.parts.isEmpty && start == nil
     }
 
+    /// The optimizer that replaces plain SGD, with which hidden layers learn slowly; nil if none does. The squared loss
+    /// gets no momentum, because `auto` would then be close to divergence.
+    private var defaultOptimizer: String? {
+        let isNetworkForClasses = rows.networkRecord?.hidden.isEmpty == false && rows.mayPredictClasses
+        return isNetworkForClasses && plain != nil && hasPilot && !request.namesOptimizer ? "nesterov" : nil
+    }
+
     /// The options of each algorithm's first seed with N `workers`.
     func runOptions(workers: Int) throws(InputError) -> [TrainingOptions] {
         let replay = try request.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
@@ -135,6 +142,7 @@ package struct LoadedVariant {
             {
                 options.stepSize.annealing = .linear()
             }
+            if let defaultOptimizer { try options.stepRule.set(optimizer: defaultOptimizer, momentum: nil) }
             options.replay = replay
             if request.order == nil, let order = replay?.rowOrder { options.order = order }
             if request.step == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
@@ -202,6 +210,7 @@ package struct LoadedVariant {
         {
             run.origin.defaultsOfPilot.append((.epochs, "\(run.options.epochs)"))
         }
+        if let defaultOptimizer { run.origin.defaultsOfPilot.append((.optimizer, defaultOptimizer)) }
         if rows.format == .libsvm, kind == .sparse, request.data.scaling == nil,
             let scaling = (rows as? PreparedData)?.preparation.scaling, scaling != .unscaled
         {

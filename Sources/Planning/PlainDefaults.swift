@@ -4,8 +4,8 @@ internal import Training
 
 /// The data decide how a model is trained, and the cores only how fast.
 struct PlainDefaults {
-    /// A worker pays if it gets so many rows and operations in each update, and so many operations in an epoch.
-    private static let fewest = (rows: 16, operations: 2e5, ofEpoch: 2e7)
+    /// The least work that makes up for the time a worker waits for the others.
+    private static let fewest = (rowsPerUpdate: 16, operationsPerUpdate: 2e5, operationsPerEpoch: 2e7)
     /// Beyond the cores of a usual last-level cache, summing gradients takes about four times as long.
     private static let nearWorkers = 8
     /// The most epochs for data that are too small for the usual ones.
@@ -23,15 +23,15 @@ struct PlainDefaults {
         rowsPerUpdate = isDense ? min(rows, 4_096, max(64, rows / 300 / 64 * 64)) : nil
     }
 
-    /// The most workers that pay and get equally many rows; nil for sparse rows. A given `batchSize` is that of each worker.
+    /// The most workers that have enough work and equally many rows; nil for sparse rows. A given `batchSize` is that of each worker.
     func workers(cores: Int, batchSize: Int?) -> Int? {
         guard let rowsPerUpdate else { return nil }
         return (1...cores).last { workers in
             let (own, cost) = (batchSize ?? rowsPerUpdate / workers, workers > Self.nearWorkers ? 4 : 1)
             return (batchSize == nil ? own * workers == rowsPerUpdate : own * workers <= rowsPerUpdate)
-                && own >= cost * Self.fewest.rows
-                && Double(own) * operationsPerRow >= Double(cost) * Self.fewest.operations
-                && Double(rows / workers) * operationsPerRow >= Self.fewest.ofEpoch
+                && own >= cost * Self.fewest.rowsPerUpdate
+                && Double(own) * operationsPerRow >= Double(cost) * Self.fewest.operationsPerUpdate
+                && Double(rows / workers) * operationsPerRow >= Self.fewest.operationsPerEpoch
         } ?? 1
     }
 

@@ -32,6 +32,8 @@ package struct VariantRequest {
     package var common = TrainingOptions()
     package var step: Step?
     package var tuning: (trials: Int?, byHeldOutRows: Bool)?
+    /// Whether the user has chosen the optimizer or its momentum, even if that is plain SGD.
+    package var namesOptimizer = false
     package var batchSize, epochs: Int?
     package var order: RowOrder?
     /// The files of a saved model and of a recorded order.

@@ -62,15 +62,15 @@ extension LoadedVariant {
             return WorkerCount(count: machine.threads(evaluating: rows.problem))
         } else if !describesWorkers, let count = plain?.workers(cores: cores, batchSize: request.batchSize) {
             let rows = request.batchSize.map { $0 * count } ?? plain?.rowsPerUpdate ?? 0
-            return WorkerCount(count: count, reason: "as many as pay for updates of \(Quantity.plural(rows, "row"))")
+            return WorkerCount(count: count, reason: "enough for updates of \(Quantity.plural(rows, "row"))")
         } else if cores > WorkerCount.usual,
             request.problem != nil || !algorithms.allSatisfy({ $0.worksOnlyInPlace || $0.facts.isSerial })
         {
-            wanted = WorkerCount(count: WorkerCount.usual, reason: "as more often learn less per epoch")
+            wanted = WorkerCount(count: WorkerCount.usual, reason: "because more may learn less per epoch")
         }
         let fitting = withRows(wanted.count)
         return fitting < wanted.count
-            ? WorkerCount(count: fitting, reason: "as the data have too few rows for \(wanted.count)") : wanted
+            ? WorkerCount(count: fitting, reason: "because there are too few rows for \(wanted.count)") : wanted
     }
 
     /// Whether a setting is about several workers, so that it would do nothing with one.
@@ -90,7 +90,9 @@ extension LoadedVariant {
         do { return (wanted, try prepare(wanted.count)) } catch let error as InputError where listedCPUs == nil {
             for count in alternatives(to: wanted.count) where refusal(workers: count) == nil {
                 guard let series = try? prepare(count) else { continue }
-                return (WorkerCount(count: count, reason: "as the run is not possible with \(wanted.count)"), series)
+                return (
+                    WorkerCount(count: count, reason: "because the run is not possible with \(wanted.count)"), series
+                )
             }
             throw error
         }

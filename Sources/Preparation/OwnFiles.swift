@@ -4,6 +4,7 @@ internal import Datasets
 internal import FoundationEssentials
 internal import Messaging
 internal import Platform
+internal import Reporting
 
 /// The training files of all processes. Without `%d` in their name, it is just this process's file.
 struct OwnFiles {
@@ -75,10 +76,7 @@ struct OwnFiles {
 
     /// The notes of all processes, each once.
     func notes() throws -> [String] {
-        var seen: Set<String> = []
-        return try (group?.share(texts: reader.notes).flatMap(\.self) ?? reader.notes).filter {
-            seen.insert($0).inserted
-        }
+        try (group?.share(texts: reader.notes).flatMap(\.self) ?? reader.notes).distinct
     }
 }
 

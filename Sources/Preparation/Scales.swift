@@ -53,7 +53,8 @@ extension Scales {
     /// A file of sparse rows usually has the scales that its author wanted.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
         let warning = try rows.scaleWarning()
-        guard reader.plan.scalesAsNeeded, !reader.plan.hasFormerDefaults, try warning != nil || rows.hasMixedUnits() else {
+        guard reader.plan.scalesAsNeeded, !reader.plan.hasFormerDefaults, try warning != nil || rows.hasMixedUnits()
+        else {
             if let warning { reader.notes.append(warning) }
             return .unscaled
         }

@@ -42,7 +42,7 @@ extension TrainingRows {
     package var hasTest: Bool { problem.summary.test != nil }
     package var networkRecord: RunRecord.Network? { nil }
     package var groups: RowGroups? { nil }
-    package var mayPredictClasses: Bool { lossName ?? "squared" != "squared" }
+    package var mayPredictClasses: Bool { lossName != nil && lossName != ModelLoss.squared.rawValue }
 
     /// The groups that get a worker each; nil unless the plan has `--partition by:COLUMN`.
     package func groups(of plan: DataPlan) throws(InputError) -> RowGroups? {

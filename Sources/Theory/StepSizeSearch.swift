@@ -15,7 +15,7 @@ package struct StepSizeSearch: Sendable {
     private let rungs: ClosedRange<Int>
     private let (below, above): (Int, Int)
 
-    /// The search ends when so many rungs `below` and `above` the best one are no better.
+    /// `below` and `above` count the neighbours of the best rung that must be tried before the search ends.
     package init(rungs: ClosedRange<Int>, below: Int, above: Int) {
         (self.rungs, self.below, self.above) = (rungs, below, above)
     }

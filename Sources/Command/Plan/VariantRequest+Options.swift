@@ -24,6 +24,7 @@ extension VariantRequest {
         (step, tuning) = (try Self.step(given), given.tune.map { ($0.trials, $0.byHeldOutRows) })
         common = try Self.options(given, isQuiet: output.isQuiet, keptEvents: output.keptEvents)
         (batchSize, epochs, order) = (given.batchSize, given.epochs, given.order.flatMap(RowOrder.init))
+        namesOptimizer = given.optimizer != nil || given.momentum != nil
         (modelIn, replay) = (given.modelIn, given.replay)
         try fillWorkers(from: given)
         checksRows = given.json != nil || console.host != nil || isPart

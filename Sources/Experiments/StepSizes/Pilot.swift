@@ -12,7 +12,7 @@ package import Training
 package struct Pilot {
     /// The sample is an eighth of the rows, within these limits.
     private static let sampleRows = 2_000.0...100_000.0
-    /// With a dominant class, the sample grows until it has so many rows of the others.
+    /// The sample needs at least this many rows outside the largest class. Otherwise the held-out loss is mostly noise.
     private static let fewestRareRows = 400.0
     private static let mostEpochs = 20
     /// A step size is better if it gains this share of the best constant's loss.

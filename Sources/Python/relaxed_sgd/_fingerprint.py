@@ -22,7 +22,7 @@ import numpy as np
 from ._studies import bytecode
 
 _PLAIN = (type(None), bool, int, float, complex, str, range, type(...))
-# Beyond so many values, only variables get names, and not their items.
+# After this many names, only whole variables are named, not the items in them.
 _MOST_NAMES = 512
 _WITHOUT_EFFECT = (
     type(threading.Lock()),

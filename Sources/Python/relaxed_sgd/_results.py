@@ -42,23 +42,23 @@ def results(job: Job, session: Session, folder: str) -> Runs:
     if any(run.clients for run in runs):
         tables += map(_on_clients, runs, _comparison.labels(records))
     own = [] if session.problem is None else session.problem._notes()
-    notes = [
-        respell(job.text(c.NOTES).replace(folder, "")),
-        *(
-            textwrap.fill(f"note: {note}", 80, subsequent_indent="  ")
-            for note in [*own, *session.study.notes]
-        ),
-    ]
+    notes = respell(job.text(c.NOTES).replace(folder, ""))
     shown = "\n\n".join(text.strip("\n") for text in tables if text)
-    text = "\n".join(text.strip("\n") for text in [shown, *notes] if text)
-    return Runs(runs, text, json.dumps(content))
+    text = "\n".join(text.strip("\n") for text in [shown, notes] if text)
+    return Runs(runs, text, json.dumps(content))._with_notes(
+        [*own, *session.study.notes]
+    )
 
 
 def shared(runs: Runs, session: Session) -> Runs:
     """The runs of process 0, in all processes."""
-    own = runs._table, runs._records, *(run._as_data() for run in runs)
-    table, records, *data = _wire.decoded(_processes.broadcast(_wire.encoded(own)))
-    return Runs([_attached(Run._from_data(d), session) for d in data], table, records)
+    own = runs._table, runs._records, runs._notes, *(run._as_data() for run in runs)
+    table, records, notes, *data = _wire.decoded(
+        _processes.broadcast(_wire.encoded(own))
+    )
+    runs = Runs([_attached(Run._from_data(d), session) for d in data], table, records)
+    runs._notes = tuple(notes)
+    return runs
 
 
 def _attached(run: Run, session: Session) -> Run:

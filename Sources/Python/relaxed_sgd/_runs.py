@@ -6,8 +6,8 @@ import html
 import json
 import math
 import os
-import re
 import tempfile
+import textwrap
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
@@ -16,7 +16,7 @@ from . import _comparison, _options, _processes
 from ._arrays import Floats
 from ._computer import Snapshot
 from ._job import Job
-from ._keywords import keyword_of
+from ._keywords import keyword_of, respell
 from ._torch_problem import TorchProblem
 
 if TYPE_CHECKING:
@@ -65,6 +65,11 @@ class Run:
         """
         loss = self._kept_point().get("loss")
         return math.inf if loss is None or self.status == "diverged" else float(loss)
+
+    @property
+    def notes(self) -> list[str]:
+        """The notes and warnings of the record, with keywords in place of options."""
+        return [respell(note["text"]) for note in self.record.get("notes", ())]
 
     def load_into(self, model: Any, *, client: Any = None) -> None:
         """Writes the parameters, and buffers that suit them, into a PyTorch model.
@@ -133,6 +138,14 @@ class Run:
         }
 
 
+def _followed_by(text: str, notes: Sequence[str]) -> str:
+    lines = [
+        textwrap.fill(f"note: {note}", 80, subsequent_indent="  ")
+        for note in dict.fromkeys(notes)
+    ]
+    return "\n".join(filter(None, [text, *lines]))
+
+
 class Runs(Sequence[Run]):
     """The runs of one call. They print as the command's table, followed by its notes.
 
@@ -141,6 +154,8 @@ class Runs(Sequence[Run]):
 
     # The files of records of the calls that were added to the first.
     _added: tuple[str, ...] = ()
+    # The notes that no record has, such as those on the user's model.
+    _notes: tuple[str, ...] = ()
 
     def __init__(self, runs: Sequence[Run], table: str, records: str) -> None:
         self._runs = list(runs)
@@ -164,9 +179,22 @@ class Runs(Sequence[Run]):
             return self or other
         joined = Runs([*self, *other], "", self._records)
         joined._added = (*self._added, other._records, *other._added)
-        notes = re.findall(r"^note: .*(?:\n  .*)*", f"{self}\n{other}", re.MULTILINE)
-        joined._table = "\n".join([joined.table(), *dict.fromkeys(notes)])
-        return joined
+        return joined._with_table()._with_notes([*self._notes, *other._notes])
+
+    def _with_table(self) -> Runs:
+        """Makes the printed text from the records, for runs that no single call has made."""
+        notes = [
+            respell(note["text"])
+            for run in self
+            for note in run.record.get("notes", ())
+            if not note["isWarning"]
+        ]
+        self._table = _followed_by(self.table(), notes)
+        return self
+
+    def _with_notes(self, notes: Sequence[str]) -> Runs:
+        self._table, self._notes = _followed_by(self._table, notes), tuple(notes)
+        return self
 
     def __repr__(self) -> str:
         return self._table

@@ -50,6 +50,17 @@ import Testing
         #expect(try workspace.runs(line)[0].json["pilot"] == nil)
     }
 
+    @Test(arguments: [
+        ("class --hidden 4", 0.9), ("class", 0), ("price --hidden 4", 0), ("class --hidden 4 --momentum 0", 0),
+        ("class --hidden 4 --optimizer sgd", 0), ("class --hidden 4 --step-size 0.1", 0),
+    ]) func `only a network for classes gets momentum, and only if the user leaves its steps open`(
+        options: String, momentum: Double
+    ) throws {
+        try workspace.write("table.csv", tableRows(100))
+        let run = try workspace.runs("train table.csv --epochs 1 --label \(options)")[0]
+        #expect(run["settings.momentum", as: Double.self] ?? 0 == momentum)
+    }
+
     @Test func `repeated rows do not reward learning by heart`() throws {
         try workspace.write("rows", String(repeating: Self.noise(0..<200, seed: 3), count: 5))
         let run = try workspace.runs("train rows")[0]

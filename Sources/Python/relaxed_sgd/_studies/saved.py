@@ -44,10 +44,10 @@ def load(path: str | os.PathLike[str]) -> Runs:
         raise ValueError(
             f"{path}: found {found}, expected the json of train or staleness"
         )
-    table = Runs(runs, "", "").table()
-    if count := sum(run.parameters.size == 0 for run in runs):
-        table += f"\nnote: {saved.folder.name} has no intact model for {count} of {len(runs)} runs"
-    return Runs(runs, table, json.dumps(content))
+    count = sum(run.parameters.size == 0 for run in runs)
+    note = f"{saved.folder.name} has no intact model for {count} of {len(runs)} runs"
+    loaded = Runs(runs, "", json.dumps(content))._with_table()
+    return loaded._with_notes([note] if count else [])
 
 
 class Entry(NamedTuple):
