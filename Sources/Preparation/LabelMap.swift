@@ -98,7 +98,9 @@ extension LabelMap {
         let labels = rows.labelSummary()
         guard case .distinct(let counts) = labels, !labels.isOneMeasurement else { return .squared }
         guard let table = file.columns.encoding else {
-            return counts.count <= 2 ? .logistic : rows.hasManyClasses ? .softmax : .squared
+            // A few whole numbers that hardly repeat may be classes or amounts. The logistic loss refuses and lists them.
+            let isUnclear = counts.count <= 10 && 2 * counts.count > rows.rowCount && counts.allSatisfy(\.label.isWhole)
+            return counts.count <= 2 || isUnclear ? .logistic : rows.hasManyClasses ? .softmax : .squared
         }
         guard table.classNames != nil || labels.areClassesOfTable(rowCount: rows.rowCount) else { return .squared }
         let isBinary = [-1, 0].contains { negative in counts.allSatisfy { [negative, 1].contains($0.label.value) } }

@@ -18,6 +18,7 @@ import Testing
             """
         let estimates = #""estimates": [{"parameter": "mean", "value": 3.26, "standardError": 0.07}], "law""#
         let whole = known.replacing("\"exchange\": {", with: ofExperiments).replacing("\"law\"", with: estimates)
+            .replacing("\"inTimeToLoss\"", with: #""baseline": "ssp", "inTimeToLoss""#)
         json = Data(whole.replacing("\"auc\"", with: "\"sampledRows\": 1100, \"auc\"").utf8)
     }
 

@@ -321,3 +321,14 @@ def test_an_epoch_with_drop_last_has_only_whole_minibatches(workers, batch_size)
     steps = len(TOKENS) // workers // batch_size
     (run,) = train(problem, workers=workers, batch_size=batch_size, epochs=3)
     assert run.record["updates"] == 3 * steps
+
+
+def test_a_frozen_parameter_without_bytes_does_not_hide_changes_of_others():
+    from relaxed_sgd._torch.frozen import Frozen
+
+    layers = torch.nn.Linear(2, 2, device="meta"), torch.nn.Linear(2, 2)
+    frozen = Frozen(torch.nn.Sequential(*layers).requires_grad_(False))
+    frozen.check()
+    layers[1].bias += 1
+    with pytest.raises(ValueError, match=r"1\.bias has changed"):
+        frozen.check()

@@ -77,7 +77,11 @@ extension DenseDataset {
 
     /// The error for data without labels.
     private func unlabelled() -> InputError {
-        InputError(at: name, found: "rows without labels", expected: "\(Setting.label) to say where the labels are")
+        let isRatings = RatingColumns(fileColumns ?? []).areKnown
+        return InputError(
+            at: name, found: "rows without labels",
+            expected: "\(Setting.label) to say where the labels are"
+                + (isRatings ? ", or \(Setting.factors) 16 to learn users' ratings of items" : ""))
     }
 }
 

@@ -121,7 +121,8 @@ import Testing
     }
 
     @Test func `the schema explains a key`() throws {
-        #expect(try workspace.relaxed("schema points").output.contains("points.bytesSent: by all workers until then\n"))
+        let line = "points.bytesSent: the bytes that all ranks, servers included, have sent so far.\n"
+        #expect(try workspace.relaxed("schema points").output.contains(line))
         try expectRefusal("schema nothing", in: workspace, ["nothing"])
     }
 }

@@ -17,6 +17,8 @@ import Testing
             try SoftmaxProblem(train: topicRows(200, features: 300)),
             try SoftmaxProblem(intercept: false, train: topicRows(200, features: 300)),
             try RatingsProblem(factors: 3, l2: 0.01, train: ratings),
+            // Steps take eight factors at a time, and then the rest.
+            try RatingsProblem(factors: 19, l2: 0.01, train: ratings),
         ]
     }
 

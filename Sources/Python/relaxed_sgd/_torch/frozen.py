@@ -29,6 +29,6 @@ class Frozen:
 def _checksum(parameter: torch.nn.Parameter) -> object:
     try:
         return fingerprint(parameter)
-    except (RuntimeError, TypeError):
+    except ValueError:
         # Quantized and offloaded tensors may not show their bytes.
         return parameter.requires_grad
