@@ -194,7 +194,7 @@ public final class RunSection: OptionSection {
         .optimizer, "name",
         """
         How a worker or server steps along a gradient, such as sgd, nesterov, adam or adamw:beta2=0.95. With adam and \
-        adamw, --step-size auto is 0.001. Default: sgd, but nesterov if train chooses how a network learns classes.
+        adamw, --step-size auto is 0.001. Default: sgd; for a network, the pilot may add momentum.
         """, .training, OptionTraits(rare: true), example: "sgd", takesHyphens: false)
 
     public let outerOptimizer = text(

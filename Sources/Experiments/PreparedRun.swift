@@ -64,6 +64,7 @@ public struct PreparedRun: Sendable {
 
     /// Whether a pilot has yet to find the step size.
     private(set) var awaitsPilot = false
+    let pilotsMomentum: Bool
     private var pilot: PilotResult?
     /// The first step size without a pilot; nil for `auto`.
     private let safeStepSize: Double?
@@ -136,7 +137,7 @@ public struct PreparedRun: Sendable {
         identity[.seed] = "\(seed)"
         (self.problem, self.options, self.workers, self.identity) = (problem, options, workers, identity)
         (self.needs, placement, isTuned) = (needs, team, request.tunesStepSize)
-        safeStepSize = options.stepSize.start
+        (safeStepSize, pilotsMomentum) = (options.stepSize.start, request.pilotsMomentum)
         label = request.label ?? options.algorithm.description
         (swept, varied) = (request.swept, request.swept.merging(request.ownOptions) { swept, _ in swept })
     }
@@ -181,15 +182,19 @@ public struct PreparedRun: Sendable {
         (self.tuning, tuner, options.stepSize.start) = (tuning, nil, tuning.stepSize)
     }
 
-    /// The run with this first step size; nil for `auto`.
-    package func starting(at stepSize: Double?) -> PreparedRun {
+    /// The run with this first step size; nil for `auto`. `momentum` counts only if the pilot may choose it.
+    package func starting(at stepSize: Double?, momentum: Double? = nil) -> PreparedRun {
         var run = self
         run.options.stepSize.start = stepSize
+        if pilotsMomentum {
+            (run.options.stepRule.momentum, run.options.stepRule.isNesterov) = (momentum ?? 0, momentum != nil)
+        }
         return run
     }
 
     mutating func use(_ result: PilotResult, on machine: Topology) throws(InputError) {
-        (pilot, awaitsPilot, options.stepSize.start) = (result, false, result.stepSize ?? safeStepSize)
+        self = starting(at: result.stepSize ?? safeStepSize, momentum: result.momentum)
+        (pilot, awaitsPilot) = (result, false)
         pilot?.wasDiscarded = nil
         // The estimate of the fastest N depends on the step size.
         guard result.stepSize != nil, let old = workerChoice, old.estimates != nil,
@@ -203,7 +208,9 @@ public struct PreparedRun: Sendable {
     /// freed their rows, so they cannot start again.
     private func fallback(after result: TrainingResult, team: WorkerTeam) throws -> PreparedRun? {
         let record = result.record
-        guard pilot?.stepSize != nil, pilot?.wasDiscarded == nil, options.clock.processes == nil else { return nil }
+        guard pilot?.stepSize != nil || pilot?.momentum != nil, pilot?.wasDiscarded == nil,
+            options.clock.processes == nil
+        else { return nil }
         if record.status != .diverged {
             // A falling step size can freeze a model that has blown up. The test rows only raise that suspicion.
             guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else {
@@ -242,6 +249,7 @@ public struct PreparedRun: Sendable {
         // The other processes wait for this, and then call `follow`.
         var message = ControlMessage(place)
         message.add(pilot?.stepSize)
+        message.add(pilot?.momentum)
         try options.clock.processes?.group.broadcast(message)
         var result: TrainingResult
         do {
@@ -260,9 +268,10 @@ public struct PreparedRun: Sendable {
     private func completed(_ record: RunRecord) -> RunRecord {
         var record = labelled(record)
         (record.theory, record.defaults) = (theory, origin.defaults)
-        let repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.defaultsOfPilot).map {
+        var repeating = ([(Setting.stepSize, "'\(record.settings.stepSize)'")] + origin.defaultsOfPilot).map {
             "\($0.0) \($0.1)"
         }
+        if let momentum = pilot?.momentum { repeating.append("\(Setting.momentum) \(momentum) \(Setting.nesterov)") }
         let figures = [
             workerChoice?.figure, tuning?.figure, pilot?.figure(repeatedBy: repeating.joined(separator: " ")),
         ]

@@ -46,6 +46,8 @@ public struct RunRequest {
     package var namesSchedule: Bool?
     /// The cores among which a trial may choose N for an algorithm in shared memory; nil to keep `workers`.
     package var coresToChooseFrom: Int?
+    /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
+    package var pilotsMomentum = false
     /// The problem with held-out training rows, if several requests share it.
     package var heldOut: (any MinibatchProblem)?
 
@@ -94,6 +96,7 @@ public struct RunRequest {
             identity[.stepSize] =
                 (options.stepSize.start == nil ? "" : "pilot from ") + options.stepSize.description(calling: "pilot")
         }
+        if pilotsMomentum { identity[.optimizer] = "pilot" }
         if survey != nil { identity[.stepSize] = "theory" }
         return identity
     }

@@ -212,7 +212,8 @@ package struct ExperimentPlan {
                 known = try variants[next.variant].series(workers: next.workers, team: team.placement).flatMap(\.self)
             }
             let run = known[next.number]
-            try run.starting(at: message.take(Double?.self) ?? run.options.stepSize.start).follow(
+            let (stepSize, momentum) = (message.take(Double?.self), message.take(Double?.self))
+            try run.starting(at: stepSize ?? run.options.stepSize.start, momentum: momentum).follow(
                 team: team, stop: stop)
         }
     }

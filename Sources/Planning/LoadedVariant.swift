@@ -116,11 +116,10 @@ package struct LoadedVariant {
         return request.step == nil && plain != nil && request.tuning == nil && request.parts.isEmpty && start == nil
     }
 
-    /// The optimizer that replaces plain SGD, with which hidden layers learn slowly; nil if none does. The squared loss
-    /// gets no momentum, because `auto` would then be close to divergence.
-    private var defaultOptimizer: String? {
+    /// Momentum helps some networks, and makes others overfit. With the squared loss, it brings `auto` close to divergence.
+    private var pilotsMomentum: Bool {
         let isNetworkForClasses = rows.networkRecord?.hidden.isEmpty == false && rows.mayPredictClasses
-        return isNetworkForClasses && plain != nil && hasPilot && !request.namesOptimizer ? "nesterov" : nil
+        return isNetworkForClasses && plain != nil && hasPilot && !request.namesOptimizer
     }
 
     /// The options of each algorithm's first seed with N `workers`.
@@ -142,7 +141,6 @@ package struct LoadedVariant {
             {
                 options.stepSize.annealing = .linear()
             }
-            if let defaultOptimizer { try options.stepRule.set(optimizer: defaultOptimizer, momentum: nil) }
             options.replay = replay
             if request.order == nil, let order = replay?.rowOrder { options.order = order }
             if request.step == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
@@ -191,7 +189,7 @@ package struct LoadedVariant {
         (run.team, run.coresToChooseFrom) = (team, coresToChooseFrom)
         (run.tunesStepSize, run.tuningTrials) = (request.tuning != nil, request.tuning?.trials)
         (run.tunesByHeldOutRows, run.heldOut) = (request.tuning?.byHeldOutRows == true, heldOut)
-        (run.namesSchedule, run.pilotsStepSize) = (request.step != nil, hasPilot)
+        (run.namesSchedule, run.pilotsStepSize, run.pilotsMomentum) = (request.step != nil, hasPilot, pilotsMomentum)
         run.survey = request.stepsByTheory ? survey : nil
         if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
         (run.label, run.swept, run.ownOptions) = (request.names.label, request.names.swept, request.names.own)
@@ -210,7 +208,6 @@ package struct LoadedVariant {
         {
             run.origin.defaultsOfPilot.append((.epochs, "\(run.options.epochs)"))
         }
-        if let defaultOptimizer { run.origin.defaultsOfPilot.append((.optimizer, defaultOptimizer)) }
         if rows.format == .libsvm, kind == .sparse, request.data.scaling == nil,
             let scaling = (rows as? PreparedData)?.preparation.scaling, scaling != .unscaled
         {

@@ -18,6 +18,7 @@ package struct Pilot {
     /// A step size is better if it gains this share of the best constant's loss.
     private static let margin = 0.01
     private static let rungs = 0...14
+    private static let momentum = 0.9
 
     private let team: WorkerTeam
     private let machine: Topology
@@ -45,7 +46,11 @@ package struct Pilot {
                 run.options.epochs > 1 ? nil : max(min($0, 20), Int(share * Double($0)))
             }
             if let first = try? PreparedRun.all(of: request, on: machine)[0] {
-                result = try Self.climb(from: first, mostAtOnce: mostAtOnce, stop: stop)
+                var lossToBeat = Double.infinity
+                for momentum in run.pilotsMomentum ? [nil, Self.momentum] : [nil] {
+                    let found = try Self.climb(from: first, momentum: momentum, mostAtOnce: mostAtOnce, stop: stop)
+                    if found.loss <= lossToBeat { (result, lossToBeat) = (found.result, found.lossToBeat) }
+                }
                 result.rows = sample.rowCount + (sample.summary.test?.rows ?? 0)
             }
         }
@@ -67,6 +72,7 @@ package struct Pilot {
             problem: run.problem, workers: isAlone ? 1 : run.workers,
             options: try options.forPilot(mostEpochs: mostEpochs, sendsMessages: !isAlone))
         if dividesRows { request.options.batchSize = min(Int(Int32.max), options.batchSize * run.workers) }
+        request.pilotsMomentum = run.pilotsMomentum
         if isAlone { request.options.partition = nil }
         (request.placement, request.team, request.problemIdentity) = (.none, .unpinned(workers: 1), RunIdentity())
         return request
@@ -79,13 +85,19 @@ package struct Pilot {
     }
 
     /// Trials of higher rungs run ahead on spare cores. Those that the search does not reach change nothing.
-    private static func climb(from first: PreparedRun, mostAtOnce: Int, stop: StopRequest) throws -> PilotResult {
+    private static func climb(from first: PreparedRun, momentum: Double?, mostAtOnce: Int, stop: StopRequest) throws
+        -> (result: PilotResult, loss: Double, lossToBeat: Double)
+    {
         func size(_ rung: Int) -> Double { StepSize.rounded(first.needs.stepSize * Double(1 << rung)) }
         let width = [first, first].width(most: min(mostAtOnce, 8))
         var (result, records, least) = (PilotResult(), [Int: RunRecord](), Double.infinity)
+        var lossToBeat = Double.greatestFiniteMagnitude
+        result.momentum = momentum
         let best = try StepSizeSearch(rungs: rungs, below: 0, above: 1).run { rung in
             if records[rung] == nil {
-                let trials = (rung...rungs.upperBound).prefix(width).map { first.starting(at: size($0)) }
+                let trials = (rung...rungs.upperBound).prefix(width).map {
+                    first.starting(at: size($0), momentum: momentum)
+                }
                 try trials.makeSideBySide(width: width, stop: stop) { ended in
                     for (index, trial) in ended { records[rung + index] = trial.record }
                 }
@@ -94,12 +106,12 @@ package struct Pilot {
             let loss = record?.points.last?.loss
             result.trials.append(.init(stepSize: size(rung), heldOutLoss: loss))
             guard let record, let loss else { return (.tooLarge, false) }
-            let isBest = loss < least - margin * (record.figures["constantLoss"] ?? record.points[0].loss)
-            if isBest { least = loss }
-            return (.usable, isBest)
+            guard loss < lossToBeat else { return (.usable, false) }
+            (least, lossToBeat) = (loss, loss - margin * (record.figures["constantLoss"] ?? record.points[0].loss))
+            return (.usable, true)
         }
         // The run makes more updates than the trials, and the held-out rows may have been easy by chance.
         if let best, best > 1 { result.stepSize = size(best - 1) }
-        return result
+        return (result, least, lossToBeat)
     }
 }

@@ -20,9 +20,11 @@ package struct PilotResult: Codable, Sendable, Equatable {
     package var rows = 0
     /// The first step size of the schedule; nil if the run keeps `auto`.
     package var stepSize: Double?
+    /// The Nesterov momentum of `trials`, if the pilot has added it; otherwise nil.
+    package var momentum: Double?
     /// No other time in the record includes it.
     package var seconds = 0.0
-    /// True if the run failed with `stepSize`, and was repeated with `auto`; otherwise nil.
+    /// True if the run failed with the pilot's choice, and was repeated with `auto`; otherwise nil.
     package var wasDiscarded: Bool?
 
     package init() {}
@@ -39,6 +41,7 @@ package struct PilotResult: Codable, Sendable, Equatable {
         var text: FigureText = "the pilot has too few rows, so the step size is auto"
         if !trials.isEmpty {
             text = stepSize == nil ? "a pilot kept auto" : "a pilot chose \(Int(factor.rounded())) x auto"
+            if momentum != nil { text += " and added momentum" }
             text += " in \(.seconds(seconds)); to repeat: \(options)"
         }
         return AlgorithmFigure(Self.key, self, text: warning == nil ? text : nil, isRemark: true)

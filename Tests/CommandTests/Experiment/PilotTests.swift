@@ -50,15 +50,26 @@ import Testing
         #expect(try workspace.runs(line)[0].json["pilot"] == nil)
     }
 
-    @Test(arguments: [
-        ("class --hidden 4", 0.9), ("class", 0), ("price --hidden 4", 0), ("class --hidden 4 --momentum 0", 0),
-        ("class --hidden 4 --optimizer sgd", 0), ("class --hidden 4 --step-size 0.1", 0),
-    ]) func `only a network for classes gets momentum, and only if the user leaves its steps open`(
-        options: String, momentum: Double
-    ) throws {
-        try workspace.write("table.csv", tableRows(100))
-        let run = try workspace.runs("train table.csv --epochs 1 --label \(options)")[0]
-        #expect(run["settings.momentum", as: Double.self] ?? 0 == momentum)
+    @Test func `a network gets momentum only if that helps, and if the user has left it open`() throws {
+        var state: UInt64 = 1
+        func draw() -> Int {
+            state = state &* 6_364_136_223_846_793_005 &+ 1
+            return Int(state >> 57)
+        }
+        // In "close", the labels depend on the small difference of two columns, which plain SGD learns slowly.
+        let rows = (0..<400).map { _ in (0..<12).map { _ in draw() } }
+        try workspace.write("close.csv", rows.map { "\($0[0] % 2),\($0[1]),\($0[1] + $0[0] % 2 * 8)\n" }.joined())
+        try workspace.write("noise.csv", rows.map { $0.map { "\($0 % 2)" }.joined(separator: ",") + "\n" }.joined())
+        func run(_ options: String) throws -> StoredRun {
+            try workspace.runs("train --label 1 --hidden 8 \(options)")[0]
+        }
+        let chosen = try run("close.csv")
+        #expect(chosen["pilot.momentum"] == 0.9)
+        let options = "--step-size \(chosen.text("settings.stepSize")) --epochs 20 --momentum 0.9 --nesterov"
+        #expect(try gain(run("close.csv " + options)) == gain(chosen))
+        for other in try ["noise.csv", "close.csv --momentum 0", "close.csv --optimizer sgd"].map(run) {
+            #expect(other["pilot.momentum", as: Double.self] == nil && gain(other) < gain(chosen))
+        }
     }
 
     @Test func `repeated rows do not reward learning by heart`() throws {

@@ -5,7 +5,7 @@ import relaxed_sgd as rs
 
 def train(folder, gaps):
     path = folder / f"{gaps}.csv"
-    rows = [f"{i % 7},{'' if i < gaps else i % 2}\n" for i in range(200)]
+    rows = [f"{i % 7},{'' if i < gaps else i % 7 // 4}\n" for i in range(200)]
     path.write_text("x,y\n" + "".join(rows))
     return rs.train(path, label="y", algorithm="sgd", json=folder / f"{gaps}.json")
 
