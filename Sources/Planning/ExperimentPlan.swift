@@ -66,7 +66,8 @@ package struct ExperimentPlan {
     {
         let most = min(
             request.placement.defaultWorkerCount(on: machine), request.clock == .mpi ? WorkerCount.usual : .max)
-        return try Placement(request.placement, workers: min(count, most), on: machine)
+        let earlier = request.clock == .mpi ? SharedCPUs.earlierProcesses.count * min(count, most) : nil
+        return try Placement(request.placement, workers: min(count, most), after: earlier, on: machine)
     }
 
     private mutating func plan(for basis: DefaultsBasis) throws {

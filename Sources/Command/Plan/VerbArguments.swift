@@ -8,6 +8,7 @@ import Collectives
 import CommandOptions
 import Compression
 import Datasets
+import Planning
 import Platform
 import Preparation
 import SwitchModel
@@ -30,7 +31,7 @@ extension VerbCommand {
     func meetOtherProcesses() throws {
         guard let group = Processes.group else { return Processes.warnIfAlone(Self.verb) }
         try Processes.requireSameCommand(Self.verb, arguments.grid().variants.map(\.given))
-        try SharedCPUs.find(in: group, given)
+        try SharedCPUs.find(in: group, given.placementPolicy())
     }
 
     /// The help of the verb: one sentence, the arguments of each way to call it, and an explanation.

@@ -12,13 +12,15 @@ struct FrequentFeatures {
     let weights: [Float]
     /// The mean of the rows in these features, scaled to length 1, and the same weight along it.
     let meanRow: (direction: [Float], weight: Float)
+    /// See `LayoutEstimate.curvatureShare`.
+    var curvatureShare: Float = 1
 
     /// The curvature of the mean loss along a parameter of a feature. Together they bound the curvature in any direction of these features.
     func curvatures(in table: Int) -> [Float] { weights.map(curvature(in: table)) }
 
     /// Turns a weight into a curvature.
     func curvature(in table: Int) -> (_ weight: Float) -> Float {
-        let (scale, penalty) = (source.curvatures[table], source.penaltyCurvature)
+        let (scale, penalty) = (curvatureShare * source.curvatures[table], source.penaltyCurvature)
         return { scale * $0 + penalty }
     }
 }

@@ -1,20 +1,19 @@
 // Finds the processes that would pin their ranks to the same CPUs. The main thread uses it.
 
-import CommandOptions
-import Messaging
-import Platform
+package import Messaging
+package import Platform
 
-/// Processes share CPUs if they have the same host, the same usable CPUs and the same `--placement`. Their ranks are
+/// Processes share CPUs if they have the same host, the same usable CPUs and the same placement. Their ranks are
 /// then placed one after the other, as if they were in one process.
-enum SharedCPUs {
+package enum SharedCPUs {
     private static let earlier = Locked<[Int]>([])
 
     /// The processes with lower numbers that share CPUs with this one. Valid after `find`.
-    static var earlierProcesses: [Int] { earlier.withLock { $0 } }
+    package static var earlierProcesses: [Int] { earlier.withLock { $0 } }
 
     /// All processes of the group must call this.
-    static func find(in group: ProcessGroup, _ given: GivenOptions) throws(InputError) {
-        let own = "\(try given.placementPolicy()) of \(CPUList.format(try Topology.ofThisMachine().usableCPUs))"
+    package static func find(in group: ProcessGroup, _ policy: PlacementPolicy) throws(InputError) {
+        let own = "\(policy) of \(CPUList.format(try Topology.ofThisMachine().usableCPUs))"
         var message = ControlMessage()
         message.add(text: own)
         var all = try group.share(message)
