@@ -231,14 +231,14 @@ extension Codec {
             Span(_unsafeStart: vector, count: count), draw: CodecDraw(seed: seed, step: step), into: &bytes)
     }
 
-    fileprivate func decode(_ message: UnsafePointer<UInt8>, _ length: Int, into target: UnsafeMutablePointer<Float>)
+    func decode(_ message: UnsafePointer<UInt8>, _ length: Int, into target: UnsafeMutablePointer<Float>)
         throws(CodecError)
     {
         var vector = unsafe MutableSpan(_unsafeStart: target, count: count)
         try unsafe decode(RawSpan(_unsafeStart: message, byteCount: length), into: &vector)
     }
 
-    fileprivate func decode(
+    func decode(
         _ message: UnsafePointer<UInt8>, _ length: Int, adding scale: Float, to target: UnsafeMutablePointer<Float>
     ) throws(CodecError) {
         var vector = unsafe MutableSpan(_unsafeStart: target, count: count)

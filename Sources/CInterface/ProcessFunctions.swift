@@ -36,3 +36,16 @@ public func broadcast(_ root: Int64, _ bytes: UnsafeMutableRawPointer?, _ length
 public func endMPI(_ code: Int32) -> Int32 {
     perform { if code == 0 { MPIWorld.end() } else { MPIWorld.fail(code: code) } }
 }
+
+@_cdecl("relaxed_mpi_launched")
+public func launchedProcesses(_ count: UnsafeMutablePointer<Int64>?) -> Int32 {
+    perform { unsafe try checked(count, "count").pointee = Int64(Launcher.processCount()) }
+}
+
+@_cdecl("relaxed_mpi_on_stall")
+public func onStall(_ report: (@convention(c) (UnsafePointer<CChar>?) -> Void)?) -> Int32 {
+    perform {
+        guard let report = unsafe report else { return MPIWorld.onStall.withLock { $0 = nil } }
+        MPIWorld.onStall.withLock { $0 = { line in unsafe report(line) } }
+    }
+}

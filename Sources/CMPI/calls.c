@@ -72,7 +72,7 @@ bool cmpi_start(bool is_shared, int *process, int *count) {
     if (has_ended) return false;
     CALL(Initialized, &was_running);
     program_ends = was_running;
-    int needed = (int)(is_shared || was_running ? THREAD_MULTIPLE : THREAD_FUNNELED);
+    int needed = (int)(is_shared || was_running ? THREAD_MULTIPLE : THREAD_SERIALIZED);
     if (!was_running) CALL(Init_thread, NULL, NULL, needed, &level);
     CALL(Query_thread, &level);
     if (level < needed) return false;

@@ -17,5 +17,5 @@
     X(IN_PLACE, 1, -1)        \
     X(ANY_SOURCE, -1, -2)     \
     X(COMM_TYPE_SHARED, 0, 1) \
-    X(THREAD_FUNNELED, 1, 1)  \
+    X(THREAD_SERIALIZED, 2, 2) \
     X(THREAD_MULTIPLE, 3, 3)

@@ -87,6 +87,8 @@ extension Communicator {
     func receive(
         into vector: FloatVector, adding: Bool, from peer: Int, releasing: Bool = true
     ) throws(FabricError) {
+        // The call would slow down short messages in shared memory.
+        if !adding && vector.count > 512 { unsafe expect(UnsafeMutableRawBufferPointer(vector), from: peer) }
         try unsafe receive(byteCount: 4 * vector.count, from: peer, releasing: releasing) { bytes in
             unsafe vector.take(bytes.baseAddress, adding: adding)
         }
@@ -107,7 +109,7 @@ extension FloatVector {
         else { return }
         if adding {
             unsafe Kernels.add(into: target, from: source, count: count)
-        } else {
+        } else if unsafe source != UnsafePointer(target) {
             unsafe Kernels.copy(into: target, from: source, count: count)
         }
     }

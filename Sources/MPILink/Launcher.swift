@@ -22,11 +22,21 @@ package enum Launcher {
 
     /// Call this before an error ends a process that has not started MPI. MPICH's launcher would leave the others
     /// waiting for it, unless it dies by a signal.
-    package static func endOthers() {
-        guard ProcessInfo.processInfo.environment["PMI_SIZE"] != nil, processCount() > 1 else { return }
+    ///
+    /// If `mayBeIndependent`, the process has not said whether it wants MPI, so the user decides.
+    package static func endOthers(mayBeIndependent: Bool = false) {
+        let (environment, variable) = (ProcessInfo.processInfo.environment, "RELAXED_INDEPENDENT_TASKS")
+        guard environment["PMI_SIZE"] != nil, processCount() > 1 else { return }
+        if mayBeIndependent {
+            if environment[variable] == "1" { return }
+            tell("note: this ends all processes, which might wait for this one; \(variable)=1 lets them continue")
+        }
         usleep(200_000)
         kill(getpid(), SIGKILL)
     }
+
+    /// Writes a line to standard error in one piece, so that the lines of processes do not mix.
+    static func tell(_ line: String) { _ = unsafe write(STDERR_FILENO, line + "\n", line.utf8.count + 1) }
 
     /// The launcher's program on this machine; nil if there is none among the nearest ancestors of this process.
     static var path: String? {

@@ -6,28 +6,55 @@ import FoundationEssentials
 import Glibc
 import Platform
 
-enum MPILibrary {
+package enum MPILibrary {
     private static let variable = "RELAXED_MPI_LIBRARY"
-    /// Each kind with a variable that only its launcher sets.
-    private static let kinds: [(kind: cmpi_kind, name: String, sign: String, files: [String])] = [
-        (CMPI_OPEN_MPI, "Open MPI", "OMPI_COMM_WORLD_SIZE", ["libmpi.so.40"]),
-        (CMPI_MPICH, "MPICH", "MPI_LOCALNRANKS", ["libmpi.so.12", "libmpich.so.12"]),
+
+    package struct Kind: Sendable {
+        fileprivate let abi: cmpi_kind
+        package let name: String
+        /// A variable that only its launcher sets, and the start of the name of its protocol under `srun`.
+        fileprivate let sign, slurmProtocol: String
+        fileprivate let files: [String]
+        package let remedy: String
+    }
+
+    /// MVAPICH and Intel MPI have the ABI of MPICH.
+    private static let kinds = [
+        Kind(
+            abi: CMPI_OPEN_MPI, name: "Open MPI", sign: "OMPI_COMM_WORLD_SIZE", slurmProtocol: "pmix",
+            files: ["libmpi.so.40"], remedy: "apt install openmpi-bin"),
+        Kind(
+            abi: CMPI_MPICH, name: "MPICH", sign: "MPI_LOCALNRANKS", slurmProtocol: "pmi2",
+            files: ["libmpi.so.12", "libmpich.so.12", "libmpi.so.0"], remedy: "pip install mpich"),
     ]
+
+    /// The kinds that may work with the launcher, in groups. All places are searched for one group before the next.
+    /// Under `srun` the other kind comes last, because a site may have built it for that protocol.
+    package static func candidates(in environment: [String: String]) -> [[Kind]] {
+        if let kind = kinds.first(where: { environment[$0.sign] != nil }) { return [[kind]] }
+        let spoken =
+            environment["SLURM_MPI_TYPE"] ?? environment["PMIX_RANK"].map { _ in "pmix" }
+            ?? environment["PMI_FD"].map { _ in "pmi2" } ?? ""
+        guard let kind = kinds.first(where: { spoken.hasPrefix($0.slurmProtocol) }) else { return [kinds] }
+        return [[kind], kinds.filter { $0.abi != kind.abi }]
+    }
 
     static func load() throws(InputError) {
         let environment = ProcessInfo.processInfo.environment
-        let wanted = kinds.first { environment[$0.sign] != nil }.map { [$0] } ?? kinds
-        let (names, files) = (wanted.map(\.name).joined(separator: " or "), wanted.flatMap(\.files))
+        let groups = candidates(in: environment)
+        let wanted = groups.flatMap(\.self)
+        let (names, files) = (groups[0].map(\.name).joined(separator: " or "), wanted.flatMap(\.files))
         let named = environment[variable].flatMap { $0.isEmpty ? nil : [$0] }
         let loaded = files.filter { unsafe dlopen($0, RTLD_NOW | RTLD_NOLOAD) != nil }
+        let found = groups.map { $0.flatMap(\.files) }.flatMap { near($0) + $0 }
         var reason: String?
-        for path in named ?? loaded + near(files) + files {
+        for path in named ?? loaded + found {
             guard let library = unsafe dlopen(path, RTLD_NOW | RTLD_GLOBAL) else {
                 let text = unsafe String(cString: dlerror())
                 if named != nil || !text.hasPrefix(path + ": cannot open") { reason = reason ?? text }
                 continue
             }
-            if wanted.map(\.kind).contains(unsafe cmpi_adopt(library)) { return }
+            if wanted.map(\.abi).contains(unsafe cmpi_adopt(library)) { return }
             throw InputError(
                 at: named == nil ? "MPI" : variable, found: "\(path), a library of another kind",
                 expected: "the launcher's \(names)")
@@ -38,8 +65,8 @@ enum MPILibrary {
                 "cannot be loaded (\(reason))"
                     + (named == nil ? "; install the wheel, which uses this machine's C library" : ""))
         }
-        throw InputError(
-            at: "--clock mpi", "needs \(names): apt install openmpi-bin, or pip install mpich, or set \(variable)")
+        let remedies = groups[0].map(\.remedy) + ["set \(variable)"]
+        throw InputError(at: "--clock mpi", "needs \(names): " + remedies.joined(separator: ", or "))
     }
 
     /// The files of these names in the launcher's installation, and then in the Python environment that has this code.

@@ -1,4 +1,4 @@
-// Connects processes through MPI. The service thread makes all calls.
+// Connects processes through MPI. One thread at a time makes calls.
 
 import CMPI
 import Messaging

@@ -1,6 +1,7 @@
 // Starts and ends MPI, which a process can do only once. Any thread may use it.
 
 import CMPI
+import FoundationEssentials
 import Glibc
 package import Messaging
 package import Platform
@@ -9,6 +10,8 @@ package import Platform
 package enum MPIWorld {
     private static let started = Locked<(group: ProcessGroup, owner: pid_t)?>(nil)
     private static let hasEnded = Locked(false)
+    /// Gets the warnings about stalls in the place of standard error.
+    package static let onStall = Locked<(@Sendable (String) -> Void)?>(nil)
 
     /// Nil unless this very process has started MPI, and has not ended it.
     package static var group: ProcessGroup? { started.withLock { $0?.owner == getpid() ? $0?.group : nil } }
@@ -36,7 +39,16 @@ package enum MPIWorld {
         unsafe sigaction(SIGHUP, nil, &before)
         defer { unsafe sigaction(SIGHUP, &before, nil) }
         try MPILibrary.load()
-        return try ProcessGroup { () throws(InputError) in try MPILink(isShared: isShared) }
+        return try ProcessGroup(stalls: stallWatch()) { () throws(InputError) in try MPILink(isShared: isShared) }
+    }
+
+    private static func stallWatch() throws(InputError) -> StallWatch {
+        let variable = "RELAXED_STALL_SECONDS"
+        let text = ProcessInfo.processInfo.environment[variable].flatMap { $0.isEmpty ? nil : $0 } ?? "60"
+        guard let seconds = Double(text), seconds > 0 else {
+            throw InputError(at: variable, found: text.debugDescription, expected: "a number of seconds above 0")
+        }
+        return StallWatch(seconds: seconds) { (onStall.withLock { $0 } ?? Launcher.tell)("warning: " + $0) }
     }
 
     /// Waits until all processes have ended. `error` is the line that process 0 prints for this process.
@@ -50,7 +62,7 @@ package enum MPIWorld {
     /// Ends all processes that could wait for this one, even if it has not started MPI yet.
     package static func fail(code: Int32) {
         if group != nil { abort(code: code) }
-        if !hasEnded.withLock({ $0 }) { Launcher.endOthers() }
+        if !hasEnded.withLock({ $0 }) { Launcher.endOthers(mayBeIndependent: true) }
     }
 
     /// Ends all processes at once.

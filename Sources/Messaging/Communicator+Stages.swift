@@ -31,6 +31,7 @@ extension Communicator {
     /// Runs a computation in real time.
     @inline(__always) func unmodelled<Result>(_ body: () throws -> Result) rethrows -> Result {
         guard let processes else { return try body() }
+        processes.driver.handOver()
         return try processes.activity.compute(body)
     }
 

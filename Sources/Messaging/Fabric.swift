@@ -147,9 +147,7 @@ public final class Fabric: Sendable {
         sleepers = unsafe RankSleepers(cores, sleepsOften: clock.isModel, memory: memory + barrierBytes + sharedBytes)
         barrier = unsafe DisseminationBarrier(count: count, memory: memory, sleepers: sleepers)
         gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty, resumesTogether: cores.mostHaveOwn)
-        post = try processes.map { [sleepers] layout throws(InputError) in
-            try RankPost(layout, count: count, sleepers: sleepers, mail: lanes > 0 ? RankMail() : nil)
-        }
+        post = processes.map { RankPost($0, count: count, hasTasks: lanes > 0) }
         activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
         failure = try FabricFailure(count: count, sleepers: sleepers, gate: gate)
         switch clock {
@@ -290,10 +288,7 @@ public final class Fabric: Sendable {
     func makeTransport(rank: Int, lane: Int) -> any Transport {
         if let scheduler { return VirtualTransport(fabric: self, rank: rank, lane: lane, scheduler: scheduler) }
         if let wall { return WallTransport(fabric: self, rank: rank, wall: wall) }
-        if let post, let mail = post.mail {
-            return MailTransport(fabric: self, rank: rank, post: post, mail: mail, task: lane)
-        }
-        if let post { return ProcessTransport(fabric: self, rank: rank, post: post) }
+        if let post { return ProcessTransport(fabric: self, rank: rank, post: post, task: lane) }
         return NativeTransport(fabric: self, rank: rank)
     }
 

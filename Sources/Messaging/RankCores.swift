@@ -9,7 +9,7 @@ struct RankCores: Sendable {
 
     /// - `placement`: where the ranks run; nil if they are not pinned.
     /// - `passive`: the number of ranks at the end that run no program, and so need no core.
-    /// - `spansProcesses`: whether a service thread competes with the ranks for their cores.
+    /// - `spansProcesses`: whether other processes may compete with the ranks for their cores.
     init(count: Int, passive: Int, placement: Placement?, spansProcesses: Bool) {
         let active = count - passive
         let cpus = placement?.workers.prefix(active).compactMap(\.cpu) ?? []

@@ -87,12 +87,12 @@ extension ProcessGroup {
 }
 
 extension RankLayout {
-    /// Says if this process has fewer CPUs than busy threads; nil otherwise.
+    /// Says if this process has fewer CPUs than ranks; nil otherwise.
     package var bindingNote: String? {
         let cpus = Affinity.processCPUCount
-        guard cpus <= ranksPerProcess else { return nil }
+        guard cpus < ranksPerProcess else { return nil }
         let isBound = cpus < sysconf(Int32(_SC_NPROCESSORS_ONLN))
-        return "process 0 has \(Quantity.plural(cpus, "CPU")) for \(Quantity.plural(ranksPerProcess, "rank")) and a "
-            + "polling thread, so they take turns" + (isBound ? "; try mpirun --bind-to none" : "")
+        return "process 0 has \(Quantity.plural(cpus, "CPU")) for \(Quantity.plural(ranksPerProcess, "rank")), "
+            + "so they take turns" + (isBound ? "; try mpirun --bind-to none" : "")
     }
 }

@@ -36,7 +36,7 @@ import SwitchModel
         case .allGather: try unsafe communicator.allGather(vector)
         case .broadcast: try unsafe communicator.broadcast(vector)
         case .barrier: try communicator.barrier()
-        // Only the call itself counts, not the way to the service thread and back.
+        // Only the call itself counts, not our lock around it.
         case .library: return start + (unsafe communicator.libraryAllReduce(vector))
         case .ringExchange, .pairs:
             try unsafe exchange { place, _, found in

@@ -476,6 +476,11 @@ int relaxed_mpi_broadcast(int64_t root, void *bytes, size_t length);
 /// With 0, waits for all processes, and ends MPI if `relaxed_mpi_start` has started it. Any other `code` ends all
 /// processes at once with that exit code. Do that if a job fails, because the others may wait for it.
 int relaxed_mpi_end(int code);
+/// Stores how many processes mpiexec or srun has started: 1 without them. It does not start MPI.
+int relaxed_mpi_launched(int64_t *count);
+/// Lets `report` print the warnings about long waits for other processes. The waiting thread calls it, and it must not
+/// call the library. With NULL, they go to standard error.
+int relaxed_mpi_on_stall(void (*report)(const char *line));
 
 // MARK: Codecs
 

@@ -3,7 +3,9 @@
 import CommandOptions
 import Compression
 import Planning
+import Platform
 import Reporting
+import Training
 
 /// For each bandwidth and algorithm, the codec with which the input arrives soonest.
 struct CodecChoices {
@@ -28,6 +30,9 @@ struct CodecChoices {
     /// The codec with the fewest bytes whose error is within the given limit in every tensor; nil without such a codec,
     /// and without a limit.
     let smallest: CodecTotal?
+    /// The choices if tiny tensors may have any error.
+    private let withoutTiny: [Choice]
+    private let totals: [CodecTotal]
     private let hasLimit: Bool
     private let hasTensors: Bool
 
@@ -47,10 +52,18 @@ struct CodecChoices {
         smallest = largestError.flatMap { limit in
             totals.filter { $0.worst.error <= limit }.min { $0.encodedBytes < $1.encodedBytes }
         }
-        all = Self.networks.flatMap { rate in
-            Self.algorithms.map { algorithm in
+        self.totals = totals
+        all = Self.choices(among: totals, largestError: largestError, by: \.worst.error)
+        withoutTiny = Self.choices(among: totals, largestError: largestError, by: \.worstOfLarge)
+    }
+
+    private static func choices(among totals: [CodecTotal], largestError: Double?, by error: (CodecTotal) -> Double)
+        -> [Choice]
+    {
+        networks.flatMap { rate in
+            algorithms.map { algorithm in
                 let (limit, plain) = (largestError ?? algorithm.largestError, 8 * Double(totals[0].storedBytes) / rate)
-                let suitable = totals.filter { ($0.isUnbiased || algorithm.allowsBias) && $0.worst.error <= limit }
+                let suitable = totals.filter { ($0.isUnbiased || algorithm.allowsBias) && error($0) <= limit }
                 let times: [(codec: String, seconds: Double)] = suitable.map {
                     ($0.configuration.description, $0.seconds.encode + 8 * $0.encodedBytes / rate + $0.seconds.decode)
                 }
@@ -86,6 +99,34 @@ struct CodecChoices {
                 found.isEmpty ? "no codec (\(plain))" : found.joined(separator: " or ") + "; without a codec \(plain)"
             lines.append("\(Quantity.bitRate(rate)): \(line)")
         }
-        return "\n" + lines.joined(separator: "\n").wrapped() + "\n"
+        return "\n" + (lines + vetoes).joined(separator: "\n").wrapped() + "\n" + trainingOptions
+    }
+
+    private func total(of choice: Choice) -> CodecTotal? {
+        totals.first { $0.configuration.description == choice.best?.codec }
+    }
+
+    /// A line for each codec that only tiny tensors have kept from being chosen.
+    private var vetoes: [String] {
+        var named: Set<String> = []
+        return withoutTiny.compactMap { choice in
+            guard let best = choice.best, let worst = total(of: choice)?.worst, worst.error > choice.largestError,
+                let tensor = worst.tensor, named.insert(best.codec).inserted
+            else { return nil }
+            return "without tiny tensors, the choice at \(Quantity.bitRate(choice.bitsPerSecond)) would be "
+                + "\(choice.algorithm) with \(best.codec) (\(Quantity.seconds(best.seconds))); its error is "
+                + "\(Quantity.number(worst.error, digits: 2)) in \(tensor.debugDescription)"
+        }
+    }
+
+    /// The lines are not wrapped, so that they can be copied.
+    private var trainingOptions: String {
+        let lines = (all + withoutTiny).compactMap { choice -> String? in
+            guard let total = total(of: choice), let error = total.trainingError else { return nil }
+            return "  \(Quantity.number(error, digits: 2)): --algorithm \(choice.algorithm) "
+                + "\(Setting.codec) \(total.configuration)\n"
+        }
+        return lines.isEmpty
+            ? "" : "the error of the first step of train \(Setting.workers) \(WorkerCount.usual):\n" + lines.distinct.joined()
     }
 }

@@ -17,6 +17,10 @@ struct CodecTotal: JSONRecord {
     let relativeError: Double
     /// The largest relative error of a tensor, and that tensor's name. A vector has no name.
     let worst: (error: Double, tensor: String?)
+    /// The largest relative error of the tensors that are not tiny: each has at least 0.1 percent of the values.
+    let worstOfLarge: Double
+    /// See `TrainingError`; nil if it was not measured.
+    var trainingError: Double?
     /// The sums of the median times.
     let seconds: (encode: Double, decode: Double, copy: Double)
     /// The codec with all its settings, or as it was given if they depend on the tensor.
@@ -42,6 +46,8 @@ struct CodecTotal: JSONRecord {
             return (error: error == 0 ? 0 : error / row.outcome.accuracy.squaredNorm, tensor: row.tensor?.name)
         }
         worst = errors.max { $0.error < $1.error } ?? (0, nil)
+        worstOfLarge =
+            zip(outcomes, errors).filter { [count] in 1_000 * $0.0.count >= count }.map(\.1.error).max() ?? worst.error
         seconds = (sum(\.speed.encode.p50Seconds), sum(\.speed.decode.p50Seconds), sum(\.speed.copy.p50Seconds))
     }
 
@@ -54,7 +60,7 @@ struct CodecTotal: JSONRecord {
             "codec": name, "givenCodec": configuration.description, "workers": workers, "bytes": 4 * count,
             "count": count, "storedBytes": storedBytes, "encodedBytes": encodedBytes, "bitsPerValue": bitsPerValue,
             "ratio": ratio, "relativeSquaredError": relativeError, "isUnbiased": isUnbiased,
-            "worstError": worst.error, "worstTensor": worst.tensor,
+            "worstError": worst.error, "worstTensor": worst.tensor, "trainingError": trainingError,
             "encodeBytesPerSecond": rate(seconds.encode), "decodeBytesPerSecond": rate(seconds.decode),
             "copyBytesPerSecond": rate(seconds.copy), "jointCopyBytesPerSecond": Double(workers) * rate(seconds.copy),
             "breakEvenBytesPerSecond": max(0, Double(storedBytes) - encodedBytes) / (seconds.encode + seconds.decode),
@@ -72,12 +78,16 @@ struct CodecTotal: JSONRecord {
         ]
     }
 
+    static var trainingField: TableField<Self> {
+        .number("train") { $0.trainingError.map { Quantity.number($0, digits: 2) } ?? "-" }
+    }
+
     /// The columns with the worst tensor of each of `totals`. Long names lose their start, to fit into 80 columns.
     static func errorFields(_ totals: [Self]) -> [TableField<Self>] {
-        let room = max(16, 53 - (totals.map(\.configuration.description.count).max() ?? 0))
+        let room = max(12, 45 - (totals.map(\.configuration.description.count).max() ?? 0))
         let usual = fields
         return [
-            usual[0], usual[1], usual[usual.count - 1], .number("worst") { Quantity.number($0.worst.error, digits: 2) },
+            usual[0], usual[1], usual[usual.count - 1], trainingField, .number("worst") { Quantity.number($0.worst.error, digits: 2) },
             .text("in tensor") { total in
                 let name = total.worst.error == 0 ? "" : total.worst.tensor ?? ""
                 return name.count <= room ? name : ".." + name.suffix(room - 2)

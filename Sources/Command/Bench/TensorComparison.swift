@@ -4,6 +4,7 @@ import Benchmarks
 import CommandOptions
 import Compression
 import Datasets
+import Planning
 import Platform
 import Reporting
 import Training
@@ -51,7 +52,8 @@ struct TensorComparison {
                     + unusable.abridged)
         }
         let measured = byCodec[0].compactMap(\.tensor)
-        let totals = byCodec.map(CodecTotal.init)
+        var totals = byCodec.map(CodecTotal.init)
+        try addTrainingErrors(to: &totals, of: measured)
         let rows = measured.indices.flatMap { tensor in byCodec.map { $0[tensor] } }
         let choices = CodecChoices(totals, largestError: plan.given.maxError)
         let running = output.running()
@@ -59,7 +61,7 @@ struct TensorComparison {
         let showsWorst = plan.given.maxError != nil && measured.count > 1
         running?.show(
             heading(totals[0], of: measured, showsWorst: showsWorst)
-                + TextTable(totals, showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.fields).rendered(
+                + TextTable(totals, showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.fields + [CodecTotal.trainingField]).rendered(
                     width: nil)
                 + CodecTotal.copyLine(totals) + choices.text(of: measured.count == 1 ? "the tensor" : "the tensors"))
         if output.isDetailed { running?.show("\n" + TextTable(rows, CodecRow.ofTensors).rendered()) }
@@ -72,6 +74,19 @@ struct TensorComparison {
             ], console.environment(seed: plan.seed), running, stop: plan.stop)
     }
 
+    /// An error stays absent if a chunk does not fit into memory, or if the codec refuses it.
+    private func addTrainingErrors(to totals: inout [CodecTotal], of tensors: [StoredTensor]) throws {
+        let longest = TrainingError.longestPart(of: tensors, workers: WorkerCount.usual)
+        guard longest.multiplied(by: 4 * CodecBench.vectorsPerWorker) <= availableMemoryBytes() ?? .max else { return }
+        let step = try TrainingError(tensors, of: file, workers: WorkerCount.usual, seed: plan.seed)
+        var line = ProgressLine(isQuiet: plan.given.quiet != nil)
+        for index in totals.indices where !plan.stop.isRequested {
+            line.update(ProgressLine.State(label: "errors in training", fraction: Double(index) / Double(totals.count)))
+            totals[index].trainingError = try? step.relativeError(of: totals[index].configuration)
+        }
+        line.clear()
+    }
+
     private func heading(_ total: CodecTotal, of tensors: [StoredTensor], showsWorst: Bool) -> String {
         let types = Set(tensors.map(\.type.description)).sorted().listed("and")
         let more =
@@ -80,7 +95,7 @@ struct TensorComparison {
             : "ratio: to that size; encode, decode: GB/s of float32\(plan.workers > 1 ? " per worker" : "")"
         return """
             \(Quantity.plural(tensors.count, "tensor")), \(Quantity.bytes(total.storedBytes)) as \(types). bits: per \
-            value; \(more); error: |Q(y) - y|^2 / |y|^2
+            value; \(more); error: |Q(y) - y|^2 / |y|^2, tensor by tensor; train: that of a step of \(WorkerCount.usual) workers
             """.wrapped() + "\n"
     }
 

@@ -43,25 +43,32 @@ extension Fabric {
     }
 }
 
-/// The time during which the service thread serves the ranks of one fabric.
+/// The time during which the link serves the ranks of one fabric.
 final class ServedRun {
     private let fabric: Fabric
-    private let service: ServiceThread
-    private let bridge: RunBridge
+    private let group: ProcessGroup
 
     /// Nil if the fabric has only one process. All processes must begin the same runs, in the same order.
     init?(_ fabric: Fabric) {
         guard let post = fabric.post else { return nil }
-        (self.fabric, service, bridge) = (fabric, post.layout.group.service, RunBridge(fabric, post: post))
-        service.call { [bridge] in $0.attach(bridge) }
+        (self.fabric, group) = (fabric, post.layout.group)
+        group.driver.withLock { $0.attach(fabric, post: post) }
+        group.driver.wakeService()
     }
 
     /// Waits until the ranks of all processes have ended, or the run has failed. They may need the windows of this process.
-    func awaitOthers() { service.call({ _ in }, until: { [bridge] in bridge.isFinished }) }
+    func awaitOthers() {
+        group.driver.wait(on: group.bell) {
+            (0..<fabric.count).first { !fabric.failure.signals.hasLeft($0) }
+                .map { "process \(group.process) still waits for rank \($0) to end" }
+        } until: {
+            $0.bridge?.isFinished != false
+        }
+    }
 
     deinit {
         fabric.failure.note(rank: -1, FabricError.cancelled)
         awaitOthers()
-        service.call { $0.detach() }
+        group.driver.withLock { $0.detach() }
     }
 }

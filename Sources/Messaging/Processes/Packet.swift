@@ -1,4 +1,4 @@
-// Defines what travels between processes, and between a rank and its service thread. One thread at a time owns a packet.
+// Defines what travels between processes. One thread at a time owns a packet.
 
 internal import Platform
 
@@ -9,11 +9,9 @@ struct PacketHeader: BitwiseCopyable {
         case control
         /// The last packet of a process. The payload is its error, if `detail` is 1.
         case goodbye
-        /// A message from rank `from` to rank `to`.
-        case message
-        /// A message on the lane `number`: see `RankMail`. `version` is its stamp.
+        /// A message from rank `from` to rank `to`, on the lane `number`: see `RankMail`. `version` is its stamp.
         case letter
-        /// Rank `to` may send `MessageRelay.creditBatch` more messages to rank `from`.
+        /// Rank `from` has read letters of rank `to` with the weight `detail`.
         case credit
         /// `detail` ranks have arrived at barrier number `version`.
         case barrier
@@ -69,7 +67,7 @@ struct PacketHeader: BitwiseCopyable {
     }
 }
 
-/// A header, and a payload right behind it.
+/// A header, and a payload that lies right behind it, or in the memory of a rank.
 @safe final class Packet: @unchecked Sendable {
     // Sendable: a thread that hands a packet on does not use it again.
 
@@ -80,8 +78,7 @@ struct PacketHeader: BitwiseCopyable {
 
     private let memory: UnsafeMutableRawPointer
     private let capacity: Int
-    /// What the service thread does instead of handling the header.
-    var action: (() -> Void)?
+    private var borrowed: UnsafeMutableRawPointer?
 
     /// A packet whose payload has `byteCount` arbitrary bytes.
     init(_ header: PacketHeader, byteCount: Int = 0) {
@@ -106,6 +103,13 @@ struct PacketHeader: BitwiseCopyable {
         unsafe payload.copyBytes(from: bytes)
     }
 
+    /// The payload must be longer than `Wire.inlineBytes`.
+    convenience init(_ header: PacketHeader, borrowing payload: UnsafeMutableRawBufferPointer) {
+        self.init(header)
+        self.header.byteCount = payload.count
+        unsafe borrowed = payload.baseAddress
+    }
+
     deinit {
         guard capacity >= Self.leastReused else {
             unsafe memory.deallocate()
@@ -125,7 +129,7 @@ struct PacketHeader: BitwiseCopyable {
     }
 
     var payload: UnsafeMutableRawBufferPointer {
-        unsafe UnsafeMutableRawBufferPointer(start: memory + Self.headerBytes, count: header.byteCount)
+        unsafe UnsafeMutableRawBufferPointer(start: borrowed ?? memory + Self.headerBytes, count: header.byteCount)
     }
 
     /// The header and the first `payloadBytes` bytes of the payload.
@@ -146,25 +150,5 @@ struct PacketHeader: BitwiseCopyable {
     func load(into vector: Vector, at offset: Int = 0) {
         unsafe UnsafeMutableRawBufferPointer(vector.floats).copyMemory(
             from: .init(rebasing: payload[offset..<offset + 4 * vector.count]))
-    }
-}
-
-/// A mailbox that hands packets from one thread to the service thread.
-struct PacketMailbox: Sendable {
-    /// The addresses of retained packets.
-    private let ring: RingMailbox<UInt>
-
-    init() throws(InputError) { ring = try RingMailbox(capacity: 256, threads: .max) }
-
-    /// Waits while the mailbox is full.
-    func send(_ packet: Packet) {
-        // The mailbox is never closed.
-        guard let slot = unsafe try? ring.waitToClaim() else { return }
-        unsafe slot.pointee = UInt(bitPattern: Unmanaged.passRetained(packet).toOpaque())
-        ring.publish()
-    }
-
-    func receive() -> Packet? {
-        ring.tryReceive().map { unsafe Unmanaged.fromOpaque(UnsafeRawPointer(bitPattern: $0)!).takeRetainedValue() }
     }
 }

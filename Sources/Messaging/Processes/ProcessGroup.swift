@@ -1,8 +1,8 @@
-// Connects this process with the others of its group. The coordinator's thread uses it, and a service thread does the work.
+// Connects this process with the others of its group. The coordinator's thread uses it.
 
 internal import DequeModule
+internal import Glibc
 package import Platform
-internal import Synchronization
 
 /// The processes that run one command together, such as those that `mpirun` has started.
 ///
@@ -13,40 +13,66 @@ package final class ProcessGroup: Sendable {
     package let process: Int
     /// The number of processes.
     package let count: Int
-    let service: ServiceThread
+    let driver: LinkDriver
+    /// The coordinator's bell.
+    let bell = Doorbell()
     private let thread: WorkerTeam
+    private let serviceClock: clockid_t
 
-    /// Starts the service thread, which calls `connect` and then makes all calls of the link.
-    package init(connect: @escaping @Sendable () throws(InputError) -> any ProcessLink) throws(InputError) {
-        let service = try ServiceThread()
-        self.service = service
+    /// Starts the service thread, which calls `connect`, and in the end closes the link.
+    package init(stalls: StallWatch = StallWatch(), connect: @escaping @Sendable () throws(InputError) -> any ProcessLink)
+        throws(InputError)
+    {
+        let (bell, connection) = (bell, Connection())
         thread = try WorkerTeam(placement: .unpinned(workers: 1))
-        thread.start { _ in service.run(connect) }
-        (process, count) = try service.post.wait { $0.connection }.get()
+        thread.start { _ in
+            let made = Result { () throws(InputError) in
+                var clock = clockid_t()
+                unsafe pthread_getcpuclockid(pthread_self(), &clock)
+                return (LinkDriver(Dispatcher(try connect(), coordinator: bell), stalls: stalls), clock)
+            }
+            connection.result.withLock { $0 = made }
+            bell.ring()
+            try? made.get().0.serve()
+        }
+        bell.wait(after: 0)
+        (driver, serviceClock) = try connection.result.withLock { $0! }.get()
+        (process, count) = driver.withLock { ($0.wire.process, $0.wire.count) }
     }
+
+    private final class Connection: Sendable { let result = Locked<Result<(LinkDriver, clockid_t), InputError>?>(nil) }
 
     package var isLeader: Bool { process == 0 }
 
-    package func isOnThisMachine(_ other: Int) -> Bool { service.call { $0.wire.link.isOnThisMachine(other) } }
+    package func isOnThisMachine(_ other: Int) -> Bool { driver.withLock { $0.wire.link.isOnThisMachine(other) } }
 
     /// The processor time that the service thread has used, in seconds.
-    package var pollingSeconds: Double { service.call { _ in threadSeconds() } }
+    package var pollingSeconds: Double {
+        var time = timespec()
+        unsafe clock_gettime(serviceClock, &time)
+        return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
+    }
 
     // MARK: Control messages
 
     package func send(_ message: ControlMessage, to process: Int) {
-        service.order(Packet(PacketHeader(.control, to: process), bytes: message.bytes))
+        let packet = Packet(PacketHeader(.control), bytes: message.bytes)
+        driver.withLock { $0.wire.send(packet, to: process) }
+        driver.handOver()
     }
 
-    /// Waits for the next message from `process`. Throws the error of any process that has failed.
-    package func receive(from process: Int) throws(InputError) -> ControlMessage {
-        let found = service.post.wait { state -> Result<ControlMessage, InputError>? in
-            if let message = state.messages[process]?.popFirst() { return .success(message) }
-            if let failure = state.failure { return .failure(failure.error) }
-            return state.gone.contains(process)
-                ? .failure(InputError(at: "process \(process)", "has ended early")) : nil
+    /// Waits for the next message from `other`. Throws the error of any process that has failed.
+    package func receive(from other: Int) throws(InputError) -> ControlMessage {
+        var (message, failure): (ControlMessage?, GroupFailure?)
+        driver.wait(on: bell) {
+            "process \(process) still waits for process \(other)"
+        } until: {
+            (message, failure) = ($0.messages[other]?.popFirst(), $0.failure)
+            return message != nil || failure != nil || $0.gone.contains(other)
         }
-        return try found.get()
+        driver.handOver()
+        guard let message else { throw failure?.error ?? InputError(at: "process \(other)", "has ended early") }
+        return message
     }
 
     /// Returns the message of process 0 on all processes. Only process 0 evaluates `message`.
@@ -82,12 +108,9 @@ package final class ProcessGroup: Sendable {
     ///
     /// With an `error`, the runs of all processes fail, and their calls of `receive` throw it.
     package func close(error: String? = nil) {
-        var header = PacketHeader(.goodbye)
-        header.detail = error == nil ? 0 : 1
-        // If this process only fails because another one has failed, it passes on the original error.
-        let failure = service.post.state.withLock { $0.failure } ?? GroupFailure(process: process, text: error ?? "")
-        header.from = Int32(failure.process)
-        service.order(Packet(header, bytes: Array(failure.text.utf8)))
+        driver.withLock { $0.sayGoodbye(error: error) }
+        driver.wait(on: bell, stall: { nil }, until: \.hasEnded)
+        driver.wakeService()
         _ = thread.awaitEnd()
     }
 }
@@ -98,40 +121,6 @@ struct GroupFailure: Sendable {
     let text: String
 
     var error: InputError { InputError(at: "process \(process):", text) }
-}
-
-/// What the service thread has for the coordinator.
-final class CoordinatorPost: Sendable {
-    struct State: Sendable {
-        var connection: Result<(process: Int, count: Int), InputError>?
-        /// Unread messages, by sender.
-        var messages: [Int: Deque<ControlMessage>] = [:]
-        /// The first error of another process.
-        var failure: GroupFailure?
-        /// The processes that have said goodbye.
-        var gone: Set<Int> = []
-        /// Whether the call that the coordinator waits for has ended.
-        var isCallDone = false
-    }
-
-    let state = Locked(State())
-    private let changes = Futex(0)
-
-    func change(_ body: (inout State) -> Void) {
-        state.withLock(body)
-        // Relaxed: the lock orders the state.
-        unsafe changes.word.pointee.add(1, ordering: .relaxed)
-        changes.wakeAll()
-    }
-
-    /// Waits until `find` returns something.
-    func wait<Found>(_ find: (inout State) -> Found?) -> Found {
-        while true {
-            let seen = unsafe changes.word.pointee.load(ordering: .relaxed)
-            if let found = state.withLock(find) { return found }
-            changes.wait(while: seen)
-        }
-    }
 }
 
 /// Which process runs which ranks: process p has the ranks p K ..< (p + 1) K, as far as they exist.
@@ -156,14 +145,27 @@ package struct RankLayout: Sendable {
         return min(first, count)..<min(first + ranksPerProcess, count)
     }
 
-    /// The most workers for each CPU on any machine. All processes must call this, each with the `cpus` that it may use.
-    package func workersPerCPU(among workers: Int, on cpus: [Int]) throws(InputError) -> Double {
+    /// The CPUs of each process, if a launcher or a host has bound those of any machine to different ones. All
+    /// processes must call this, each with the `cpus` that it may use.
+    package func bindings(on cpus: [Int]) throws(InputError) -> [[Int]]? {
+        let all = try allCPUs(cpus)
+        let differs = all.indices.contains { all[$0] != cpus && group.isOnThisMachine($0) }
+        return try group.share(ControlMessage(differs)).contains { $0.first(Bool.self) } ? all : nil
+    }
+
+    private func allCPUs(_ cpus: [Int]) throws(InputError) -> [[Int]] {
         var own = ControlMessage()
         own.add(all: cpus)
         var all = try group.share(own)
+        return all.indices.map { all[$0].takeAll(Int.self) }
+    }
+
+    /// The most workers for each CPU on any machine. All processes must call this, each with the `cpus` that it may use.
+    package func workersPerCPU(among workers: Int, on cpus: [Int]) throws(InputError) -> Double {
+        let all = try allCPUs(cpus)
         let near = all.indices.filter { !ranks(of: $0, among: workers).isEmpty && group.isOnThisMachine($0) }
         let count = near.reduce(0) { $0 + ranks(of: $1, among: workers).count }
-        let usable = Set(near.flatMap { all[$0].takeAll(Int.self) })
+        let usable = Set(near.flatMap { all[$0] })
         let shares = try group.share(ControlMessage(Double(count) / Double(max(1, usable.count))))
         return shares.map { $0.first(Double.self) }.max() ?? 0
     }

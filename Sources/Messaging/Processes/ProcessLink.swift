@@ -1,4 +1,4 @@
-// Defines what the transport between processes needs from MPI. Only the service thread uses a link.
+// Defines what the transport between processes needs from MPI. One thread at a time uses a link.
 
 /// Point-to-point transfers between the processes of a group. No call waits for another process, except `sum`.
 ///

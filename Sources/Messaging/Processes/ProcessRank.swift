@@ -11,7 +11,7 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     /// A number that travels with each message, and the latest one of each peer.
     package var stamp = 0
     package private(set) var stamps: [Int: Int] = [:]
-    private let transport: MailTransport
+    private let transport: ProcessTransport
     private let origin: Double
     private var tasks: [Int: (link: ProcessRank, thread: WorkerTeam)] = [:]
     private var idleThreads: [WorkerTeam] = []
@@ -21,7 +21,7 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
 
     /// Nil unless the fabric spans processes and has lanes. `now` counts from the communicator's time `origin`.
     package init?(_ communicator: Communicator, origin: Double) {
-        guard let transport = communicator.transport as? MailTransport else { return nil }
+        guard let transport = communicator.processes, transport.post.hasTasks else { return nil }
         (self.communicator, self.transport, self.origin) = (communicator, transport, origin)
     }
 
@@ -42,10 +42,11 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
         try transport.followPause()
         communicator.count(&communicator.traffic.sent, byteCount)
         let content = content ?? Array(repeating: 0, count: byteCount)
-        transport.send(.messages, to: peer, stamp: stamp, byteCount: content.count) { letter in
+        try transport.send(.messages, to: peer, stamp: stamp, byteCount: content.count) { letter in
             letter.header.bound = UInt64(byteCount)
             unsafe content.withUnsafeBytes(letter.payload.copyMemory)
         }
+        transport.driver.handOver()
     }
 
     package func receive(from peers: [Int], until deadline: Double?) throws(FabricError) -> (
@@ -73,12 +74,13 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     /// The values of all ranks. Like notes, they do not count as traffic.
     package func share(_ value: Int) throws(FabricError) -> [Int] { try transport.share(value) }
 
-    package func send(note: Int, to peer: Int) { transport.send(.notes, to: peer, stamp: note) }
+    /// This cannot fail, because no sender waits for credit here.
+    package func send(note: Int, to peer: Int) { try? transport.send(.notes, to: peer, stamp: note) }
 
     /// Lets `body` see the notes of `peer`, each before the pause that `peer` begins next.
     package func readNotes(of peer: Int, _ body: @escaping (Int) -> Void) {
         transport.beforePause = { [unowned transport] in
-            while let note = transport.take(.notes, from: [peer]) { body(Int(note.header.version)) }
+            while let note = transport.takeNote(from: peer) { body(note) }
         }
     }
 

@@ -131,6 +131,7 @@ extension ProcessTransport {
             return windows.map(returned)
         }
         for packet in packets { returns.append(ask(packet)) }
+        defer { driver.handOver() }
         // The confirmations of earlier returns have usually arrived by now.
         while returns.count > packets.count { _ = try answer(to: returns.removeFirst()) }
     }

@@ -1,20 +1,30 @@
 // The transport of a rank whose peers may be in other processes. Only the rank's own thread uses it.
 
 internal import DequeModule
-internal import Glibc
 internal import Platform
 internal import Synchronization
 
-/// Real time, and messages through the channels of the native clock. The service thread empties and fills the channels
-/// of ranks in other processes. Barriers and remote windows are requests to that thread.
-class ProcessTransport: Transport {
-    /// How long a rank yields its core before it sleeps. Waking it would take about as long as a message.
-    private static let lingerNanoseconds: UInt64 = 200_000
-
+/// Real time, letters to the ranks of other processes, and requests for barriers and remote windows.
+final class ProcessTransport: Transport {
     let context: RankContext
     let post: RankPost
     let activity: RankActivity
-    private let native: NativeTransport
+    let native: NativeTransport
+    let driver: LinkDriver
+    let mail: RankMail
+    /// 0 for the rank's program: see `ProcessRank`.
+    let task: Int
+    /// The letters that the link still reads in this rank's memory. Any thread changes this, under the driver's lock.
+    var lent: [(peer: Int, number: UInt64)] = []
+    /// How many such letters there have been, and how many are known to be complete.
+    var posts: (begun: UInt64, complete: UInt64) = (0, 0)
+    /// The letters that `peek` has shown and that are not released.
+    var opened: [Packet] = []
+    var nextLanding: Landing?
+    /// The index at which `firstToArrive` last began to look.
+    var firstPeer = 0
+    /// The rank that each unanswered request has gone to.
+    private var asked: [UInt32: Int] = [:]
     private var requests: UInt32 = 0
     private var barriers: UInt64 = 0
     /// Updates in flight, with what to do when they are answered; the oldest first.
@@ -25,9 +35,9 @@ class ProcessTransport: Transport {
     var followsPauses = false
     var beforePause = {}
 
-    init(fabric: Fabric, rank: Int, post: RankPost) {
+    init(fabric: Fabric, rank: Int, post: RankPost, task: Int) {
         context = RankContext(fabric: fabric, rank: rank)
-        self.post = post
+        (self.post, self.task, driver, mail) = (post, task, post.layout.group.driver, post.mail(of: rank))
         activity = fabric.activities[rank - post.ranks.lowerBound]
         native = NativeTransport(fabric: fabric, rank: rank)
     }
@@ -49,52 +59,17 @@ class ProcessTransport: Transport {
     }
     func awaitSendPort() {}
 
-    // MARK: Messages
+    // MARK: Waiting
 
-    func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Communicator.Posted {
-        let posted = try unsafe native.post(bytes, to: peer)
-        announce(byteCount: bytes.count, to: peer)
-        return posted
+    /// Polls the link until `isDone`, which runs under the driver's lock.
+    @inline(__always) func wait(for awaited: @autoclosure () -> String, until isDone: (RunBridge) -> Bool) {
+        driver.wait(on: mail.bell, stall: { "rank \(rank) still waits for \(awaited())" }, until: { isDone($0.bridge!) })
     }
 
-    func send(byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) throws(FabricError) {
-        try unsafe native.send(byteCount: byteCount, to: peer, fill)
-        announce(byteCount: byteCount, to: peer)
-    }
-
-    private func announce(byteCount: Int, to peer: Int) {
-        activity.note(.sent, peer: peer, byteCount: byteCount)
-        if !isLocal(peer) { post.send(Packet(PacketHeader(.message, from: rank, to: peer)), from: rank) }
-    }
-
-    func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
-        linger { native.messages.isThere(from: peer) }
-        func hasNews() -> Bool { native.messages.isThere(from: peer) || context.signals.isLost(peer) }
-        while followsPauses && !hasNews() {
-            context.sleepers.wait(rank, for: .anything) { hasNews() || isPauseDue }
-            try followPause()
-        }
-        let bytes = try unsafe native.peek(from: peer)
-        activity.note(.received, peer: peer, byteCount: bytes.count)
-        return unsafe bytes
-    }
-
-    func firstToArrive(of peers: [Int]) throws(FabricError) -> Int {
-        linger { peers.contains(where: native.messages.isThere) }
-        return try native.firstToArrive(of: peers)
-    }
-
-    func complete(_ posted: Communicator.Posted) throws(FabricError) { try native.complete(posted) }
-    func completeAll() throws(FabricError) { try native.completeAll() }
-    func awaitReaders() { native.awaitReaders() }
-    func finish(from peer: Int, releasing: Bool) { native.finish(from: peer, releasing: releasing) }
-    func release(from peer: Int) { native.release(from: peer) }
-    func hasArrived(from peer: Int) throws(FabricError) -> Bool { try native.hasArrived(from: peer) }
-
-    private func linger(until isDone: () -> Bool) {
-        if isDone() { return }
-        let end = monotonicNanoseconds() + Self.lingerNanoseconds
-        repeat { sched_yield() } while !isDone() && monotonicNanoseconds() < end
+    static func names(_ ranks: [Int]) -> String {
+        let ranks = Set(ranks).sorted()
+        return (ranks.count == 1 ? "rank " : "ranks ") + ranks.prefix(8).map(String.init).joined(separator: ", ")
+            + (ranks.count > 8 ? " and \(ranks.count - 8) more" : "")
     }
 
     // MARK: Requests
@@ -108,21 +83,27 @@ class ProcessTransport: Transport {
         return requests
     }
 
-    /// Sends a request to the service thread of rank `to`, and returns its number.
+    private func send(_ packet: Packet) { driver.withLock { $0.bridge!.send(packet) } }
+
+    /// Sends a request to the process of rank `to`, and returns its number.
     func ask(_ request: Packet) -> UInt32 {
         let number = sign(request)
-        post.send(request, from: rank)
+        if request.header.kind != .barrier { asked[number] = Int(request.header.to) }
+        send(request)
         return number
     }
 
     func answer(to number: UInt32) throws(FabricError) -> Packet {
         var answer: Packet?
-        func isDone() -> Bool {
-            answer = answer ?? post.takeAnswer(number, for: rank)
+        let owner = asked.removeValue(forKey: number)
+        func awaited() -> String {
+            owner.map { "an answer from rank \($0)" }
+                ?? Self.names(driver.withLock { $0.bridge!.lateRanks }) + " at a barrier"
+        }
+        wait(for: awaited()) { _ in
+            answer = mail.answers.removeValue(forKey: number)
             return answer != nil || context.signals.isOver
         }
-        linger(until: isDone)
-        if !isDone() { context.sleepers.wait(rank, for: .anything, until: isDone) }
         guard let answer else { throw context.failure.forPeers }
         endsBefore = min(endsBefore, answer.header.endsBefore)
         return answer
@@ -131,6 +112,8 @@ class ProcessTransport: Transport {
     // MARK: All ranks
 
     func barrier() throws(FabricError) {
+        // Several tasks of a rank can be at different barriers.
+        if post.hasTasks { return _ = try share(0) }
         barriers += 1
         var header = PacketHeader(.barrier)
         header.version = barriers
@@ -161,8 +144,9 @@ class ProcessTransport: Transport {
         var header = PacketHeader(.pausing)
         header.version = UInt64(context.gate.openings) + 1
         if post.latestPause.max(header.version, ordering: .relaxed).oldValue < header.version {
-            post.send(Packet(header), from: rank)
+            send(Packet(header))
         }
+        driver.handOver()
         try context.pause()
     }
 
@@ -172,24 +156,17 @@ class ProcessTransport: Transport {
         try? settle()
         var header = PacketHeader(.left, from: rank)
         (header.version, header.endsBefore) = (barriers, endsBefore)
-        post.send(Packet(header), from: rank)
+        send(Packet(header))
+        driver.handOver()
     }
 
     /// See `Communicator.libraryAllReduce`.
     func libraryAllReduce(_ floats: UnsafeMutableBufferPointer<Float>) -> Double {
-        let (packet, service) = (Packet(PacketHeader(.control)), post.layout.group.service)
-        let seconds = Locked<Double?>(nil)
-        packet.action = { [context] in
+        driver.withLock {
             let start = monotonicNanoseconds()
-            unsafe service.wire.link.sum(floats)
-            let end = monotonicNanoseconds()
-            seconds.withLock { $0 = Double(end - start) / 1e9 }
-            context.sleepers.wake(context.rank, from: .anything)
+            unsafe $0.wire.link.sum(floats)
+            return Double(monotonicNanoseconds() - start) / 1e9
         }
-        post.send(packet, from: rank)
-        // The rank does not spin, and leaves its core to the library.
-        context.sleepers.keepWaiting(rank, for: .anything) { seconds.withLock { $0 != nil } }
-        return seconds.withLock { $0! }
     }
 }
 

@@ -1,75 +1,49 @@
-// Connects the ranks of one run in this process with those in other processes. The service thread runs it.
+// Connects the ranks of one run in this process with those in other processes. Threads use it under the lock of `LinkDriver`.
 
 internal import DequeModule
 internal import Platform
 internal import Synchronization
 
-/// What the ranks of this process share with the service thread.
+/// What the ranks of this process share with the link.
 final class RankPost: Sendable {
     let layout: RankLayout
     /// The ranks of this process.
     let ranks: Range<Int>
-    private let requests: [PacketMailbox]
-    private let answers: [Answers]
-    private let sleepers: RankSleepers
+    /// Whether the program is not known in advance. No sender waits for its receiver then, so no order of sends can
+    /// deadlock here that works on the virtual clock.
+    let hasTasks: Bool
+    private let mail: [RankMail]
     /// The latest pause that any rank of any process has begun, counted from 1. Relaxed: it publishes no other data.
     let latestPause = Atomic<UInt64>(0)
-    /// Nil unless the fabric has lanes.
-    let mail: RankMail?
     /// See `Fabric.share`.
     let stop = Locked<(any SharedStop)?>(nil)
 
-    /// The answers that one rank has not taken yet, by the numbers of its requests.
-    private final class Answers: Sendable { let packets = Locked<[UInt32: Packet]>([:]) }
-
-    init(_ layout: RankLayout, count: Int, sleepers: RankSleepers, mail: RankMail?) throws(InputError) {
-        self.mail = mail
-        self.layout = layout
-        self.sleepers = sleepers
+    init(_ layout: RankLayout, count: Int, hasTasks: Bool) {
+        (self.layout, self.hasTasks) = (layout, hasTasks)
         ranks = layout.ranks(among: count)
-        requests = try ranks.map { _ throws(InputError) in try PacketMailbox() }
-        answers = ranks.map { _ in Answers() }
+        mail = ranks.map { _ in RankMail(credit: hasTasks ? nil : LetterCredit(ranks: count)) }
     }
 
-    /// Hands a packet to the service thread. Only the thread of `rank` may call this.
-    func send(_ packet: Packet, from rank: Int) {
-        requests[rank - ranks.lowerBound].send(packet)
-        layout.group.service.wake()
-    }
+    func mail(of rank: some BinaryInteger) -> RankMail { mail[Int(rank) - ranks.lowerBound] }
 
-    func takeAnswer(_ number: UInt32, for rank: Int) -> Packet? {
-        answers[rank - ranks.lowerBound].packets.withLock { $0.removeValue(forKey: number) }
-    }
-
-    /// Calls `body` for each packet that the ranks have sent. Returns whether there was any.
-    fileprivate func receive(_ body: (Packet) -> Void) -> Bool {
-        var hasAny = false
-        for mailbox in requests {
-            while let packet = mailbox.receive() {
-                body(packet)
-                hasAny = true
-            }
-        }
-        return hasAny
-    }
+    fileprivate func wakeRanks() { for mail in mail { mail.bell.ring() } }
 
     fileprivate func answer(_ packet: Packet) {
-        let (rank, number) = (Int(packet.header.to), packet.header.number)
-        answers[rank - ranks.lowerBound].packets.withLock { $0[number] = packet }
-        sleepers.wake(rank, from: .anything)
+        let mail = mail(of: packet.header.to)
+        mail.answers[packet.header.number] = packet
+        mail.bell.ring()
     }
 }
 
 /// Passes on the messages, window requests, barriers, ends and failures of one run.
-final class RunBridge: @unchecked Sendable {
-    // Sendable: the coordinator creates it, and from then on only the service thread uses it.
-
+final class RunBridge {
+    /// Whether this process owns windows, or counts the updates of others.
+    private(set) var servesRequests: Bool
     private let fabric: Fabric
     private let post: RankPost
     private let signals: FailureSignals
-    private var wire: Wire!
-    private var run: UInt32 = 0
-    private var relay: MessageRelay!
+    private let wire: Wire
+    private let run: UInt32
     private let windows: WindowOwner
     /// Whether the other processes know that the run is over, or need not know.
     private var hasToldFailure = false
@@ -81,71 +55,49 @@ final class RunBridge: @unchecked Sendable {
     private var isAnsweringRead = false
 
     /// Arrivals at the barriers that are not complete, by the barrier's number.
-    private var arrivals: [UInt64: (ranks: Int, endsBefore: UInt64)] = [:]
+    private var arrivals: [UInt64: (processes: [Int], ranks: Int, endsBefore: UInt64)] = [:]
     /// The requests of this process's ranks that wait at a barrier.
     private var atBarrier: [PacketHeader] = []
     /// Of the ranks that have ended, the one that has passed the fewest barriers.
     private var firstLeaver: PacketHeader?
-    /// Ranks of other processes that have ended, but whose messages are still in flight.
-    private var leaving: [PacketHeader] = []
     private var leftCount = 0
 
-    init(_ fabric: Fabric, post: RankPost) {
-        self.fabric = fabric
-        self.post = post
+    init(_ fabric: Fabric, post: RankPost, run: UInt32, wire: Wire) {
+        (self.fabric, self.post, self.run, self.wire) = (fabric, post, run, wire)
+        servesRequests = fabric.openedWindows.contains { post.ranks.contains($0.owner) }
         signals = fabric.failure.signals
         stop = post.stop.withLock { $0 }
         windows = WindowOwner(fabric.openedWindows)
     }
 
-    func begin(run: UInt32, wire: Wire) {
-        (self.run, self.wire) = (run, wire)
-        relay = MessageRelay(fabric, post.layout, wire: wire, run: run)
-    }
-
     /// Whether nothing more has to be passed on, and the link no longer reads the fabric's memory.
-    var isFinished: Bool { (leftCount == fabric.count || hasToldFailure) && relay.isIdle }
+    var isFinished: Bool { (leftCount == fabric.count || hasToldFailure) && !wire.isSending }
 
     /// Ends the run because of an error outside of it.
     func fail(with error: any Error) {
         fabric.failure.note(rank: -1, error)
         hasToldFailure = true
-        relay.dropAll()
+        post.wakeRanks()
     }
 
-    /// Returns whether there was work.
-    func poll() -> Bool {
-        var hasWorked = post.receive(handle)
-        if sendLetters() { hasWorked = true }
-        if relay.poll() { hasWorked = true }
+    /// Tells the other processes of a failure, or of a request to stop.
+    func tellNews() {
         tellFailure()
         if stop?.isRequested == true {
             stop = nil
             tellAll(PacketHeader(.stop))
         }
-        if !leaving.isEmpty { leaving.removeAll(where: leave) }
-        return hasWorked
     }
 
     // MARK: From this process
 
-    @discardableResult private func sendLetters() -> Bool {
-        let letters = post.mail?.takeOutgoing() ?? []
-        letters.forEach(route)
-        return !letters.isEmpty
-    }
-
-    private func handle(_ packet: Packet) {
-        // Letters must not arrive after the pause or the end of their sender.
-        sendLetters()
-        if let action = packet.action { return action() }
+    func send(_ packet: Packet) {
         var header = packet.header
         switch header.kind {
-        case .message: relay.forward(from: Int(header.from), to: Int(header.to))
         case .barrier:
             atBarrier.append(header)
             if atBarrier.count == post.ranks.count {
-                header.detail = Int32(atBarrier.count)
+                (header.detail, header.process) = (Int32(atBarrier.count), Int32(wire.process))
                 header.endsBefore = atBarrier.map(\.endsBefore).min()!
                 tellAll(header)
                 deliver(Packet(header))
@@ -154,9 +106,7 @@ final class RunBridge: @unchecked Sendable {
         case .left:
             // Peers must not mistake a failed rank for one that has ended.
             tellFailure()
-            relay.flush(from: Int(header.from))
             tellAll(header)
-            leftCount += 1
             note(leaver: header)
         case .pausing:
             tellAll(header)
@@ -167,24 +117,25 @@ final class RunBridge: @unchecked Sendable {
 
     /// Sends a packet to the process of rank `to`, which may be this one.
     private func route(_ packet: Packet) {
-        let process = post.layout.process(of: Int(packet.header.to))
-        if process == wire.link.process { return deliver(packet) }
+        if post.ranks.contains(Int(packet.header.to)) { deliver(packet) } else { sendAway(packet) }
+    }
+
+    /// Sends a packet to rank `to` in another process.
+    func sendAway(_ packet: Packet, whenSent: (() -> Void)? = nil) {
         packet.header.run = run
-        wire.send(packet, to: process)
+        wire.send(packet, to: post.layout.process(of: Int(packet.header.to)), whenSent: whenSent)
     }
 
     private func tellAll(_ header: PacketHeader, _ text: String = "") {
         var header = header
         header.run = run
-        for process in 0..<wire.link.count where process != wire.link.process {
-            wire.send(Packet(header, bytes: Array(text.utf8)), to: process)
-        }
+        wire.tellAll(header, text)
     }
 
     private func tellFailure() {
         guard !hasToldFailure, signals.isOver else { return }
         hasToldFailure = true
-        relay.dropAll()
+        post.wakeRanks()
         switch fabric.failure.forPeers {
         // The coordinator of each process cancels its own ranks.
         case .cancelled: break
@@ -195,18 +146,25 @@ final class RunBridge: @unchecked Sendable {
 
     // MARK: To this process
 
+    func place(for header: PacketHeader) -> UnsafeMutableRawBufferPointer? {
+        unsafe header.kind == .letter ? post.mail(of: header.to).place(for: header) : nil
+    }
+
     func deliver(_ packet: Packet) {
         let header = packet.header
         switch header.kind {
-        case .message: relay.deliver(packet)
-        case .credit: relay.credit(from: Int(header.to), to: Int(header.from))
+        case .letter: post.mail(of: header.to).deliver(packet)
+        case .credit:
+            post.mail(of: header.to).credit?.add(header)
+            post.mail(of: header.to).bell.ring()
         case .answer: post.answer(packet)
         case .barrier:
-            let before = arrivals[header.version] ?? (0, .max)
-            arrivals[header.version] = (before.ranks + Int(header.detail), min(before.endsBefore, header.endsBefore))
+            let before = arrivals[header.version] ?? ([], 0, .max)
+            arrivals[header.version] = (before.processes + [Int(header.process)], before.ranks + Int(header.detail), min(before.endsBefore, header.endsBefore))
             endBarrier()
         case .left:
-            leaving.append(header)
+            // Its last letters have arrived, because packets keep their order.
+            signals.leave(Int(header.from), endsBefore: header.endsBefore)
             note(leaver: header)
         case .failed: fail(with: FabricError.rankFailed(rank: Int(header.from), reason: packet.text))
         case .stop:
@@ -214,10 +172,9 @@ final class RunBridge: @unchecked Sendable {
             stop = nil
         case .pausing:
             post.latestPause.max(header.version, ordering: .relaxed)
-            fabric.sleepers.wakeAll()
-            post.mail?.bell.ring()
-        case .letter: post.mail?.deliver(packet)
+            post.wakeRanks()
         case .count:
+            servesRequests = true
             var answer = header.answer
             answer.version = fabric.countUpdate()
             route(Packet(answer))
@@ -233,27 +190,26 @@ final class RunBridge: @unchecked Sendable {
         guard !isAnsweringRead, let request = reads.popFirst() else { return }
         isAnsweringRead = true
         windows.serve(request) { [self] answer in
-            answer.header.run = run
-            wire.send(answer, to: post.layout.process(of: Int(answer.header.to))) { [self] in
+            sendAway(answer) { [self] in
                 isAnsweringRead = false
                 answerNextRead()
             }
         }
     }
 
-    /// Lets local ranks see that a rank of another process has ended, unless they would then miss its last messages or
-    /// free memory that the link still reads. Returns whether it has done so.
-    private func leave(_ header: PacketHeader) -> Bool {
-        guard relay.isIdle(with: Int(header.from)) else { return false }
-        signals.leave(Int(header.from), endsBefore: header.endsBefore)
-        post.mail?.bell.ring()
-        leftCount += 1
-        return true
-    }
-
     // MARK: Barriers
 
+    /// The ranks that have not reached the barrier at which ranks of this process wait, as far as is known here.
+    var lateRanks: [Int] {
+        let complete = atBarrier.first.flatMap { arrivals[$0.version]?.processes } ?? []
+        return (0..<fabric.count).filter { rank in
+            !complete.contains(post.layout.process(of: rank)) && !atBarrier.contains { $0.from == rank }
+        }
+    }
+
     private func note(leaver header: PacketHeader) {
+        leftCount += 1
+        post.wakeRanks()
         if header.version < firstLeaver?.version ?? .max { firstLeaver = header }
         endBarrier()
     }

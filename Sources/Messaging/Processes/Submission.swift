@@ -1,4 +1,4 @@
-// Sends a message of any form to a window, whose owner applies it. The sender's thread and the owner's service thread use it.
+// Sends a message of any form to a window, whose owner applies it. The sender's thread and the owner's polling thread use it.
 
 /// A message that has reached a window.
 @safe package struct Submission {

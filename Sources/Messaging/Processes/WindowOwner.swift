@@ -1,4 +1,4 @@
-// Answers the requests of other processes for the windows of this one. The service thread uses it.
+// Answers the requests of other processes for the windows of this one. The thread that polls the link uses it.
 
 internal import DequeModule
 internal import Platform

@@ -1,13 +1,14 @@
-// Sends and receives packets of any length over a link. Only the service thread uses it.
+// Sends and receives packets of any length over a link. Threads use it under the lock of `LinkDriver`.
 
 internal import DequeModule
 
 /// Packets between this process and the others. Packets from one process arrive in the order in which they were sent.
 ///
-/// A header always lands in the same buffer. It announces a long payload, which is then received right into its packet.
+/// A header always lands in the same buffer. It announces a long payload, which is then received right into its packet, or
+/// into the memory of a rank that waits for it.
 @safe final class Wire {
     /// The longest payload that travels with its header. Open MPI sends 4 KiB through shared memory without asking first.
-    private static let inlineBytes = 3_968
+    static let inlineBytes = 3_968
 
     /// The longest transfers. MPI counts bytes in 32 bits. Over TCP, Open MPI asks before it sends more than 64 KiB. The
     /// answer can wait behind a long message in the other direction, and an exchange then takes up to twice as long.
@@ -20,49 +21,45 @@ internal import DequeModule
     }
 
     let link: any ProcessLink
+    let process: Int
+    let count: Int
+    private var isOpen = true
     private let landing = Packet(PacketHeader(.control), byteCount: Wire.inlineBytes)
-    private var nextHeader = LinkTransfer(bits: 0)
+    /// Nil between a header and the next poll, so that an answer can leave first.
+    private var nextHeader: LinkTransfer?
     /// Packets in flight, by the other process. No queue is empty.
     private var outgoing: [Int: Deque<Pending>] = [:]
     private var incoming: [Int: Deque<Pending>] = [:]
 
-    init(_ link: any ProcessLink) {
-        self.link = link
-        awaitHeader()
-    }
+    init(_ link: any ProcessLink) { (self.link, process, count) = (link, link.process, link.count) }
 
     var isSending: Bool { !outgoing.isEmpty }
+    var isTransferring: Bool { !outgoing.isEmpty || !incoming.isEmpty }
 
-    func close() { link.close(cancelling: nextHeader) }
+    func close() {
+        link.close(cancelling: nextHeader ?? awaitHeader())
+        isOpen = false
+    }
 
     // MARK: Sending
 
-    func send(_ packet: Packet, to process: Int, whenSent: (() -> Void)? = nil) {
-        unsafe send(packet, UnsafeRawBufferPointer(packet.payload), process, whenSent)
-    }
-
-    /// Sends a payload that lies elsewhere, and calls `whenSent` once that memory may change.
-    func send(
-        _ header: PacketHeader, payload: UnsafeRawBufferPointer, to process: Int, whenSent: @escaping () -> Void
-    ) {
+    /// Calls `whenSent` in a later poll, once the payload may change.
+    func send(_ packet: Packet, to other: Int, whenSent: (() -> Void)? = nil) {
+        guard isOpen else { return }
+        packet.header.process = Int32(process)
+        let payload = unsafe UnsafeRawBufferPointer(packet.payload)
         let isShort = payload.count <= Self.inlineBytes
-        let packet = Packet(header, byteCount: isShort ? payload.count : 0)
-        if isShort { unsafe packet.payload.copyMemory(from: payload) }
-        packet.header.byteCount = payload.count
-        unsafe send(packet, payload, process, whenSent)
+        let head = unsafe link.send(packet.head(payloadBytes: isShort ? payload.count : 0), to: other, on: .headers)
+        if isShort && whenSent == nil && link.isComplete(head) { return extendLifetime(packet) }
+        var transfers: Deque = [head]
+        for piece in pieces(of: payload.count, other) {
+            transfers.append(unsafe link.send(.init(rebasing: payload[piece]), to: other, on: .bodies))
+        }
+        outgoing[other, default: []].append(Pending(packet: packet, transfers: transfers, whenSent: whenSent))
     }
 
-    private func send(
-        _ packet: Packet, _ payload: UnsafeRawBufferPointer, _ process: Int, _ whenSent: (() -> Void)?
-    ) {
-        packet.header.process = Int32(link.process)
-        let pieces = pieces(of: payload.count, process)
-        let head = unsafe packet.head(payloadBytes: pieces.isEmpty ? payload.count : 0)
-        var transfers: Deque = [unsafe link.send(head, to: process, on: .headers)]
-        for piece in pieces {
-            transfers.append(unsafe link.send(.init(rebasing: payload[piece]), to: process, on: .bodies))
-        }
-        outgoing[process, default: []].append(Pending(packet: packet, transfers: transfers, whenSent: whenSent))
+    func tellAll(_ header: PacketHeader, _ text: String) {
+        for other in 0..<count where other != process { send(Packet(header, bytes: Array(text.utf8)), to: other) }
     }
 
     /// The parts of a long payload; none for a short one.
@@ -74,30 +71,48 @@ internal import DequeModule
 
     // MARK: Progress
 
-    /// Calls `deliver` for each packet that has arrived. Returns whether any transfer was completed.
-    func poll(_ deliver: (Packet) -> Void) -> Bool {
-        let hasHeader = link.isComplete(nextHeader)
-        if hasHeader { takeHeader() }
+    /// Calls `deliver` for packets that have arrived. Returns whether any transfer was completed.
+    ///
+    /// `place` may name the memory for a long payload. It is only asked if all earlier packets of the sender are delivered.
+    @inline(__always) func poll(
+        attempts: Int, place: (PacketHeader) -> UnsafeMutableRawBufferPointer?, deliver: (Packet) -> Void
+    ) -> Bool {
+        guard isOpen else { return false }
+        // The next header waits for another poll. By then its rank may have named a place.
+        if isTransferring && finishTransfers(deliver) { return true }
+        let transfer = nextHeader ?? awaitHeader()
+        nextHeader = transfer
+        guard (0..<(isTransferring ? 1 : attempts)).contains(where: { _ in link.isComplete(transfer) }) else {
+            return false
+        }
+        nextHeader = nil
+        let header = landing.header
+        let (other, isShort) = (Int(header.process), header.byteCount <= Self.inlineBytes)
+        let isNext = incoming.isEmpty || incoming[other] == nil
+        let memory = unsafe isNext && !isShort ? place(header) : nil
+        let packet = unsafe memory.map { unsafe Packet(header, borrowing: $0) } ?? Packet(header, byteCount: header.byteCount)
+        if isShort { unsafe packet.payload.copyMemory(from: .init(landing.payload)) }
+        if isShort && isNext { deliver(packet) } else { receivePayload(of: packet, from: other) }
+        return true
+    }
+
+    private func awaitHeader() -> LinkTransfer {
+        let room = unsafe UnsafeMutableRawBufferPointer(mutating: landing.head(payloadBytes: Self.inlineBytes))
+        return unsafe link.receive(into: room, from: nil, on: .headers)
+    }
+
+    private func receivePayload(of packet: Packet, from other: Int) {
+        let transfers = pieces(of: packet.header.byteCount, other).map {
+            unsafe link.receive(into: .init(rebasing: packet.payload[$0]), from: other, on: .bodies)
+        }
+        incoming[other, default: []].append(Pending(packet: packet, transfers: Deque(transfers)))
+    }
+
+    private func finishTransfers(_ deliver: (Packet) -> Void) -> Bool {
         let (arrived, sent) = (completed(&incoming), completed(&outgoing))
         for pending in sent { pending.whenSent?() }
         for pending in arrived { deliver(pending.packet) }
-        return hasHeader || !arrived.isEmpty || !sent.isEmpty
-    }
-
-    private func awaitHeader() {
-        let room = unsafe UnsafeMutableRawBufferPointer(mutating: landing.head(payloadBytes: Self.inlineBytes))
-        nextHeader = unsafe link.receive(into: room, from: nil, on: .headers)
-    }
-
-    private func takeHeader() {
-        let header = landing.header
-        let (packet, process) = (Packet(header, byteCount: header.byteCount), Int(header.process))
-        let transfers = pieces(of: header.byteCount, process).map {
-            unsafe link.receive(into: .init(rebasing: packet.payload[$0]), from: process, on: .bodies)
-        }
-        if transfers.isEmpty { unsafe packet.payload.copyMemory(from: .init(landing.payload)) }
-        incoming[process, default: []].append(Pending(packet: packet, transfers: Deque(transfers)))
-        awaitHeader()
+        return !arrived.isEmpty || !sent.isEmpty
     }
 
     /// Removes the complete packets at the front of each queue.

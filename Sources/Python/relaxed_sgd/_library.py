@@ -199,6 +199,8 @@ _ARGUMENTS: dict[str, tuple[Any, ...]] = {
     "mpi_start": (POINTER(c_int64), POINTER(c_int64)),
     "mpi_broadcast": (c_int64, c_void_p, c_size_t),
     "mpi_end": (c_int,),
+    "mpi_launched": (POINTER(c_int64),),
+    "mpi_on_stall": (c_void_p,),
     "summarise": (c_char_p, *_TEXT),
     "series": (c_char_p, *_TEXT),
     "hold": (_HANDLE, c_uint64, POINTER(_HANDLE)),

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from . import _library as c
+from ._own import stalls
 
 # The count is 0 until MPI has started.
 _process, _count = ctypes.c_int64(), ctypes.c_int64()
@@ -33,6 +34,7 @@ def process() -> int:
     """
     if not _count:
         c.check(c.library().relaxed_mpi_start(_process, _count))
+        c.check(c.library().relaxed_mpi_on_stall(stalls.REPORT))
         _watch_exceptions()
         if is_follower():
             sys.stdout.flush()
@@ -46,9 +48,11 @@ def is_follower() -> bool:
 
 def warn_if_launched() -> None:
     """For a call that names no clock. Its user may have forgotten "mpi"."""
-    if _LAUNCHED != "1":
+    launched = ctypes.c_int64()
+    c.check(c.library().relaxed_mpi_launched(launched))
+    if launched.value > 1:
         warnings.warn(
-            f'without clock="mpi", each of the {_LAUNCHED} processes runs alone',
+            f'without clock="mpi", each of the {launched.value} processes runs alone',
             stacklevel=4,
         )
 
@@ -158,9 +162,9 @@ def abort(error: BaseException) -> None:
 def _end_all(code: int) -> NoReturn:
     with contextlib.suppress(OSError, ValueError):
         sys.stdout.flush()
-    if _count:
+    with contextlib.suppress(ImportError):
         c.library().relaxed_mpi_end(code)
-    # MPICH leaves the others waiting for a process that has not joined them, unless a signal ends it.
+    # Otherwise mpi4py would wait for the others at exit.
     time.sleep(0.2)
     os.kill(os.getpid(), signal.SIGKILL)
     sys.exit(code)
@@ -169,6 +173,7 @@ def _end_all(code: int) -> NoReturn:
 def _others_wait() -> bool:
     """Whether other processes would wait indefinitely if this one just ended with an error."""
     is_awaited = "PMI_SIZE" in os.environ or "mpi4py.MPI" in sys.modules
+    is_awaited &= os.environ.get("RELAXED_INDEPENDENT_TASKS") != "1"
     return os.getpid() == _OWNER and (
         _count.value > 1 or (_LAUNCHED != "1" and is_awaited)
     )
@@ -188,6 +193,8 @@ def _watch_exceptions() -> None:
 
 @atexit.register
 def at_exit() -> None:
+    if _count:
+        c.library().relaxed_mpi_on_stall(None)
     if _others_wait():
         # Only the C library tells a hook the exit code, such as that of sys.exit(3).
         ctypes.CDLL(None).on_exit(c.library().relaxed_mpi_end, None)

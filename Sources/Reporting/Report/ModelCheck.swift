@@ -21,13 +21,17 @@ struct ModelCheck {
 
     static func all(in groups: [RunGroup]) -> [ModelCheck] { pairs(in: groups).filter(\.differences.isEmpty) }
 
-    /// What else differs. It does not matter whether a step size was tuned or given.
+    /// What else differs. It does not matter whether a step size was tuned or given. Parts count as they ran,
+    /// because defaults may depend on the clock or the version.
     private var differences: [Setting] {
         RunIdentity.differences(
             among: [modelled.runs[0], measured.runs[0]].compactMap { run in
                 var identity = run.identity?.without(
                     Self.ofClocks + ["tune", RunIdentity.keepsSchedule, RunIdentity.shareOfUsualBatch])
                 identity?[.stepSize] = run.settings.stepSize
+                identity?[.collective] = run.exchange?.collective.flatMap { $0 == "own" ? nil : $0 } ?? run.identity?[.collective]
+                identity?[.codec] = run.exchange?.codec ?? run.identity?[.codec]
+                identity?[.batchSize] = "\(run.settings.batchSize)"
                 return identity
             })
     }

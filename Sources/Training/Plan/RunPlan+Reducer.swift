@@ -125,11 +125,12 @@ extension RunPlan {
 
     /// The AllReduce algorithm that `--collective` names.
     ///
-    /// Default: the one in shared memory or, on a modelled clock, the ring. Throws if there is no collective with that
+    /// Default: the one in shared memory or, on a modelled clock and across processes, the ring. Throws if there is no collective with that
     /// name, and for the one in shared memory on a modelled clock.
     public func allReduce() throws(InputError) -> AllReduceAlgorithm {
         let isModel = options.clock.kind.isModel
-        let found = try collective(of: AllReduceAlgorithm.allCases, default: isModel ? .ring : .direct)
+        let sharesMemory = !isModel && options.clock.processes == nil
+        let found = try collective(of: AllReduceAlgorithm.allCases, default: sharesMemory ? .direct : .ring)
         if found == .direct && isModel {
             throw InputError(
                 at: .collective, found: "direct, which sends no messages, on a modelled clock",

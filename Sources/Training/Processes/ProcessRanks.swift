@@ -32,6 +32,7 @@ final class ProcessRanks: RankGroup {
     private var reports: [Int: RankReport] = [:]
     /// The processor seconds of each service thread while the ranks ran, and the real seconds of that.
     private var polling: [(seconds: Double, of: Double)]
+    private var bindings: [[Int]]?
     private var workersPerCPU = 0.0
 
     init(_ local: LocalRanks, in layout: RankLayout) {
@@ -48,6 +49,7 @@ final class ProcessRanks: RankGroup {
         var all = try group.share(own)
         local.workerRows = all.indices.flatMap { all[$0].takeAll(Int.self) }
         workersPerCPU = try layout.workersPerCPU(among: plan.run.workers, on: Affinity.ofCallingThread())
+        bindings = try layout.bindings(on: Affinity.ofCallingThread())
         guard plan.run.releasesRows else { return }
         plan.run.releaseRows(except: workers[fabric.localRanks].flatMap(\.minibatches.samplers))
     }
@@ -119,6 +121,10 @@ final class ProcessRanks: RankGroup {
         try group.broadcast(ControlMessage(Command.leave))
         // Only this process's pinning is known.
         result.placement.cpus += Array(repeating: nil, count: plan.rankCount - result.placement.cpus.count)
+        if let bindings, result.placement.cpus.allSatisfy({ $0 == nil }) {
+            let own = (0..<plan.rankCount).map { bindings[layout.process(of: $0)] }
+            result.placement = ("by-process", own.map { $0.count == 1 ? $0[0] : nil })
+        }
         let all = (0..<plan.rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
         result.computeTrace = zip(workers, all).filter { !$0.0.isServer }.map(\.1.computeSeconds)
         if plan.recording.keptEvents > 0 { result.timeline = RankActivity.timeline(of: all.map(\.events)) }

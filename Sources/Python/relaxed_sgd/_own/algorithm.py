@@ -14,6 +14,7 @@ from .._arrays import Floats
 from .._computer import WorkerModel
 from .._options import is_list, text_of
 from .._problem import Problem
+from . import stalls
 from .exchange import Exchange
 from .function_table import FunctionTable
 from .part import Answer, Part, bytes_of, ranks_of
@@ -186,6 +187,8 @@ class OwnAlgorithm(Part):
             _randomness.seed_all(_randomness.seed_from(call.seed, *labels))
         loop = self._algorithm._begin(worker, bytes_of(call).decode())
         program = run.programs[call.rank] = Program(self.name, worker, loop)
+        if self.spans_processes:
+            stalls.watch(program.place)
         if run.rows:
             return program.resume(None)
         return Answer(c.WORKER_ROWS + c.WITHOUT_STEP_SIZE)
