@@ -26,6 +26,8 @@ typedef void (*Callback)(void);
     X(Allreduce, Handle, void *, int, Handle, Handle, Handle)   \
     X(Isend, const void *, int, Handle, int, int, Handle, Handle *) \
     X(Irecv, void *, int, Handle, int, int, Handle, Handle *)   \
+    X(Improbe, int, int, Handle, int *, Handle *, Handle)       \
+    X(Mrecv, void *, int, Handle, Handle *, Handle)             \
     X(Test, Handle *, int *, Handle)                            \
     X(Cancel, Handle *)                                         \
     X(Wait, Handle *, Handle)                                   \
@@ -43,6 +45,9 @@ static Handle group;
 // Whether the program ends MPI itself, and whether we have stopped using it.
 static bool program_ends, has_left;
 static void (*leave)(void);
+static bool is_open;
+// The receive of `cmpi_take` that waits for a message, or 0.
+static Handle taking;
 
 static void check(int code, const char *name) {
     if (code == 0) return;
@@ -53,7 +58,7 @@ static void check(int code, const char *name) {
 
 enum cmpi_kind cmpi_adopt(void *library) {
     // Libraries with the standard ABI of MPI 5 have neither symbol, and other constants.
-    bool is_open = dlsym(library, "ompi_mpi_comm_world") != NULL;
+    is_open = dlsym(library, "ompi_mpi_comm_world") != NULL;
     if (!is_open && dlsym(library, "MPIR_Dup_fn") == NULL) return CMPI_OTHER;
 #define FIND(name, ...) \
     if ((name = dlsym(library, "MPI_" #name)) == NULL) return CMPI_OTHER;
@@ -118,7 +123,7 @@ Handle cmpi_send(const void *bytes, int count, int process, int tag) {
 
 Handle cmpi_receive(void *bytes, int count, int process, int tag) {
     Handle request = 0;
-    CALL(Irecv, bytes, count, BYTE, process < 0 ? (int)ANY_SOURCE : process, tag, group, &request);
+    CALL(Irecv, bytes, count, BYTE, process, tag, group, &request);
     return request;
 }
 
@@ -128,11 +133,27 @@ bool cmpi_test(Handle request) {
     return is_complete;
 }
 
+// Over UCX, MPICH 5.0 may never complete an MPI_Irecv from any source. In Open MPI, that is a third faster than a probe.
+bool cmpi_take(void *bytes, int count, int tag) {
+    if (is_open) {
+        if (taking == 0) taking = cmpi_receive(bytes, count, (int)ANY_SOURCE, tag);
+        if (cmpi_test(taking)) taking = 0;
+        return taking == 0;
+    }
+    int is_there = 0;
+    Handle message = 0;
+    CALL(Improbe, (int)ANY_SOURCE, tag, group, &is_there, &message, STATUS_IGNORE);
+    if (is_there) CALL(Mrecv, bytes, count, BYTE, &message, STATUS_IGNORE);
+    return is_there;
+}
+
 void cmpi_sum(float *floats, int count) { CALL(Allreduce, IN_PLACE, floats, count, FLOAT, SUM, group); }
 
-void cmpi_end(Handle last_receive) {
-    CALL(Cancel, &last_receive);
-    CALL(Wait, &last_receive, STATUS_IGNORE);
+void cmpi_end(void) {
+    if (taking != 0) {
+        CALL(Cancel, &taking);
+        CALL(Wait, &taking, STATUS_IGNORE);
+    }
     CALL(Comm_free, &group);
     has_left = true;
     if (!program_ends) check(Finalize(), "Finalize");

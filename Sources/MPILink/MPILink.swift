@@ -29,10 +29,15 @@ final class MPILink: ProcessLink {
             bits: unsafe cmpi_send(bytes.baseAddress, Int32(bytes.count), Int32(process), lane.rawValue))
     }
 
-    func receive(into bytes: UnsafeMutableRawBufferPointer, from process: Int?, on lane: LinkLane) -> LinkTransfer {
+    func receiveBody(into bytes: UnsafeMutableRawBufferPointer, from process: Int) -> LinkTransfer {
         LinkTransfer(
-            bits: unsafe cmpi_receive(
-                bytes.baseAddress, Int32(bytes.count), Int32(process ?? -1), lane.rawValue))
+            bits: unsafe cmpi_receive(bytes.baseAddress, Int32(bytes.count), Int32(process), LinkLane.bodies.rawValue))
+    }
+
+    func takeHeader(into bytes: UnsafeMutableRawBufferPointer, attempts: Int) -> Bool {
+        let tag = LinkLane.headers.rawValue
+        for _ in 0..<attempts where unsafe cmpi_take(bytes.baseAddress, Int32(bytes.count), tag) { return true }
+        return false
     }
 
     func isComplete(_ transfer: LinkTransfer) -> Bool { cmpi_test(transfer.bits) }
@@ -45,5 +50,5 @@ final class MPILink: ProcessLink {
         }
     }
 
-    func close(cancelling transfer: LinkTransfer) { cmpi_end(transfer.bits) }
+    func close() { cmpi_end() }
 }

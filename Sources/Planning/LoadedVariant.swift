@@ -106,8 +106,10 @@ package struct LoadedVariant {
         guard choice.named == nil, !choice.measuresStaleness, request.problem == nil, !basis.isFormer else {
             return nil
         }
+        // Sparse rows get minibatches only if an option rules out hogwild. The cores must not decide their size either.
+        let fixesRows = kind == .dense || request.workers == nil && !request.clock.hasWorkersElsewhere
         return PlainDefaults(
-            rows.problem, rows: rowsOfAllProcesses, isDense: kind == .dense && algorithms[0].facts.isDataParallel)
+            rows.problem, rows: rowsOfAllProcesses, dividesUpdates: fixesRows && algorithms[0].facts.isDataParallel)
     }
 
     /// A saved model has seen the rows that a pilot would hold out, so by default it continues without one.

@@ -13,17 +13,17 @@ struct PlainDefaults {
 
     private let rows: Int
     private let operationsPerRow: Double
-    /// The rows of all workers in one update; nil if each update has a single sparse row.
+    /// The rows of all workers in one update; nil if each worker has the usual batch.
     let rowsPerUpdate: Int?
 
     /// `rows` counts those of all processes.
-    init(_ problem: any MinibatchProblem, rows: Int, isDense: Bool) {
+    init(_ problem: any MinibatchProblem, rows: Int, dividesUpdates: Bool) {
         (self.rows, operationsPerRow) = (rows, problem.operationsPerRow)
         // An epoch has about 300 updates. A multiple of 64 has many divisors.
-        rowsPerUpdate = isDense ? min(rows, 4_096, max(64, rows / 300 / 64 * 64)) : nil
+        rowsPerUpdate = dividesUpdates ? min(rows, 4_096, max(64, rows / 300 / 64 * 64)) : nil
     }
 
-    /// The most workers that have enough work and equally many rows; nil for sparse rows. A given `batchSize` is that of each worker.
+    /// The most workers that have enough work and equally many rows; nil without `rowsPerUpdate`. A given `batchSize` is that of each worker.
     func workers(cores: Int, batchSize: Int?) -> Int? {
         guard let rowsPerUpdate else { return nil }
         return (1...cores).last { workers in

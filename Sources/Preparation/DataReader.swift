@@ -117,6 +117,7 @@ package final class DataReader {
         (reader.scaling, reader.positive) = (
             plan.scaling ?? (plan.hasFormerDefaults ? .logarithmic : nil), plan.positive
         )
+        reader.joinsSpellings = !plan.hasFormerDefaults
         reader.hasClasses = plan.positive != nil ? true : plan.loss.map { $0 != .squared }
         (reader.needsSparseRows, reader.needsLabels) = (plan.loss == .hinge, purpose == .training)
         let isSparse = plan.isSparse || plan.hashedFeatures != nil

@@ -59,7 +59,7 @@ extension Scales {
             return .unscaled
         }
         let note =
-            "the features have very different scales, so they are standardised; with an algorithm, a step size or a "
+            "the features have very different scales, so they are standardised; with an algorithm, a fixed step size or a "
             + "penalty, that needs \(Setting.standardise) by-kind"
         reader.add([note], on: rows.name)
         return .byKind

@@ -33,7 +33,7 @@ import Testing
                 Array(repeating: UInt8(number + rank), count: lengths[number % lengths.count])
             }
             guard communicator.rank == 0 else {
-                for number in 0..<30 {
+                for number in 0..<60 {
                     try message(number, from: communicator.rank).withUnsafeBytes { bytes in
                         try communicator.complete(communicator.post(bytes, to: 0))
                     }
@@ -42,7 +42,7 @@ import Testing
             }
             // The later senders run out of credit before their turn.
             return try (1..<5).flatMap { peer in
-                try (0..<30).map { number in
+                try (0..<60).map { number in
                     try communicator.receive(from: peer) { Array($0) } == message(number, from: peer)
                 }
             }.count { !$0 }

@@ -146,3 +146,40 @@ def test_error_feedback_refuses_nan_that_the_codec_would_not_draw():
         feedback.encode(values)
     feedback.encode(np.ones(1000, np.float32))
     assert np.isfinite(feedback.residual).all()
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "codec"),
+    [
+        ("ec-sgd", "top-k:fraction=0.01"),
+        ("ec-sgd", "sign"),
+        ("ec-sgd", "quantize:bits=4"),
+        ("csgd", "quantize:bits=4"),
+    ],
+)
+def test_the_bench_gives_the_error_of_the_first_step(algorithm, codec, tmp_path):
+    rng = np.random.default_rng(1)
+    tensors = [
+        np.float32(scale * rng.standard_t(4, shape))
+        for scale, shape in [(0.01, (90, 50)), (9, (31,)), (0.1, (20, 70))]
+    ]
+    np.savez(tmp_path / "g.npz", *tensors)
+    line = [
+        "bench",
+        "codecs",
+        "--input",
+        tmp_path / "g.npz",
+        "--codec",
+        codec,
+        "-n",
+        "1",
+    ]
+    (total,) = json.loads(command(*line, "--json=-").stdout)["totals"]
+    y = np.concatenate([tensor.ravel() for tensor in tensors])
+    problem = rs.Problem(0 * y, rows=512, loss=lambda x: 1, gradient=lambda x, rows: y)
+    (run,) = rs.train(
+        problem, algorithm=algorithm, codec=codec, steps=1, step_size=1, clock="virtual"
+    )
+    error = np.sum((run.parameters + y) ** 2) / np.sum(y**2)
+    assert total["trainingError"] == pytest.approx(error, rel=1e-3)
+    assert total["relativeSquaredError"] != pytest.approx(error, rel=0.1)

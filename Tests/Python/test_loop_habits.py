@@ -71,6 +71,20 @@ def test_a_replaced_gradient_counts_as_in_pytorch(change, reads):
     np.testing.assert_allclose(run.parameters, vector(model), atol=1e-5)
 
 
+def test_a_layer_that_the_loop_freezes_does_not_decay():
+    async def loop(worker):
+        worker.model[0].requires_grad_(False)
+        async for _ in worker.steps():
+            await worker.backward()
+            await worker.descend()
+
+    model = network(nn.Linear(8, 8))
+    problem = rs.TorchProblem(model, LOSS, (X, Y))
+    (run,) = train(problem, algorithm=loop, weight_decay=0.1, **ALONE)
+    moved, frozen = run.parameters != vector(model), len(vector(model[0]))
+    assert not moved[:frozen].any() and moved[frozen:].all()
+
+
 @pytest.mark.parametrize(
     "change",
     [

@@ -1,5 +1,6 @@
 """The library of MPI is that of the launcher, and our constants are its own."""
 
+import shutil
 import subprocess
 import sys
 
@@ -41,6 +42,13 @@ def test_the_command_finds_the_library_of_its_launcher(launcher):
     assert code == 0 and output.count("3 workers in 3 processes") == 1, errors
 
 
+def test_mpich_loses_no_message_over_ucx():
+    bench = ["bench", "collectives", "--clock=mpi", "-b", 8, "-e", 8, "-n", 200]
+    network = {"MPIR_CVAR_NOLOCAL": "1", "UCX_TLS": "tcp", "UCX_NET_DEVICES": "lo"}
+    code, output, errors = finish(start("mpich", 2, *TRAIN[:2], *bench, **network))
+    assert code == 0 and "ring-allreduce" in output, errors
+
+
 @pytest.mark.parametrize(
     ("launcher", "name"), [("openmpi", "libmpi.so.12"), ("mpich", "libmpi_abi.so.1")]
 )
@@ -56,3 +64,19 @@ def test_an_error_before_mpi_starts_ends_the_others(launcher):
         start(launcher, 2, *TRAIN, ":", "-n", 1, sys.executable, *TRAIN, "@missing")
     )
     assert code != 0 and "missing" in errors
+
+
+def test_the_library_of_mvapich_is_tried(tmp_path):
+    # Under this name, a launcher's installation has a library that is no MPI.
+    for folder in "bin", "lib":
+        (tmp_path / folder).mkdir()
+    subprocess.run(
+        ["cc", "-shared", "-xc", "/dev/null", "-o", tmp_path / "lib/libmpi.so.0"],
+        check=True,
+    )
+    launcher = shutil.copy("/bin/sh", tmp_path / "bin/mpiexec")
+    line = ["-c", 'MPI_LOCALNRANKS=1 "$@"; exit', "sh", sys.executable, *TRAIN]
+    done = subprocess.run(
+        [launcher, *line], capture_output=True, text=True, check=False
+    )
+    assert "lib/libmpi.so.0, a library of another kind" in done.stderr

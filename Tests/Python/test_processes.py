@@ -1,6 +1,7 @@
 """Own methods across the processes of MPI, and how they fail."""
 
 import json
+import os
 import signal
 from pathlib import Path
 
@@ -143,6 +144,68 @@ def test_a_forgotten_clock_gives_a_warning(launcher):
     script = HEAD.replace(', clock="mpi"', "") + "train(workers=2)"
     status, _, errors = finish(start(launcher, 2, "-c", script))
     assert status == 0 and "each of the 2 processes runs alone" in errors, errors
+
+
+def test_a_forgotten_clock_gives_a_warning_under_srun(monkeypatch):
+    monkeypatch.setenv("SLURM_STEP_NUM_TASKS", "4")
+    script = HEAD.replace(', clock="mpi"', "") + "train(workers=2)"
+    assert "each of the 4 processes runs alone" in python("-c", script).stderr
+
+
+@pytest.mark.parametrize("failure", ["1 / 0", "sys.exit(3)"])
+def test_independent_tasks_can_outlive_each_other(failure, tmp_path):
+    # The others end only after the process that fails.
+    script = f"""{HEAD}
+if LAST:
+    os.symlink(f"/proc/{{os.getpid()}}/cwd", "last")
+    {failure}
+while not os.path.islink("last") or os.path.exists("last"):
+    Event().wait(0.05)
+print("survived")
+"""
+    switch = {"RELAXED_INDEPENDENT_TASKS": "1"}
+    status, output, _ = finish(start("mpich", 3, "-c", script, cwd=tmp_path, **switch))
+    assert status != 0 and output.count("survived") == 2
+    script = HEAD + f"LAST and {failure}; train()"
+    assert "RELAXED_INDEPENDENT_TASKS=1" in finish(start("mpich", 3, "-c", script))[2]
+
+
+@both
+def test_a_stall_says_who_waits_where_and_the_run_goes_on(launcher, tmp_path):
+    script = """
+def hold(name):
+    while not os.path.exists(name):
+        Event().wait(0.05)
+async def loop(worker):
+    async for step in worker.steps():
+        if worker.rank == 1:
+            hold("rank")
+            await worker.send(1, 0)
+        else:
+            await worker.receive(1)
+rs.process() and hold("process")
+print(train(steps=1)[0].status)
+"""
+    (tmp_path / "s.py").write_text(HEAD + script)
+    process = start(launcher, 2, "s.py", cwd=tmp_path, RELAXED_STALL_SECONDS="0.05")
+    last = (HEAD + script).count("\n")
+    for name, text, number in [
+        ("process", "process 0 still waits for process 1", last),
+        ("rank", "rank 0 still waits for a message from rank 1", last - 2),
+    ]:
+        line = next(line for line in process.stderr if text in line)
+        (tmp_path / name).touch()
+        assert line.endswith(f"s.py:{number}\n")
+    assert finish(process)[:2] == (0, "completed\n")
+
+
+@pytest.mark.skipif(len(os.sched_getaffinity(0)) < 2, reason="needs two CPUs")
+def test_pinned_processes_say_so(tmp_path):
+    cpus = sorted(os.sched_getaffinity(0))[:2]
+    script = HEAD + f"os.sched_setaffinity(0, {cpus}); train(steps=3, json='r.json')"
+    assert finish(start("mpich", 2, "-c", script, cwd=tmp_path))[0] == 0
+    settings = json.loads((tmp_path / "r.json").read_text())["settings"]
+    assert (settings["placement"], settings["cpus"]) == ("by-process", cpus)
 
 
 def test_workers_that_share_a_core_are_counted_and_the_page_says_so(tmp_path):

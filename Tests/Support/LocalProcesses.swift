@@ -6,7 +6,7 @@ import Platform
 /// The link between them needs no MPI. Like MPI at its slowest, it reads a message only when the receiver asks for it,
 /// and often reports complete transfers late. Nothing arrives from one process at another while `isDelayed` says so.
 package func onProcesses<Value: Sendable>(
-    _ count: Int, ranksEach: Int = 1,
+    _ count: Int, ranksEach: Int = 1, stalls: StallWatch = StallWatch(),
     isDelayed: @escaping @Sendable (_ from: Int, _ to: Int) -> Bool = { _, _ in false },
     _ body: @escaping @Sendable (RankLayout) throws -> Value
 ) throws -> [Result<Value, any Error>] {
@@ -14,7 +14,7 @@ package func onProcesses<Value: Sendable>(
     let results = Locked<[Result<Value, any Error>?]>(Array(repeating: nil, count: count))
     try WorkerTeam(placement: .unpinned(workers: count)).run { process in
         let result = Result {
-            let group = try ProcessGroup { LocalLink(network, process: process, count: count) }
+            let group = try ProcessGroup(stalls: stalls) { LocalLink(network, process: process, count: count) }
             do {
                 let value = try body(RankLayout(group, ranksPerProcess: ranksEach))
                 group.close()
@@ -81,6 +81,7 @@ private final class LocalLink: ProcessLink {
     let count: Int
     private let network: Network
     private var random: SplitMix
+    private var header: LinkTransfer?
 
     init(_ network: Network, process: Int, count: Int) {
         (self.network, self.process, self.count) = (network, process, count)
@@ -97,7 +98,18 @@ private final class LocalLink: ProcessLink {
         }
     }
 
-    func receive(into bytes: UnsafeMutableRawBufferPointer, from other: Int?, on lane: LinkLane) -> LinkTransfer {
+    func receiveBody(into bytes: UnsafeMutableRawBufferPointer, from other: Int) -> LinkTransfer {
+        receive(into: bytes, from: other, on: .bodies)
+    }
+
+    func takeHeader(into bytes: UnsafeMutableRawBufferPointer, attempts: Int) -> Bool {
+        let transfer = header ?? receive(into: bytes, from: nil, on: .headers)
+        header = isComplete(transfer) ? nil : transfer
+        return header == nil
+    }
+
+    private func receive(into bytes: UnsafeMutableRawBufferPointer, from other: Int?, on lane: LinkLane) -> LinkTransfer
+    {
         network.state.withLock { state in
             let transfer = state.start(UnsafeRawBufferPointer(bytes), from: other, to: process, lane)
             state.receives.append(transfer)
@@ -115,7 +127,7 @@ private final class LocalLink: ProcessLink {
 
     func sum(_ floats: UnsafeMutableBufferPointer<Float>) { preconditionFailure("only MPI has its own AllReduce") }
 
-    func close(cancelling transfer: LinkTransfer) {
-        network.state.withLock { $0.receives.removeAll { $0.number == transfer.bits } }
+    func close() {
+        network.state.withLock { $0.receives.removeAll { $0.number == header?.bits } }
     }
 }

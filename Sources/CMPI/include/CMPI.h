@@ -17,10 +17,11 @@ void cmpi_before_finalize(void (*body)(void));
 /// Writes for each process the lowest process on its machine. All processes must call this.
 void cmpi_machines(int process, int *machines);
 uintptr_t cmpi_send(const void *bytes, int count, int process, int tag);
-/// A negative `process` stands for any.
 uintptr_t cmpi_receive(void *bytes, int count, int process, int tag);
+/// Returns whether `bytes` now has a message from any process. If not, the next call must have the same arguments.
+bool cmpi_take(void *bytes, int count, int tag);
 bool cmpi_test(uintptr_t request);
 void cmpi_sum(float *floats, int count);
 /// Also ends MPI, if `cmpi_start` has started it.
-void cmpi_end(uintptr_t last_receive);
+void cmpi_end(void);
 _Noreturn void cmpi_abort(int code);

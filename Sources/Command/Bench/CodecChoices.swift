@@ -127,6 +127,8 @@ struct CodecChoices {
                 + "\(Setting.codec) \(total.configuration)\n"
         }
         return lines.isEmpty
-            ? "" : "the error of the first step of train \(Setting.workers) \(WorkerCount.usual):\n" + lines.distinct.joined()
+            ? ""
+            : "the error of the first step of train \(Setting.workers) \(WorkerCount.usual):\n"
+                + lines.distinct.joined()
     }
 }

@@ -87,7 +87,8 @@ struct CodecTotal: JSONRecord {
         let room = max(12, 45 - (totals.map(\.configuration.description.count).max() ?? 0))
         let usual = fields
         return [
-            usual[0], usual[1], usual[usual.count - 1], trainingField, .number("worst") { Quantity.number($0.worst.error, digits: 2) },
+            usual[0], usual[1], usual[usual.count - 1], trainingField,
+            .number("worst") { Quantity.number($0.worst.error, digits: 2) },
             .text("in tensor") { total in
                 let name = total.worst.error == 0 ? "" : total.worst.tensor ?? ""
                 return name.count <= room ? name : ".." + name.suffix(room - 2)

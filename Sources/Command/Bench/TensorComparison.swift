@@ -61,7 +61,9 @@ struct TensorComparison {
         let showsWorst = plan.given.maxError != nil && measured.count > 1
         running?.show(
             heading(totals[0], of: measured, showsWorst: showsWorst)
-                + TextTable(totals, showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.fields + [CodecTotal.trainingField]).rendered(
+                + TextTable(
+                    totals, showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.fields + [CodecTotal.trainingField]
+                ).rendered(
                     width: nil)
                 + CodecTotal.copyLine(totals) + choices.text(of: measured.count == 1 ? "the tensor" : "the tensors"))
         if output.isDetailed { running?.show("\n" + TextTable(rows, CodecRow.ofTensors).rendered()) }

@@ -27,6 +27,8 @@ package struct TableReader {
     /// Whether the model cannot use dense rows.
     package var needsSparseRows = false
     package var needsLabels = false
+    /// Whether hashing takes `TRUE` and `True` for one code. Sweeps of earlier versions did not.
+    package var joinsSpellings = true
     var dense: DenseReader
     var mostCodes = TableEncoding.mostCodes
     private let team: WorkerTeam
@@ -79,7 +81,8 @@ package struct TableReader {
         func fitted(hashing: Int? = nil, usual: ColumnScaling? = nil) throws(InputError) -> TableEncoding {
             let usual = usual ?? (hasClasses ?? fields.hasClassLabels ? .logarithmic : .byKind)
             return try fields.encoding(
-                hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? usual, positive: positive)
+                hashing: hashing, mostCodes: mostCodes, scaling: scaling ?? usual, positive: positive,
+                joinsSpellings: joinsSpellings)
         }
         if case .sparse(let hashing) = form { return try fitted(hashing: hashing) }
         let counts = (0..<fields.width).map { fields.texts(ofFeature: $0)?.table.count ?? 0 }

@@ -91,9 +91,10 @@ package struct Pilot {
         func size(_ rung: Int) -> Double { StepSize.rounded(first.needs.stepSize * Double(1 << rung)) }
         let width = [first, first].width(most: min(mostAtOnce, 8))
         var (result, records, least) = (PilotResult(), [Int: RunRecord](), Double.infinity)
+        var (best, previous) = (0, Double.infinity)
         var lossToBeat = Double.greatestFiniteMagnitude
         result.momentum = momentum
-        let best = try StepSizeSearch(rungs: rungs, below: 0, above: 1).run { rung in
+        try StepSizeSearch(rungs: rungs, below: 0, above: 1).run { rung in
             if records[rung] == nil {
                 let trials = (rung...rungs.upperBound).prefix(width).map {
                     first.starting(at: size($0), momentum: momentum)
@@ -106,12 +107,15 @@ package struct Pilot {
             let loss = record?.points.last?.loss
             result.trials.append(.init(stepSize: size(rung), heldOutLoss: loss))
             guard let record, let loss else { return (.tooLarge, false) }
-            guard loss < lossToBeat else { return (.usable, false) }
-            (least, lossToBeat) = (loss, loss - margin * (record.figures["constantLoss"] ?? record.points[0].loss))
+            let constant = record.figures["constantLoss"] ?? record.points[0].loss
+            defer { previous = loss }
+            // A model that has hardly begun to learn cannot gain the margin in one doubling, so the search goes on.
+            guard loss < lossToBeat else { return (.usable, loss < previous && loss > (1 - 3 * margin) * constant) }
+            (best, least, lossToBeat) = (rung, loss, loss - margin * constant)
             return (.usable, true)
         }
         // The run makes more updates than the trials, and the held-out rows may have been easy by chance.
-        if let best, best > 1 { result.stepSize = size(best - 1) }
+        if best > 1 { result.stepSize = size(best - 1) }
         return (result, least, lossToBeat)
     }
 }

@@ -40,7 +40,9 @@ package struct PilotResult: Codable, Sendable, Equatable {
     package func figure(repeatedBy options: String) -> AlgorithmFigure {
         var text: FigureText = "the pilot has too few rows, so the step size is auto"
         if !trials.isEmpty {
-            text = stepSize == nil ? "a pilot kept auto" : "a pilot chose \(Int(factor.rounded())) x auto"
+            text =
+                stepSize == nil
+                ? "a pilot kept the step size auto" : "a pilot chose the step size \(Int(factor.rounded())) x auto"
             if momentum != nil { text += " and added momentum" }
             text += " in \(.seconds(seconds)); to repeat: \(options)"
         }

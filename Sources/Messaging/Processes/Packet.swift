@@ -103,6 +103,11 @@ struct PacketHeader: BitwiseCopyable {
         unsafe payload.copyBytes(from: bytes)
     }
 
+    /// A packet with room for any short payload.
+    static func reusable() -> Packet { Packet(PacketHeader(.control), byteCount: Wire.inlineBytes) }
+
+    var isReusable: Bool { capacity == Self.headerBytes + Wire.inlineBytes }
+
     /// The payload must be longer than `Wire.inlineBytes`.
     convenience init(_ header: PacketHeader, borrowing payload: UnsafeMutableRawBufferPointer) {
         self.init(header)

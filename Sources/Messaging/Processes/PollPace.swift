@@ -5,27 +5,29 @@ internal import Platform
 
 /// First a thread spins, then it yields its core, and then it sleeps.
 struct PollPace {
-    private static let spins = 6
+    private static let spinningNanoseconds: UInt64 = 10_000
     private static let yieldingNanoseconds: UInt64 = 500_000
     private static let shortestNap: UInt64 = 50_000
     /// A poll that takes longer has moved a part of a long transfer.
     private static let busyPollNanoseconds: UInt64 = 15_000
 
-    private var polls = 0
+    private var isIdle = false
     private var (start, lastMove, lastRest): (UInt64, UInt64, UInt64) = (0, 0, 0)
 
     /// The time since `noteWork`.
-    var idleSeconds: Double { polls > Self.spins ? Double(lastRest - start) / 1e9 : 0 }
+    var idleSeconds: Double { isIdle ? Double(lastRest - start) / 1e9 : 0 }
 
-    mutating func noteWork() { polls = 0 }
+    mutating func noteWork() { isIdle = false }
 
     /// Rests after a poll that has found nothing. Another process cannot ring the bell, so a sleep takes only a small
     /// share of the idle time so far.
     mutating func rest(on bell: Doorbell, after seen: UInt32, isTransferring: Bool, longestNap: UInt64) {
-        polls += 1
-        if polls <= Self.spins { return }
         let now = monotonicNanoseconds()
-        if polls == Self.spins + 1 { (start, lastMove) = (now, now) }
+        if !isIdle { (isIdle, start, lastMove) = (true, now, now) }
+        if now - start < Self.spinningNanoseconds {
+            lastRest = now
+            return
+        }
         if isTransferring && now - lastRest > Self.busyPollNanoseconds { lastMove = now }
         if now - lastMove < Self.yieldingNanoseconds {
             sched_yield()

@@ -20,7 +20,9 @@ package final class ProcessGroup: Sendable {
     private let serviceClock: clockid_t
 
     /// Starts the service thread, which calls `connect`, and in the end closes the link.
-    package init(stalls: StallWatch = StallWatch(), connect: @escaping @Sendable () throws(InputError) -> any ProcessLink)
+    package init(
+        stalls: StallWatch = StallWatch(), connect: @escaping @Sendable () throws(InputError) -> any ProcessLink
+    )
         throws(InputError)
     {
         let (bell, connection) = (bell, Connection())

@@ -1,6 +1,6 @@
 // Defines what the transport between processes needs from MPI. One thread at a time uses a link.
 
-/// Point-to-point transfers between the processes of a group. No call waits for another process, except `sum`.
+/// Point-to-point transfers between the processes of a group. No call waits for the program of another process, except `sum`.
 ///
 /// Transfers from one process to another on the same lane are matched in the order in which they were started.
 package protocol ProcessLink: AnyObject {
@@ -12,14 +12,16 @@ package protocol ProcessLink: AnyObject {
     func isOnThisMachine(_ process: Int) -> Bool
     /// Starts to send at most 1 GiB. The bytes must not change until the transfer is complete.
     func send(_ bytes: UnsafeRawBufferPointer, to process: Int, on lane: LinkLane) -> LinkTransfer
-    /// Starts to receive a message that fits into `bytes`, from `process` or, if that is nil, from any process.
-    func receive(into bytes: UnsafeMutableRawBufferPointer, from process: Int?, on lane: LinkLane) -> LinkTransfer
+    /// Starts to receive a body that fits into `bytes`.
+    func receiveBody(into bytes: UnsafeMutableRawBufferPointer, from process: Int) -> LinkTransfer
+    /// Looks up to `attempts` times for a header from any process, and returns whether `bytes` has one. After a call
+    /// without one, the link may still write there, and the next call must have the same bytes.
+    func takeHeader(into bytes: UnsafeMutableRawBufferPointer, attempts: Int) -> Bool
     /// Lets all transfers make progress, and returns whether this one is complete. If so, its handle becomes invalid.
     func isComplete(_ transfer: LinkTransfer) -> Bool
     /// The library's own AllReduce, for comparison in benchmarks. All processes must call it.
     func sum(_ floats: UnsafeMutableBufferPointer<Float>)
-    /// Cancels the last receive, which no message will match, and closes the link.
-    func close(cancelling transfer: LinkTransfer)
+    func close()
 }
 
 /// Independent streams between two processes. They are the tags of MPI.

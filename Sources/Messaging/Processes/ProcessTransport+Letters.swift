@@ -22,7 +22,7 @@ extension ProcessTransport {
         }
         let number = posts.begun
         let letter = unsafe Packet(header(.collectives, to: peer), borrowing: .init(mutating: bytes))
-        try send(letter) { bridge in
+        try send(letter.header) { bridge in
             posts.begun += 1
             lent.append((peer, number))
             bridge.sendAway(letter) { [self] in
@@ -44,10 +44,20 @@ extension ProcessTransport {
     func send(
         _ purpose: Lane.Purpose, to peer: Int, stamp: Int = 0, byteCount: Int = 0, _ fill: (Packet) -> Void = { _ in }
     ) throws(FabricError) {
-        let letter = Packet(header(purpose, to: peer), byteCount: byteCount)
-        letter.header.version = UInt64(stamp)
+        var header = header(purpose, to: peer)
+        (header.version, header.byteCount) = (UInt64(stamp), byteCount)
+        guard byteCount > Wire.inlineBytes else {
+            // The lock orders this with the thread that has finished the envelope's last transfer.
+            return try send(header) { bridge in
+                let letter = isKnownUniquelyReferenced(&envelope) ? envelope : Packet(header, byteCount: byteCount)
+                letter.header = header
+                fill(letter)
+                bridge.sendAway(letter)
+            }
+        }
+        let letter = Packet(header, byteCount: byteCount)
         fill(letter)
-        try send(letter) { $0.sendAway(letter) }
+        try send(header) { $0.sendAway(letter) }
     }
 
     private func header(_ purpose: Lane.Purpose, to peer: Int) -> PacketHeader {
@@ -57,8 +67,7 @@ extension ProcessTransport {
     }
 
     /// Waits until the letter may leave, and then calls `start` under the lock.
-    @inline(__always) private func send(_ letter: Packet, start: (RunBridge) -> Void) throws(FabricError) {
-        let header = letter.header
+    @inline(__always) private func send(_ header: PacketHeader, start: (RunBridge) -> Void) throws(FabricError) {
         let peer = Int(header.to)
         var isSent = false
         wait(for: "rank \(peer) to read its messages") { bridge in
@@ -152,6 +161,7 @@ extension ProcessTransport {
         if post.hasTasks { try followPause() }
         while true {
             wait(for: "a message from " + Self.names(Array(peers))) { bridge in
+                if let spare = spare.take() { bridge.wire.spare = spare }
                 letter = mail.take(on: lane, from: peers)
                 if let letter {
                     if let confirmation = mail.credit?.noteRead(letter.header) { bridge.sendAway(Packet(confirmation)) }
@@ -223,7 +233,11 @@ extension ProcessTransport {
     }
 
     func release(from peer: Int) {
-        if isLocal(peer) { native.release(from: peer) } else { opened.removeAll { $0.header.from == peer } }
+        if isLocal(peer) { return native.release(from: peer) }
+        while let index = opened.lastIndex(where: { $0.header.from == peer }) {
+            let letter = opened.remove(at: index)
+            if letter.isReusable { spare = letter }
+        }
     }
 
     /// The values of all ranks. Each process must have one rank.

@@ -20,6 +20,10 @@ final class ProcessTransport: Transport {
     var posts: (begun: UInt64, complete: UInt64) = (0, 0)
     /// The letters that `peek` has shown and that are not released.
     var opened: [Packet] = []
+    /// Carries each short letter, unless the link still reads the last one.
+    var envelope = Packet.reusable()
+    /// A released letter, until it becomes `Wire.spare`.
+    var spare: Packet? = .reusable()
     var nextLanding: Landing?
     /// The index at which `firstToArrive` last began to look.
     var firstPeer = 0
@@ -63,7 +67,8 @@ final class ProcessTransport: Transport {
 
     /// Polls the link until `isDone`, which runs under the driver's lock.
     @inline(__always) func wait(for awaited: @autoclosure () -> String, until isDone: (RunBridge) -> Bool) {
-        driver.wait(on: mail.bell, stall: { "rank \(rank) still waits for \(awaited())" }, until: { isDone($0.bridge!) })
+        driver.wait(
+            on: mail.bell, stall: { "rank \(rank) still waits for \(awaited())" }, until: { isDone($0.bridge!) })
     }
 
     static func names(_ ranks: [Int]) -> String {
@@ -113,7 +118,10 @@ final class ProcessTransport: Transport {
 
     func barrier() throws(FabricError) {
         // Several tasks of a rank can be at different barriers.
-        if post.hasTasks { return _ = try share(0) }
+        if post.hasTasks {
+            _ = try share(0)
+            return
+        }
         barriers += 1
         var header = PacketHeader(.barrier)
         header.version = barriers

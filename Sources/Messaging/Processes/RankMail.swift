@@ -53,7 +53,9 @@ final class RankMail: @unchecked Sendable {
 
     /// Removes the oldest letter from any of `peers`.
     func take(on lane: Lane, from peers: some Collection<Int>) -> Packet? {
-        index(on: lane, from: peers).map { $0 == 0 ? letters[lane.queue].removeFirst() : letters[lane.queue].remove(at: $0) }
+        index(on: lane, from: peers).map {
+            $0 == 0 ? letters[lane.queue].removeFirst() : letters[lane.queue].remove(at: $0)
+        }
     }
 
     private func index(on lane: Lane, from peers: some Collection<Int>) -> Int? {

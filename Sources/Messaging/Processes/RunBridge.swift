@@ -42,7 +42,7 @@ final class RunBridge {
     private let fabric: Fabric
     private let post: RankPost
     private let signals: FailureSignals
-    private let wire: Wire
+    let wire: Wire
     private let run: UInt32
     private let windows: WindowOwner
     /// Whether the other processes know that the run is over, or need not know.
@@ -160,7 +160,10 @@ final class RunBridge {
         case .answer: post.answer(packet)
         case .barrier:
             let before = arrivals[header.version] ?? ([], 0, .max)
-            arrivals[header.version] = (before.processes + [Int(header.process)], before.ranks + Int(header.detail), min(before.endsBefore, header.endsBefore))
+            arrivals[header.version] = (
+                before.processes + [Int(header.process)], before.ranks + Int(header.detail),
+                min(before.endsBefore, header.endsBefore)
+            )
             endBarrier()
         case .left:
             // Its last letters have arrived, because packets keep their order.

@@ -4,7 +4,7 @@ internal import DequeModule
 
 /// Packets between this process and the others. Packets from one process arrive in the order in which they were sent.
 ///
-/// A header always lands in the same buffer. It announces a long payload, which is then received right into its packet, or
+/// A header announces a long payload, which is then received right into its packet, or
 /// into the memory of a rank that waits for it.
 @safe final class Wire {
     /// The longest payload that travels with its header. Open MPI sends 4 KiB through shared memory without asking first.
@@ -24,9 +24,10 @@ internal import DequeModule
     let process: Int
     let count: Int
     private var isOpen = true
-    private let landing = Packet(PacketHeader(.control), byteCount: Wire.inlineBytes)
-    /// Nil between a header and the next poll, so that an answer can leave first.
-    private var nextHeader: LinkTransfer?
+    /// Where the next header lands.
+    private var landing = Packet.reusable()
+    /// If there is one, a short letter of a collective keeps the landing, which saves an allocation. Its reader gives it back.
+    var spare: Packet?
     /// Packets in flight, by the other process. No queue is empty.
     private var outgoing: [Int: Deque<Pending>] = [:]
     private var incoming: [Int: Deque<Pending>] = [:]
@@ -37,7 +38,7 @@ internal import DequeModule
     var isTransferring: Bool { !outgoing.isEmpty || !incoming.isEmpty }
 
     func close() {
-        link.close(cancelling: nextHeader ?? awaitHeader())
+        link.close()
         isOpen = false
     }
 
@@ -80,30 +81,33 @@ internal import DequeModule
         guard isOpen else { return false }
         // The next header waits for another poll. By then its rank may have named a place.
         if isTransferring && finishTransfers(deliver) { return true }
-        let transfer = nextHeader ?? awaitHeader()
-        nextHeader = transfer
-        guard (0..<(isTransferring ? 1 : attempts)).contains(where: { _ in link.isComplete(transfer) }) else {
-            return false
-        }
-        nextHeader = nil
+        let room = unsafe UnsafeMutableRawBufferPointer(mutating: landing.head(payloadBytes: Self.inlineBytes))
+        guard unsafe link.takeHeader(into: room, attempts: isTransferring ? 1 : attempts) else { return false }
         let header = landing.header
-        let (other, isShort) = (Int(header.process), header.byteCount <= Self.inlineBytes)
+        let other = Int(header.process)
         let isNext = incoming.isEmpty || incoming[other] == nil
-        let memory = unsafe isNext && !isShort ? place(header) : nil
-        let packet = unsafe memory.map { unsafe Packet(header, borrowing: $0) } ?? Packet(header, byteCount: header.byteCount)
-        if isShort { unsafe packet.payload.copyMemory(from: .init(landing.payload)) }
-        if isShort && isNext { deliver(packet) } else { receivePayload(of: packet, from: other) }
+        if header.byteCount <= Self.inlineBytes {
+            if isNext { deliver(takeShort()) } else { receivePayload(of: takeShort(), from: other) }
+        } else if isNext, let memory = unsafe place(header) {
+            receivePayload(of: unsafe Packet(header, borrowing: memory), from: other)
+        } else {
+            receivePayload(of: Packet(header, byteCount: header.byteCount), from: other)
+        }
         return true
     }
 
-    private func awaitHeader() -> LinkTransfer {
-        let room = unsafe UnsafeMutableRawBufferPointer(mutating: landing.head(payloadBytes: Self.inlineBytes))
-        return unsafe link.receive(into: room, from: nil, on: .headers)
+    private func takeShort() -> Packet {
+        if landing.header.kind == .letter, landing.header.number == 0, let spare = spare.take() {
+            return exchange(&landing, with: spare)
+        }
+        let packet = Packet(landing.header, byteCount: landing.header.byteCount)
+        unsafe packet.payload.copyMemory(from: .init(landing.payload))
+        return packet
     }
 
     private func receivePayload(of packet: Packet, from other: Int) {
         let transfers = pieces(of: packet.header.byteCount, other).map {
-            unsafe link.receive(into: .init(rebasing: packet.payload[$0]), from: other, on: .bodies)
+            unsafe link.receiveBody(into: .init(rebasing: packet.payload[$0]), from: other)
         }
         incoming[other, default: []].append(Pending(packet: packet, transfers: Deque(transfers)))
     }

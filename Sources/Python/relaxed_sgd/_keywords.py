@@ -130,7 +130,7 @@ def respell(message: str) -> str:
             keyword += "=True"
         if value is None:
             return keyword
-        if option["value"] is not None and re.fullmatch(r"[\d.]+(e-?\d+)?", value):
+        if option["value"] is not None and re.fullmatch(r"[\d.]+(e-?\d+)?|'.*'", value):
             return f"{keyword}={value}"
         return (
             f'{keyword}="{value}"'
@@ -139,7 +139,8 @@ def respell(message: str) -> str:
         )
 
     pattern = (
-        r'"[^"\n]*"|(?<![\w/-])--(?P<name>\w+(?:-\w+)*)(?: (?P<value>\w+(?:[-.]\w+)*))?'
+        r'"[^"\n]*"|(?<![\w/-])--(?P<name>\w+(?:-\w+)*)'
+        r"(?: (?P<value>\w+(?:[-.]\w+)*|'\S+'))?"
     )
     return re.sub(pattern, respelled, message)
 

@@ -29,7 +29,8 @@ struct ModelCheck {
                 var identity = run.identity?.without(
                     Self.ofClocks + ["tune", RunIdentity.keepsSchedule, RunIdentity.shareOfUsualBatch])
                 identity?[.stepSize] = run.settings.stepSize
-                identity?[.collective] = run.exchange?.collective.flatMap { $0 == "own" ? nil : $0 } ?? run.identity?[.collective]
+                identity?[.collective] =
+                    run.exchange?.collective.flatMap { $0 == "own" ? nil : $0 } ?? run.identity?[.collective]
                 identity?[.codec] = run.exchange?.codec ?? run.identity?[.codec]
                 identity?[.batchSize] = "\(run.settings.batchSize)"
                 return identity

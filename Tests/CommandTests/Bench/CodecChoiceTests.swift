@@ -1,5 +1,8 @@
 import Compression
+import Datasets
+import Foundation
 import Measurement
+import TestSupport
 import Testing
 
 @testable import Benchmarks
@@ -8,19 +11,22 @@ import Testing
 /// The recommendation of `relaxed bench codecs` from given times, and its default repetitions.
 struct CodecChoiceTests {
     /// A vector of a million bytes, which takes 8 ms at 1 Gbit/s. Decoding takes twice as long as encoding.
-    private func row(_ name: String, bytes: Double, seconds: Double, error: Double, isUnbiased: Bool) throws
+    private func row(
+        _ name: String, bytes: Double, seconds: Double, error: Double, isUnbiased: Bool, tensor: StoredTensor? = nil
+    ) throws
         -> CodecRow
     {
         let (encode, decode) = (Samples([seconds / 3]), Samples([2 * seconds / 3]))
         let outcome = CodecSweep.Outcome(
-            configuration: try CodecConfiguration(parsing: name), name: name, isUnbiased: isUnbiased, count: 250_000,
+            configuration: try CodecConfiguration(parsing: name), name: name, isUnbiased: isUnbiased,
+            count: tensor?.count ?? 250_000,
             workers: 1, draws: 2,
             speed: CodecSweep.Speed(
                 encode: encode, decode: decode, decodeAdd: decode, copy: encode, copyPastCaches: encode, read: encode),
             accuracy: CodecSweep.Accuracy(
                 encodedBytes: bytes, squaredNorm: 2, squaredError: EstimatedConstant(2 * error, standardError: 0),
                 squaredBias: EstimatedConstant(0, standardError: 0), bound: nil), wrong: 0)
-        return CodecRow(outcome: outcome, tensor: nil)
+        return CodecRow(outcome: outcome, tensor: tensor)
     }
 
     @Test func `the fastest codec within the limit is chosen, if it saves time`() throws {
@@ -53,5 +59,28 @@ struct CodecChoiceTests {
         #expect(small.map(\.seconds) == [0.0625, 0.1875] && small.allSatisfy { $0.draws == 16 && $0.findsBound })
         let large = CodecEffort.ofTensors([1 << 20, 3 << 20, 1])
         #expect(large.allSatisfy { $0.draws == 2 && $0.warmups == 0 && $0.leastRounds == 3 && !$0.findsBound })
+    }
+
+    @Test(arguments: [4, 4_000]) func `a tiny tensor that rules out a codec is named`(count: Int) throws {
+        let workspace = try Workspace()
+        try workspace.write(
+            "m",
+            safetensors(
+                [("weight", 8_000), ("bias", count)].map {
+                    ($0, "F32", [$1], rawBytes([Float](repeating: 1, count: $1)))
+                }))
+        let rows = try zip(Checkpoint(workspace.folder.path + "/m").tensors, [0.3, 0.97]).map {
+            try row("sign", bytes: 500, seconds: 3e-6, error: $1, isUnbiased: false, tensor: $0)
+        }
+        var total = CodecTotal(rows)
+        total.trainingError = 0.25
+        let choices = CodecChoices([total], largestError: nil)
+        let text = choices.text(of: "it").replacing("\n  ", with: " ")
+        #expect(choices.all.allSatisfy { $0.best == nil })
+        for part in [
+            "would be ec-sgd with sign (14 us); its error is 0.97 in \"bias\"", "0.25: --algorithm ec-sgd --codec sign",
+        ] {
+            #expect(text.contains(part) == (count == 4), "\(text)")
+        }
     }
 }

@@ -69,4 +69,17 @@ import Testing
         let outcome = try Workspace().shell("export RELAXED_MPI_LIBRARY=\(library); relaxed train --clock mpi")
         #expect(outcome.code == 2 && outcome.errorLines.count == 1 && outcome.errors.contains(text))
     }
+
+    @Test(arguments: [
+        (["SLURM_MPI_TYPE": "pmix_v4"], [["openmpi-bin"], ["mpich"]]),
+        (["PMIX_RANK": "0"], [["openmpi-bin"], ["mpich"]]),
+        (["SLURM_MPI_TYPE": "pmi2"], [["mpich"], ["openmpi-bin"]]), ([:], [["openmpi-bin", "mpich"]]),
+        (["SLURM_MPI_TYPE": "pmix", "MPI_LOCALNRANKS": "2"], [["mpich"]]),
+    ])
+    func `the launcher's protocol chooses the library and the advice`(
+        environment: [String: String], packages: [[String]]
+    ) {
+        let found = MPILibrary.candidates(in: environment)
+        #expect(found.map { $0.map { String($0.remedy.split(separator: " ").last!) } } == packages)
+    }
 }

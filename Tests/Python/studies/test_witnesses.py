@@ -3,6 +3,7 @@
 import argparse
 import functools
 import importlib
+import itertools
 import random
 import sys
 import time
@@ -124,7 +125,7 @@ def test_seeds_with_other_first_steps_are_not_pooled():
 
 def test_a_trial_leaves_counters_generators_and_results_alone(capsys):
     def study(**options):
-        calls, log, visits, ticks = 0, [], np.zeros(64), iter(range(99))
+        calls, log, visits = 0, [], np.zeros(64)
         rng, totals = np.random.default_rng(1), {"rows": 0}
 
         def gradient(x, rows):
@@ -132,7 +133,7 @@ def test_a_trial_leaves_counters_generators_and_results_alone(capsys):
             calls += 1
             visits[rows] += 1
             totals["rows"] += len(rows)
-            log.append(next(ticks))
+            log.append(calls)
             print(calls)
             return x + rng.random() + np.random.random()
 
@@ -325,3 +326,17 @@ def test_under_mpi_another_value_is_an_error_only_if_it_acts():
     assert "UserWarning: process 1: loop differs in EVERY" in errors
     assert status != 0 and "ValueError: process 1: loop differs" in errors
     assert "L2 (1, not 0)" in errors
+
+
+@pytest.mark.parametrize("make", [iter, itertools.cycle, lambda all: (k for k in all)])
+def test_no_trial_takes_items_from_an_iterator(make):
+    def study(**options):
+        items = make(range(99))
+        problem = LOGISTIC.problem(gradient=lambda x, rows: x + next(items))
+        return bits(train(problem, seeds=[2, 3], **options)), next(items)
+
+    plain = study()
+    assert study(json="r.json") == plain
+    assert study(json="r.json", resume=True) == (plain[0], 0)
+    with pytest.warns(UserWarning, match="reads an iterator"):
+        assert study(jobs=2) == plain

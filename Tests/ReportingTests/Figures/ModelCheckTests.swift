@@ -22,4 +22,20 @@ import Testing
         let text = try section(realStep: "0.25")
         #expect(text.contains("also differ in: step-size.") && !text.contains("<table"))
     }
+
+    @Test(arguments: ["direct", "ring-allreduce"]) func `runs are paired by the collective that ran`(real: String)
+        throws
+    {
+        let runs = [("virtual", "ring-allreduce"), ("mpi", real)].map { clock, collective in
+            var run = record(seconds: 2)
+            run.identity = RunIdentity(typedOptions: ["version": "2", "clock": clock])
+            run.exchange = RunRecord.Exchange(
+                collective: collective, codec: nil, errorFeedback: false, momentum: 0, nesterov: false, weightDecay: 0,
+                clipNorm: nil, warmUpEpochs: 0, clock: clock, latencySeconds: nil, secondsPerMegabyte: nil, ports: nil,
+                straggler: nil, computeSeconds: nil, computeWasMeasured: false)
+            return run
+        }
+        let text = ModelCheck.section(for: try figures(runs).groups)
+        #expect(text.contains(real == "direct" ? "also differ in: collective." : "<table"))
+    }
 }

@@ -46,13 +46,15 @@ import Testing
 
     @Test(arguments: messageAlgorithms.map(\.name))
     func `every algorithm learns, and the deterministic ones give the results of one process`(name: String) throws {
-        let options = try Self.options(name)
+        var options = try Self.options(name)
         let found = try Self.result(options)
         #expect(found.record.status == .completed)
         #expect(found.record.points.last!.loss < found.record.points[0].loss)
         // In one process, these would step on a shared model, which rounds differently.
         let stepsInPlace = ["sgd", "minibatch-sgd", "delayed-sgd"].contains(name)
         if options.algorithm.facts.isRacing || stepsInPlace { return }
+        if found.record.exchange?.collective == "ring-allreduce" { options.exchange.collective = "ring-allreduce" }
+        #expect(found.record.exchange?.collective != "direct")
         let native = try TrainingRun(problem: Self.problem(), workers: 4, options: options).run()
         #expect(found.parameters == native.parameters)
         #expect(found.record.points.map(\.loss) == native.record.points.map(\.loss))
@@ -67,7 +69,8 @@ import Testing
     }
 
     @Test func `fragments of diloco give the results of one process`() throws {
-        let options = try Self.options("diloco:fragments=3,delay=2")
+        var options = try Self.options("diloco:fragments=3,delay=2")
+        options.exchange.collective = "direct"
         let native = try TrainingRun(problem: Self.problem(), workers: 4, options: options).run()
         #expect(try Self.result(options).parameters == native.parameters)
     }
@@ -93,6 +96,7 @@ import Testing
         }
         var options = try Self.options("gradient-aggregation")
         (options.order, options.batchSize, options.stepSize) = (order, 128, StepSize(0.005))
+        options.exchange.collective = "direct"
         let native = try TrainingRun(problem: wide(), workers: 4, options: options).run()
         options.isOnlyRun = true
         let problems = try (0..<3).map { _ in try wide() }

@@ -17,7 +17,8 @@ package struct SparseTable: Sendable {
 
 extension TableFields {
     /// Chooses the features of training rows, and says how. `hashing` is the number of features for all codes.
-    func encoding(hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?) throws(InputError)
+    func encoding(hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?, joinsSpellings: Bool)
+        throws(InputError)
         -> TableEncoding
     {
         removeUniqueNumbers()
@@ -44,7 +45,7 @@ extension TableFields {
         var joined: [String]?
         if let positive, let classNames, classNames.count > 2 { joined = try classNames.twoClasses(positive: positive) }
         return TableEncoding(
-            columns: columns, hashedFeatures: hashed, joinsSpellings: hashed == nil ? nil : true,
+            columns: columns, hashedFeatures: hashed, joinsSpellings: hashed == nil || !joinsSpellings ? nil : true,
             fileColumns: layout.names, label: labelName, classNames: joined ?? classNames,
             positive: joined == nil ? nil : positive)
     }

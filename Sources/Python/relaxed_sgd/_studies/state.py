@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
-import copy
+import io
 import operator
 import random
 import sys
@@ -40,6 +40,11 @@ def restored(reached: list[Any]) -> Iterator[None]:
             if (total := total + array.nbytes) <= _MOST_BYTES:
                 stack.callback(_rewrite, array, array.copy())
         yield
+
+
+def is_used_up(value: Any) -> bool:
+    """Whether a trial would take items that it cannot put back. Even the copy of an iterator may share them."""
+    return isinstance(value, Iterator) and not isinstance(value, io.IOBase)
 
 
 def is_generator(value: Any) -> bool:
@@ -89,10 +94,6 @@ def _of_variables(function: types.FunctionType) -> Iterator[Undo]:
         yield partial(assign, value)
         if isinstance(value, types.ModuleType) and is_own(value.__name__):
             yield partial(vars(value).update, dict(vars(value)))
-        # An iterator cannot be rewound, so the trial gets a copy.
-        elif isinstance(value, Iterator):
-            with contextlib.suppress(TypeError):
-                assign(copy.copy(value))
 
 
 def _reset(mapping: dict[Any, Any], items: dict[Any, Any]) -> None:

@@ -151,7 +151,8 @@ class Study:
                     self.runs[place] = run
                     if not digest and identity.keys() & {"problem", "code"}:
                         notes.append(
-                            "a trial on the virtual clock has failed, so only the fingerprints were compared"
+                            "a trial on the virtual clock has failed, or would use up an iterator,"
+                            " so only the fingerprints were compared"
                         )
                     continue
             entry = latest.pop(settings(identity), None)
@@ -190,6 +191,8 @@ class Study:
             raise ValueError(
                 "jobs needs the package joblib: pip install joblib"
             ) from None
+        if self.witnesses and self.witnesses.uses_iterator:
+            raise Mismatch("your code reads an iterator, which processes cannot share")
         kinds = {run["identity"].get("code"): run["identity"] for run in self.missing()}
         for identity in kinds.values():
             if self.witnesses and (

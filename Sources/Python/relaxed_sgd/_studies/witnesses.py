@@ -49,7 +49,7 @@ class Witnesses:
     """Takes a witness from a run of the call if that is possible, and otherwise from a trial.
 
     `options` have the user's objects, and `words` makes a command line once these have names.
-    A series whose trial fails has an empty witness.
+    A series whose trial fails, or is not possible, has an empty witness.
     """
 
     def __init__(
@@ -64,6 +64,7 @@ class Witnesses:
         self._options.update(
             seed=_SEED, clock="virtual", algorithm=_simulated(options.get("algorithm"))
         )
+        self.uses_iterator = any(map(state.is_used_up, session.study.code.reached))
         self._of_series: dict[object, Witness] = {}
         # By the place in the plan of the trials.
         self._tried: dict[int, Witness] = {}
@@ -88,6 +89,7 @@ class Witnesses:
         torch, session = sys.modules.get("torch"), self._session
         are_like_trials = (
             self._is_virtual
+            and not self.uses_iterator
             and session.problem is not None
             and session.callback is None
             and (torch is None or torch.get_num_threads() == 1)
@@ -129,6 +131,8 @@ class Witnesses:
     @functools.cached_property
     def _plan(self) -> list[Identity]:
         """The identity of each trial. This also settles their options."""
+        if self.uses_iterator:
+            return []
         # The workers of a real run may not fit into one process, and two show the same code.
         for fewer in [{}] if self._is_virtual else [{"workers": 2}, {}]:
             study = Study()

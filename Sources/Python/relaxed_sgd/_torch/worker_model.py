@@ -79,8 +79,10 @@ class TorchWorkerModel:
         self.take_gradients()
         kept = [
             (value, value.clone())
-            for value, slope, given in zip(self._values, self._slopes, self._given)
-            if given is None and not slope.any()
+            for p, value, slope, given in zip(
+                self._parameters, self._values, self._slopes, self._given
+            )
+            if (given is None or not p.requires_grad) and not slope.any()
         ]
         yield
         for value, before in kept:
