@@ -53,7 +53,8 @@ package final class TrainingError {
                 norm += exact * exact
             }
         }
-        return error == 0 ? 0 : error / norm
+        // Less comes from rounding the mean, even without a codec.
+        return error <= 1e-13 * norm ? 0 : error / norm
     }
 
     private func load(_ range: Range<Int>) throws {

@@ -29,14 +29,14 @@ import Training
     }
 
     @Test func `the table of modules is that of the folder Sources`() throws {
-        let article = try #require(try Catalog.documents()["Architecture"])
+        let article = try String(contentsOf: Catalog.root.appendingPathComponent("Sources/README.md"), encoding: .utf8)
         let section = try #require(article.range(of: "## Modules"))
         let lines = article[section.upperBound...].split(separator: "\n").prefix { !$0.hasPrefix("## ") }
         let table = lines.filter { $0.hasPrefix("| `") }
         let named = table.flatMap { row in row.split(separator: "|")[0].matches(of: /`([^`]+)`/).map { String($0.1) } }
         let folders = try FileManager.default.contentsOfDirectory(
             atPath: Catalog.root.appendingPathComponent("Sources").path)
-        #expect(named.sorted() == folders.sorted())
+        #expect((named + ["README.md"]).sorted() == folders.sorted())
     }
 
     @Test func `every command in the documents is one that the program takes`() throws {

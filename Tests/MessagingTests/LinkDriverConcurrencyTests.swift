@@ -63,6 +63,28 @@ import Testing
         #expect(try found.flatMap { try $0.get() } == [0, 7])
     }
 
+    @Test(arguments: ["a message from rank 1", "an update of the window of rank 1"])
+    func `other packets hide no stall, and a process without a rank reports none`(awaited: String) throws {
+        let lines = Locked([String]())
+        let found = try onProcesses(3, stalls: StallWatch(seconds: 0.05) { line in lines.withLock { $0.append(line) } })
+        {
+            let fabric = try Fabric(count: 2, processes: $0)
+            try fabric.openWindow(.parameters, on: 1, count: 1)
+            try fabric.run { communicator in
+                let window = communicator.window(.parameters, on: 1)
+                if communicator.rank == 1 {
+                    while !lines.withLock({ $0.contains { $0.hasSuffix(awaited) } }) { communicator.countUpdate() }
+                    _ = try window.push(byteCount: 4) { _, _ in }
+                    return try communicator.send(byteCount: 0, to: 0) { _ in }
+                }
+                if awaited.contains("window") { try window.pull(into: Vector(count: 1)) { $0.version > 0 } }
+                try communicator.receive(from: 1) { _ in }
+            }
+        }
+        for outcome in found { try outcome.get() }
+        #expect(lines.withLock { !$0.contains { $0.contains("process 2") } })
+    }
+
     /// Rank 1 does its part only after the report, so rank 0 surely waits first.
     @Test(arguments: ["a message from rank 1", "rank 1 at a barrier", "rank 1 to read its messages"])
     func `a stall names the missing rank, and the wait goes on`(awaited: String) throws {

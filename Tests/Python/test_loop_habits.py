@@ -81,7 +81,7 @@ def test_a_layer_that_the_loop_freezes_does_not_decay():
     model = network(nn.Linear(8, 8))
     problem = rs.TorchProblem(model, LOSS, (X, Y))
     (run,) = train(problem, algorithm=loop, weight_decay=0.1, **ALONE)
-    moved, frozen = run.parameters != vector(model), len(vector(model[0]))
+    moved, frozen = run.parameters != np.asarray(vector(model)), len(vector(model[0]))
     assert not moved[:frozen].any() and moved[frozen:].all()
 
 
@@ -250,3 +250,19 @@ def test_a_second_call_has_the_same_start_or_fails(merge):
     for use in (lambda: train(problem), lambda: first.load_into(network())):
         with pytest.raises(ValueError, match="frozen parameter 0.weight has changed"):
             use()
+
+
+def test_sums_and_means_can_go_into_a_given_array():
+    async def loop(worker):
+        async for _ in worker.steps():
+            worker.x = np.arange(6) * (worker.rank + 1)
+            await worker.mean(worker.x[::2], out=worker.x[::2])
+            await worker.start(worker.sum(worker.x[1::2], out=worker.x[1::2]))
+            for wrong in np.zeros(6), np.zeros(5, np.float32), torch.zeros(6):
+                with pytest.raises(ValueError, match="out needs .* 6 float32"):
+                    await worker.sum(worker.x, out=wrong)
+
+    (run,) = train(
+        Logistic().problem(), algorithm=loop, workers=3, epochs=None, steps=1
+    )
+    assert run.parameters == pytest.approx([0, 6, 4, 18, 8, 30])

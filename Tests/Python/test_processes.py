@@ -3,6 +3,7 @@
 import json
 import os
 import signal
+import sys
 from pathlib import Path
 
 import numpy as np
@@ -182,9 +183,11 @@ async def loop(worker):
             hold("rank")
             await worker.send(1, 0)
         else:
-            await worker.receive(1)
+            await helper(worker)
+async def helper(worker):
+    await worker.receive(1)
 rs.process() and hold("process")
-print(train(steps=1)[0].status)
+print(rs.train(Logistic().problem(), algorithm=loop, steps=1, clock="mpi")[0].status)
 """
     (tmp_path / "s.py").write_text(HEAD + script)
     process = start(launcher, 2, "s.py", cwd=tmp_path, RELAXED_STALL_SECONDS="0.05")
@@ -247,3 +250,26 @@ def test_damaged_messages_are_data_or_refused():
         except ValueError:
             refused += 1
     assert 1000 < refused < 3000
+
+
+MANY_CORES = [ROOT / "Tests/ManyCores/simulate", "--native", 96, sys.executable, "-c"]
+
+
+def test_an_own_model_takes_few_workers_of_a_large_machine():
+    script = """
+(run,) = rs.train(Logistic(rows=6400).problem(), algorithm="hogwild", epochs=1)
+print(run.record["settings"]["workers"])
+"""
+    assert python(*MANY_CORES, HEAD + script).stdout == "8\n"
+
+
+def test_a_process_has_few_threads_on_a_large_machine():
+    script = """
+async def loop(worker):
+    async for step in worker.steps():
+        print(len(os.listdir("/proc/self/task")))
+train(None, steps=1)
+"""
+    process = start("mpich", 2, *MANY_CORES, HEAD + script, OMP_NUM_THREADS="1")
+    status, output, errors = finish(process)
+    assert status == 0 and int(output) < 24, errors

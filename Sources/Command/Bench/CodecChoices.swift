@@ -121,14 +121,14 @@ struct CodecChoices {
 
     /// The lines are not wrapped, so that they can be copied.
     private var trainingOptions: String {
-        let lines = (all + withoutTiny).compactMap { choice -> String? in
+        let lines = all.compactMap { choice -> String? in
             guard let total = total(of: choice), let error = total.trainingError else { return nil }
             return "  \(Quantity.number(error, digits: 2)): --algorithm \(choice.algorithm) "
                 + "\(Setting.codec) \(total.configuration)\n"
         }
         return lines.isEmpty
             ? ""
-            : "the error of the first step of train \(Setting.workers) \(WorkerCount.usual):\n"
+            : "options for train \(Setting.workers) \(WorkerCount.usual), each after the error of its first step:\n"
                 + lines.distinct.joined()
     }
 }

@@ -17,7 +17,7 @@ struct CodecTotal: JSONRecord {
     let relativeError: Double
     /// The largest relative error of a tensor, and that tensor's name. A vector has no name.
     let worst: (error: Double, tensor: String?)
-    /// The largest relative error of the tensors that are not tiny: each has at least 0.1 percent of the values.
+    /// The largest relative error without tiny tensors. These have under 0.1 percent of the values each, and 5 together.
     let worstOfLarge: Double
     /// See `TrainingError`; nil if it was not measured.
     var trainingError: Double?
@@ -46,8 +46,9 @@ struct CodecTotal: JSONRecord {
             return (error: error == 0 ? 0 : error / row.outcome.accuracy.squaredNorm, tensor: row.tensor?.name)
         }
         worst = errors.max { $0.error < $1.error } ?? (0, nil)
-        worstOfLarge =
-            zip(outcomes, errors).filter { [count] in 1_000 * $0.0.count >= count }.map(\.1.error).max() ?? worst.error
+        let large = zip(outcomes, errors).filter { [count] in 1_000 * $0.0.count >= count }
+        let areMost = 20 * large.reduce(0) { $0 + $1.0.count } >= 19 * count
+        worstOfLarge = areMost ? large.map(\.1.error).max() ?? 0 : worst.error
         seconds = (sum(\.speed.encode.p50Seconds), sum(\.speed.decode.p50Seconds), sum(\.speed.copy.p50Seconds))
     }
 
@@ -78,8 +79,13 @@ struct CodecTotal: JSONRecord {
         ]
     }
 
-    static var trainingField: TableField<Self> {
-        .number("train") { $0.trainingError.map { Quantity.number($0, digits: 2) } ?? "-" }
+    private static var trainingField: TableField<Self> {
+        .number("train") { $0.trainingError.map { Quantity.number($0, digits: $0 < 0.01 ? 1 : 2) } ?? "-" }
+    }
+
+    /// The usual columns for tensors. Long names leave no room for the ratio, which follows from the bits.
+    static func tensorFields(showsRatio: Bool) -> [TableField<Self>] {
+        fields.enumerated().filter { showsRatio || $0.offset != 2 }.map(\.element) + [trainingField]
     }
 
     /// The columns with the worst tensor of each of `totals`. Long names lose their start, to fit into 80 columns.

@@ -59,12 +59,11 @@ struct TensorComparison {
         let running = output.running()
         // With a limit on the error, the worst tensors matter more than the speeds, and 80 columns hold only one.
         let showsWorst = plan.given.maxError != nil && measured.count > 1
+        let showsRatio = totals.allSatisfy { $0.configuration.description.count <= 30 }
+        let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.tensorFields(showsRatio: showsRatio)
         running?.show(
-            heading(totals[0], of: measured, showsWorst: showsWorst)
-                + TextTable(
-                    totals, showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.fields + [CodecTotal.trainingField]
-                ).rendered(
-                    width: nil)
+            heading(totals[0], of: measured, showsWorst: showsWorst, showsRatio: showsRatio)
+                + TextTable(totals, fields).rendered(width: nil)
                 + CodecTotal.copyLine(totals) + choices.text(of: measured.count == 1 ? "the tensor" : "the tensors"))
         if output.isDetailed { running?.show("\n" + TextTable(rows, CodecRow.ofTensors).rendered()) }
         try output.finish(
@@ -89,15 +88,17 @@ struct TensorComparison {
         line.clear()
     }
 
-    private func heading(_ total: CodecTotal, of tensors: [StoredTensor], showsWorst: Bool) -> String {
+    private func heading(_ total: CodecTotal, of tensors: [StoredTensor], showsWorst: Bool, showsRatio: Bool) -> String
+    {
         let types = Set(tensors.map(\.type.description)).sorted().listed("and")
         let more =
             showsWorst
             ? "worst: the largest error of a tensor"
-            : "ratio: to that size; encode, decode: GB/s of float32\(plan.workers > 1 ? " per worker" : "")"
+            : (showsRatio ? "ratio: to that size; " : "")
+                + "encode, decode: GB/s of float32\(plan.workers > 1 ? " per worker" : "")"
         return """
             \(Quantity.plural(tensors.count, "tensor")), \(Quantity.bytes(total.storedBytes)) as \(types). bits: per \
-            value; \(more); error: |Q(y) - y|^2 / |y|^2, tensor by tensor; train: that of a step of \(WorkerCount.usual) workers
+            value; \(more); error: |Q(y) - y|^2 / |y|^2, tensor by tensor; train: the error in a step of training
             """.wrapped() + "\n"
     }
 

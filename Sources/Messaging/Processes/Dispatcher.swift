@@ -13,7 +13,7 @@ final class Dispatcher {
     private(set) var failure: GroupFailure?
     /// The processes that have said goodbye, which may include this one.
     private(set) var gone: Set<Int> = []
-    private let coordinator: Doorbell
+    let coordinator: Doorbell
     /// The number of runs that have begun. All processes begin the same runs.
     private var runs: UInt32 = 0
     /// Packets of a run that has not begun in this process.

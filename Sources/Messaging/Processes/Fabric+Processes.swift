@@ -59,7 +59,8 @@ final class ServedRun {
     /// Waits until the ranks of all processes have ended, or the run has failed. They may need the windows of this process.
     func awaitOthers() {
         group.driver.wait(on: group.bell) {
-            (0..<fabric.count).first { !fabric.failure.signals.hasLeft($0) }
+            if group.isIdle { return nil }
+            return (0..<fabric.count).first { !fabric.failure.signals.hasLeft($0) }
                 .map { "process \(group.process) still waits for rank \($0) to end" }
         } until: {
             $0.bridge?.isFinished != false

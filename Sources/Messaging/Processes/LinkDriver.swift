@@ -3,17 +3,6 @@
 internal import Platform
 internal import Synchronization
 
-/// What to do when a thread has long waited for another process.
-package struct StallWatch: Sendable {
-    /// The time before the first report. It doubles after each one.
-    var seconds: Double
-    let report: @Sendable (String) -> Void
-
-    package init(seconds: Double = .infinity, report: @escaping @Sendable (String) -> Void = { _ in }) {
-        (self.seconds, self.report) = (seconds, report)
-    }
-}
-
 /// The lock around a `Dispatcher`. A thread sends its own packets, and polls the link while it waits.
 ///
 /// If several threads wait, one of them drives: it polls, and rings the bells of the others. When it leaves, the next one
@@ -27,7 +16,7 @@ final class LinkDriver: @unchecked Sendable {
 
     private let lock = FutexLock()
     private let dispatcher: Dispatcher
-    private var stalls: StallWatch
+    let stalls: StallWatch
     /// The bell of each waiting thread. The first thread drives.
     private var waiters: [(ticket: Int, bell: Doorbell)] = []
     private let serviceBell = Doorbell()
@@ -62,16 +51,16 @@ final class LinkDriver: @unchecked Sendable {
 
     /// Waits until `isDone`, which runs under the lock. `bell` should ring when its answer may have changed.
     ///
-    /// `stall` says who waits for whom, or nil if a long wait is normal.
+    /// `stall` is for a `StallWatch`. For the coordinator, every packet is progress, because it waits for whole epochs.
     @inline(__always) func wait(on bell: Doorbell, stall: () -> String?, until isDone: (Dispatcher) -> Bool) {
-        var (pace, ticket, patience, reported) = (PollPace(), 0, Double.infinity, 0.0)
-        var (nap, queuedSeconds) = (Self.naps.inRun, 0.0)
+        var (pace, ticket, nap, hasRung) = (PollPace(), 0, Self.naps.inRun, true)
+        var (watch, rounds) = (StallWatch?.none, 0)
         while true {
             let seen = bell.rings
             var (drives, hasWorked) = (false, false)
             let hasEnded = withLock { dispatcher in
                 if !isDone(dispatcher) {
-                    if ticket == 0 { (ticket, patience, nap) = (join(bell), stalls.seconds, longestNap) }
+                    if ticket == 0 { (ticket, nap) = (join(bell), longestNap) }
                     drives = waiters[0].ticket == ticket
                     hasWorked = drives && dispatcher.poll(attempts: 8)
                     guard hasWorked && isDone(dispatcher) else { return false }
@@ -82,16 +71,19 @@ final class LinkDriver: @unchecked Sendable {
             if hasEnded { return }
             if hasWorked {
                 pace.noteWork()
-                queuedSeconds = 0
+                if bell === dispatcher.coordinator { watch = nil }
             } else if drives {
                 pace.rest(
                     on: bell, after: seen, isTransferring: isTransferring.load(ordering: .relaxed), longestNap: nap)
             } else {
-                queuedSeconds = queue(on: bell, after: seen, for: queuedSeconds)
+                // The sleep is short, because deadlines ring no bell.
+                hasRung = bell.wait(
+                    after: seen, spinNanoseconds: hasRung ? 200_000 : 0, deadline: monotonicNanoseconds() + 1_000_000)
             }
-            if pace.idleSeconds + queuedSeconds > max(patience, 2 * reported), let text = stall() {
-                reported = max(patience, 2 * reported)
-                report(text, seconds: reported)
+            rounds += 1
+            if rounds.isMultiple(of: 16) {
+                if watch == nil { watch = stalls }
+                watch?.check(stall)
             }
         }
     }
@@ -110,22 +102,6 @@ final class LinkDriver: @unchecked Sendable {
         waiters.remove(at: place)
         if place == 0 { waiters.first?.bell.ring() }
         if waiters.isEmpty && dispatcher.servesRequests { wakeService() }
-    }
-
-    /// Waits briefly while another thread drives: deadlines ring no bell. Returns the seconds since the latest ring.
-    private func queue(on bell: Doorbell, after seen: UInt32, for seconds: Double) -> Double {
-        let start = monotonicNanoseconds()
-        let hasRung = bell.wait(after: seen, spinNanoseconds: seconds == 0 ? 200_000 : 0, deadline: start + 1_000_000)
-        return hasRung ? 0 : seconds + Double(monotonicNanoseconds() - start) / 1e9
-    }
-
-    private func report(_ text: String, seconds: Double) {
-        let report = withLock { _ in
-            stalls.seconds = max(stalls.seconds, 2 * seconds)
-            return stalls.report
-        }
-        let time = Int(exactly: seconds).map { "\($0)" } ?? "\(seconds)"
-        report("after \(time) s without progress, \(text)")
     }
 
     // MARK: The service thread

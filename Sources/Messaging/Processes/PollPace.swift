@@ -14,9 +14,6 @@ struct PollPace {
     private var isIdle = false
     private var (start, lastMove, lastRest): (UInt64, UInt64, UInt64) = (0, 0, 0)
 
-    /// The time since `noteWork`.
-    var idleSeconds: Double { isIdle ? Double(lastRest - start) / 1e9 : 0 }
-
     mutating func noteWork() { isIdle = false }
 
     /// Rests after a poll that has found nothing. Another process cannot ring the bell, so a sleep takes only a small

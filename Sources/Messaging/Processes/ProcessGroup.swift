@@ -55,6 +55,9 @@ package final class ProcessGroup: Sendable {
         return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
     }
 
+    /// Whether this process has no rank in the current run. It then cannot tell a stall from a long epoch.
+    var isIdle: Bool { driver.withLock { $0.bridge?.hasRanks == false } }
+
     // MARK: Control messages
 
     package func send(_ message: ControlMessage, to process: Int) {
@@ -67,7 +70,7 @@ package final class ProcessGroup: Sendable {
     package func receive(from other: Int) throws(InputError) -> ControlMessage {
         var (message, failure): (ControlMessage?, GroupFailure?)
         driver.wait(on: bell) {
-            "process \(process) still waits for process \(other)"
+            isIdle ? nil : "process \(process) still waits for process \(other)"
         } until: {
             (message, failure) = ($0.messages[other]?.popFirst(), $0.failure)
             return message != nil || failure != nil || $0.gone.contains(other)

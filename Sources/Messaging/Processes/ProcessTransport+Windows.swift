@@ -28,7 +28,9 @@ extension ProcessTransport {
         if try tryRead(window, .vector, when: condition, read) { return }
         var backoff = Backoff(threads: .max)
         var isHopeless = false
+        var (watch, version) = (driver.stalls, UInt64(0))
         func holds(_ state: WindowState) -> Bool {
+            if Swift.exchange(&version, with: state.version) != state.version { watch.noteProgress() }
             // Only the owner's state can tell: this process may hear that a rank has ended before the owner does.
             isHopeless = state.ended.indices.allSatisfy { $0 == rank || state.ended[$0] }
             return condition?(state) ?? true
@@ -36,8 +38,14 @@ extension ProcessTransport {
         while true {
             if try tryRead(window, [], when: holds, {}), try tryRead(window, .vector, when: holds, read) { return }
             if isHopeless { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
+            watch.check { "rank \(rank) still waits for an update of the window of rank \(window.owner)" }
             // The ranks that could make the condition true may have paused.
-            if isPauseDue { try pause() } else { backoff.pause() }
+            if isPauseDue {
+                try pause()
+                watch.noteProgress()
+            } else {
+                backoff.pause()
+            }
             try context.check()
         }
     }

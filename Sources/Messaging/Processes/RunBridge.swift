@@ -70,6 +70,8 @@ final class RunBridge {
         windows = WindowOwner(fabric.openedWindows)
     }
 
+    var hasRanks: Bool { !post.ranks.isEmpty }
+
     /// Whether nothing more has to be passed on, and the link no longer reads the fabric's memory.
     var isFinished: Bool { (leftCount == fabric.count || hasToldFailure) && !wire.isSending }
 

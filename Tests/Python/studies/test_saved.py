@@ -11,7 +11,7 @@ import pytest
 import relaxed_sgd as rs
 from matplotlib.figure import Figure
 from relaxed_sgd import _wire
-from support import Logistic, command, train
+from support import ROOT, Logistic, command, train
 
 LOGISTIC = Logistic()
 PROBLEM = LOGISTIC.problem(owners=np.arange(64) % 2, client_loss=lambda x, k: k)
@@ -140,3 +140,11 @@ def test_tables_and_plots_have_the_names_of_a_report(options):
     assert [text.get_text() for text in legend.texts] == names
     assert [line.split("  ")[0] for line in runs.table().splitlines()[2:]] == names
     assert "auto" not in runs.table()
+
+
+def test_the_study_of_a_released_version_opens_whole():
+    folder = ROOT.parent / "shared/released/python-study"
+    if not folder.exists():
+        pytest.skip("needs the files of released versions next to the clone")
+    found = [run.parameters.tolist() for run in rs.load(folder / "runs.json")]
+    assert sorted(found) == sorted(json.loads((folder / "parameters.json").read_text()))

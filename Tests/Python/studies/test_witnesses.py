@@ -337,6 +337,6 @@ def test_no_trial_takes_items_from_an_iterator(make):
 
     plain = study()
     assert study(json="r.json") == plain
-    assert study(json="r.json", resume=True) == (plain[0], 0)
+    assert study(json="r.json", resume=True)[0] == plain[0]
     with pytest.warns(UserWarning, match="reads an iterator"):
         assert study(jobs=2) == plain

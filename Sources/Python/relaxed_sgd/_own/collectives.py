@@ -6,8 +6,10 @@ import warnings
 from collections.abc import Callable, Coroutine
 from typing import Any, cast
 
+import numpy as np
+
 from .. import _library as c
-from .._arrays import as_floats
+from .._arrays import Floats, as_floats
 from .content import copied, like
 from .exchange import Exchange
 from .inbox import Inbox, Pending
@@ -27,12 +29,19 @@ class Collectives:
         # Those in flight by number, each with its first operation until that is made.
         self._tasks: dict[int, tuple[Operation, Pending, list[Answer]]] = {}
 
-    async def sum(self, array: Any, grows: bool, divisor: int = 1) -> Any:
+    async def sum(
+        self, array: Any, grows: bool, out: Floats | None, divisor: int = 1
+    ) -> Any:
         values = as_floats(array, "sum or mean")
+        if out is not None:
+            is_floats = isinstance(out, np.ndarray) and out.dtype == np.float32
+            fits = is_floats and out.size == values.size and out.flags.writeable
+            require(fits, "out", f"a numpy array of {values.size} float32 to write to")
         self._join(f"sum or mean of {values.size} numbers")
         self._exchange.begin_collective(self._rank)
         result = await ask(c.SUM, grows=grows, values=values)
-        return like(array, floats_at(result.values, result.count, divisor))
+        floats = floats_at(result.values, result.count, divisor, out)
+        return like(array, floats) if out is None else out
 
     async def barrier(self) -> None:
         self._join("barrier")

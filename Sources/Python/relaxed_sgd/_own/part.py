@@ -70,13 +70,20 @@ class Part:
 
 
 # User code only gets copies: a traceback could keep a view after its memory is gone.
-def floats_at(address: int, count: int, divisor: int = 1) -> Floats:
-    floats = np.empty(count, np.float32)
-    if divisor == 1 or count == 0:
+def floats_at(
+    address: int, count: int, divisor: int = 1, out: Floats | None = None
+) -> Floats:
+    floats = np.empty(count, np.float32) if out is None else out
+    if (divisor == 1 and out is None) or count == 0:
         ctypes.memmove(floats.ctypes.data, address, floats.nbytes)
     else:
         view = (ctypes.c_float * count).from_address
-        np.divide(np.ctypeslib.as_array(view(address)), np.float32(divisor), floats)
+        shape = floats.shape
+        np.divide(
+            np.ctypeslib.as_array(view(address)).reshape(shape),
+            np.float32(divisor),
+            floats,
+        )
     return floats
 
 

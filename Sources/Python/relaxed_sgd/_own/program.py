@@ -39,9 +39,14 @@ class Program:
         return Answer(asked.operation + c.WITHOUT_STEP_SIZE, *asked[1:])
 
     def place(self) -> str | None:
-        """The line in which the loop waits, unless it has ended."""
-        frame = getattr(self._loop, "cr_frame", None)
-        return frame and f"{frame.f_code.co_filename}:{frame.f_lineno}"
+        """The line in which the loop or its helper waits, unless it has ended."""
+        place = None
+        call: object = self._loop
+        while frame := getattr(call, "cr_frame", None):
+            if frame.f_globals.get("__package__") != __package__:
+                place = f"{frame.f_code.co_filename}:{frame.f_lineno}"
+            call = getattr(call, "cr_await", None)
+        return place
 
     def close(self) -> None:
         # A loop that awaits in `finally` cannot be closed. Its run is over.

@@ -239,14 +239,21 @@ class Worker:
         return self._inbox.claim(given["source"], given["timeout"])
 
     @_collective
-    async def sum(self, array: Any, *, grows: bool = True) -> Any:
-        """The sum over all workers as float32, by the run's `collective`."""
-        return await self._collectives.sum(array, grows)
+    async def sum(
+        self, array: Any, *, grows: bool = True, out: Floats | None = None
+    ) -> Any:
+        """The sum over all workers as float32, by the run's `collective`.
+
+        A numpy array as `out`, such as `gradient`, gets the result. That saves a copy.
+        """
+        return await self._collectives.sum(array, grows, out)
 
     @_collective
-    async def mean(self, array: Any, *, grows: bool = True) -> Any:
+    async def mean(
+        self, array: Any, *, grows: bool = True, out: Floats | None = None
+    ) -> Any:
         """The mean over all workers. Multiply by `weight` first to weight them by rows."""
-        return await self._collectives.sum(array, grows, self.workers)
+        return await self._collectives.sum(array, grows, out, self.workers)
 
     @_collective
     async def barrier(self) -> None:

@@ -1,0 +1,29 @@
+// Reports long waits for other processes. Each wait has its own copy.
+
+internal import Platform
+
+/// Reports after `seconds` without progress, and again whenever that time has doubled.
+package struct StallWatch: Sendable {
+    private let seconds: Double
+    private let report: @Sendable (String) -> Void
+    private var wait: (start: UInt64, limit: Double)?
+
+    package init(seconds: Double = .infinity, report: @escaping @Sendable (String) -> Void = { _ in }) {
+        (self.seconds, self.report) = (seconds, report)
+    }
+
+    mutating func noteProgress() { wait = nil }
+
+    /// `stall` says who waits for what, or nil if a long wait is normal.
+    mutating func check(_ stall: () -> String?) {
+        let now = monotonicNanoseconds()
+        guard let (start, limit) = wait else {
+            wait = (now, seconds)
+            return
+        }
+        guard Double(now - start) / 1e9 > limit else { return }
+        wait = (start, 2 * limit)
+        let time = Int(exactly: limit).map { "\($0)" } ?? "\(limit)"
+        if let text = stall() { report("after \(time) s without progress, \(text)") }
+    }
+}
