@@ -65,7 +65,7 @@ public final class RunSection: OptionSection {
         example: "2")
 
     public let epochs = count(
-        .epochs, "Passes over the rows. Default: 5; ratings 20; small data with a pilot up to 20.", .problems,
+        .epochs, "Passes over the rows. Default: 5 to 20.", .problems,
         OptionTraits(
             soughtAs: ["iterations", "passes"],
             help: [

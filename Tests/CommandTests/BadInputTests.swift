@@ -76,10 +76,10 @@ struct BadInputTests {
 
     @Test func `a model that memory cannot hold is refused before it is laid out`() throws {
         let workspace = try Workspace()
-        // 4294967294 features take 128 GiB. The limit is below that, so the model is too large for any machine.
+        // The weights alone take 16 GiB. The limit is below that, so the model is too large for any machine.
         try workspace.write("data", "1 4294967294:1\n-1 1:1\n")
         let outcome = try workspace.shell(
-            "ulimit -v 60000000; relaxed train data --workers 2 --quiet --model-out model")
+            "ulimit -v 12000000; relaxed train data --workers 2 --quiet --model-out model")
         #expect(outcome.code == 2)
         #expect(outcome.errorLines.count == 1 && outcome.errors.contains("4294967294 features"))
         #expect(try workspace.files() == ["data"])

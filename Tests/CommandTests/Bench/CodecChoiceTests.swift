@@ -77,7 +77,7 @@ struct CodecChoiceTests {
         let choices = CodecChoices([total], largestError: nil)
         let text = choices.text(of: "it").replacing("\n  ", with: " ")
         #expect(choices.all.allSatisfy { $0.best == nil })
-        let veto = "would be ec-sgd with sign (14 us); its error is 0.97 in \"bias\""
+        let veto = "would be ec-sgd with sign (14.0 us); its error is 0.97 in \"bias\""
         #expect(text.contains(veto) == (count == 4) && !text.contains("--codec"), "\(text)")
         #expect(CodecChoices([total], largestError: 1).text(of: "it").contains("0.25: --algorithm ec-sgd --codec sign"))
     }

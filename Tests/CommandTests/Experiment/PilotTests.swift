@@ -114,7 +114,7 @@ import Testing
 
     @Test func `the search goes on where auto is too small to learn anything`() throws {
         try workspace.write("rows", Self.rareFeatures(0..<1_000))
-        let run = try workspace.runs("train rows --standardise none --batch-size 32 --no-intercept --workers 1")[0]
+        let run = try workspace.runs("train rows --standardise none --batch-size 128 --no-intercept --workers 1")[0]
         let trials: [[String: Any]] = run["pilot.trials"] ?? []
         let losses = trials.compactMap { $0["heldOutLoss"] as? Double }
         #expect(losses[1] > 0.99 * losses[0] && gain(run) > 0.8, "\(losses)")

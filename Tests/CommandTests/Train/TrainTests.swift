@@ -1,4 +1,5 @@
 import Foundation
+import Platform
 import TestSupport
 import Testing
 
@@ -155,7 +156,8 @@ struct TrainTests {
         #expect(!tables.output.contains("\u{1B}") && !tables.output.contains("\r"))
         _ = try decode(Record.self, workspace.text("record.json"))
 
-        let many = try workspace.relaxed("train data --workers 64 --epochs 1 --json -")
+        let cpu = try Topology.ofThisMachine().usableCPUs[0]
+        let many = try workspace.relaxed("train data --workers 64 --placement \(cpu) --epochs 1 --json -")
         #expect(many.errorLines.allSatisfy { $0.hasPrefix("note: ") } && many.errors.contains("64 workers"))
         #expect(try decode(Record.self, many.output).settings.workers == 64)
 
