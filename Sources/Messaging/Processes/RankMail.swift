@@ -79,7 +79,8 @@ struct LetterCredit {
     private static let batch = 32
 
     /// By peer: the weight that this rank may still send, and the weight that it has read but not confirmed.
-    private var (left, read): ([Int], [Int])
+    private var left: [Int]
+    private var read: [Int]
 
     init(ranks: Int) {
         (left, read) = (Array(repeating: 3 * Self.batch, count: ranks), Array(repeating: 0, count: ranks))
