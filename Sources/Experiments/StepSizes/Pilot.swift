@@ -48,7 +48,8 @@ package struct Pilot {
             if let first = try? PreparedRun.all(of: request, on: machine)[0] {
                 var lossToBeat = Double.infinity
                 for momentum in run.pilotsMomentum ? [nil, Self.momentum] : [nil] {
-                    let found = try Self.climb(from: first, momentum: momentum, mostAtOnce: mostAtOnce, stop: stop)
+                    let found = try Self.climb(
+                        from: first, momentum: momentum, hasAllRows: share == 1, mostAtOnce: mostAtOnce, stop: stop)
                     if found.loss <= lossToBeat { (result, lossToBeat) = (found.result, found.lossToBeat) }
                 }
                 result.rows = sample.rowCount + (sample.summary.test?.rows ?? 0)
@@ -85,7 +86,9 @@ package struct Pilot {
     }
 
     /// Trials of higher rungs run ahead on spare cores. Those that the search does not reach change nothing.
-    private static func climb(from first: PreparedRun, momentum: Double?, mostAtOnce: Int, stop: StopRequest) throws
+    private static func climb(
+        from first: PreparedRun, momentum: Double?, hasAllRows: Bool, mostAtOnce: Int, stop: StopRequest
+    ) throws
         -> (result: PilotResult, loss: Double, lossToBeat: Double)
     {
         func size(_ rung: Int) -> Double { StepSize.rounded(first.needs.stepSize * Double(1 << rung)) }
@@ -115,6 +118,8 @@ package struct Pilot {
             return (.usable, true)
         }
         // The run makes more updates than the trials, and the held-out rows may have been easy by chance.
+        // With all rows only chance remains, and it is enough that twice the step size was still better.
+        if hasAllRows, let next = result.trials.dropFirst(best + 1).first?.heldOutLoss, next < least { best += 1 }
         if best > 1 { result.stepSize = size(best - 1) }
         return (result, least, lossToBeat)
     }

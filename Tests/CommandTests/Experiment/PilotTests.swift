@@ -118,5 +118,7 @@ import Testing
         let trials: [[String: Any]] = run["pilot.trials"] ?? []
         let losses = trials.compactMap { $0["heldOutLoss"] as? Double }
         #expect(losses[1] > 0.99 * losses[0] && gain(run) > 0.8, "\(losses)")
+        // The sample has all rows, and the last trial has gained a little.
+        #expect(run["pilot.stepSize", as: Double.self] == trials[trials.count - 2]["stepSize"] as? Double)
     }
 }
