@@ -253,6 +253,8 @@ def test_damaged_messages_are_data_or_refused():
 
 
 MANY_CORES = [ROOT / "Tests/ManyCores/simulate", "--native", 96, sys.executable, "-c"]
+# LLVM's OpenMP aborts if it probes cores that are only shown.
+PLAIN_OPENMP = {"KMP_AFFINITY": "disabled", "OMP_NUM_THREADS": "1"}
 
 
 def test_an_own_model_takes_few_workers_of_a_large_machine():
@@ -260,7 +262,8 @@ def test_an_own_model_takes_few_workers_of_a_large_machine():
 (run,) = rs.train(Logistic(rows=6400).problem(), algorithm="hogwild", epochs=1)
 print(run.record["settings"]["workers"])
 """
-    assert python(*MANY_CORES, HEAD + script).stdout == "8\n"
+    done = python(*MANY_CORES, HEAD + script, env=PLAIN_OPENMP)
+    assert done.stdout == "8\n", done.stderr
 
 
 def test_a_process_has_few_threads_on_a_large_machine():
@@ -270,6 +273,6 @@ async def loop(worker):
         print(len(os.listdir("/proc/self/task")))
 train(None, steps=1)
 """
-    process = start("mpich", 2, *MANY_CORES, HEAD + script, OMP_NUM_THREADS="1")
+    process = start("mpich", 2, *MANY_CORES, HEAD + script, **PLAIN_OPENMP)
     status, output, errors = finish(process)
     assert status == 0 and int(output) < 24, errors
