@@ -53,7 +53,7 @@ package final class TrainingError {
                 norm += exact * exact
             }
         }
-        // Less comes from rounding the mean, even without a codec.
+        // Rounding the mean gives errors below this limit, even with a lossless codec.
         return error <= 1e-13 * norm ? 0 : error / norm
     }
 

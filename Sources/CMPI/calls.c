@@ -45,6 +45,7 @@ static Handle group;
 // Whether the program ends MPI itself, and whether we have stopped using it.
 static bool program_ends, has_left;
 static void (*leave)(void);
+// Whether the library is Open MPI.
 static bool is_open;
 // The receive of `cmpi_take` that waits for a message, or 0.
 static Handle taking;

@@ -118,7 +118,7 @@ package struct Pilot {
             return (.usable, true)
         }
         // The run makes more updates than the trials, and the held-out rows may have been easy by chance.
-        // With all rows only chance remains, and it is enough that twice the step size was still better.
+        // So the step size is halved, unless the sample has all rows and the next doubling still lowered the loss.
         if hasAllRows, let next = result.trials.dropFirst(best + 1).first?.heldOutLoss, next < least { best += 1 }
         if best > 1 { result.stepSize = size(best - 1) }
         return (result, least, lossToBeat)

@@ -185,7 +185,7 @@ extension ProcessTransport {
         return letter
     }
 
-    /// An unknown program cannot plan its end. So a peer that has ended for a reason, such as a time limit, takes it along.
+    /// If a peer has ended on purpose, as at a time limit, a host's algorithm is cancelled instead of failing.
     private func lost(_ peer: Int) -> FabricError {
         guard post.hasTasks else { return context.lost(peer) }
         endsBefore = min(endsBefore, context.signals.endKnownToLeavers)

@@ -14,7 +14,7 @@ package struct StallWatch: Sendable {
 
     mutating func noteProgress() { wait = nil }
 
-    /// `stall` says who waits for what, or nil if a long wait is normal.
+    /// `stall` returns the text of the report, such as "rank 0 still waits for rank 1". Nil suppresses the report.
     mutating func check(_ stall: () -> String?) {
         let now = monotonicNanoseconds()
         guard let (start, limit) = wait else {

@@ -26,7 +26,7 @@ internal import DequeModule
     private var isOpen = true
     /// Where the next header lands.
     private var landing = Packet.reusable()
-    /// If there is one, a short letter of a collective keeps the landing, which saves an allocation. Its reader gives it back.
+    /// Replaces `landing`, so that a short letter can be delivered without a copy. Ranks return read letters here.
     var spare: Packet?
     /// Packets in flight, by the other process. No queue is empty.
     private var outgoing: [Int: Deque<Pending>] = [:]
