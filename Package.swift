@@ -72,7 +72,11 @@ let package = Package(
         .library(name: "RelaxedSGD", targets: ["RelaxedSGD"]),
         .executable(name: "relaxed", targets: ["relaxed"]),
     ],
-    traits: [.trait(name: "MPI", description: "Accepted for older commands. Every build has `--clock mpi`.")],
+    traits: [
+        .trait(name: "MPI", description: "Accepted for older commands. Every build has `--clock mpi`."),
+        // The DocC plugin turns on all traits. If other builds did not, each switch would compile everything again.
+        .default(enabledTraits: ["MPI"]),
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
         .package(url: "https://github.com/apple/swift-collections", from: "1.6.0"),
