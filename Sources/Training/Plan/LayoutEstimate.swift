@@ -31,9 +31,8 @@ final class LayoutEstimate {
     private let hasDominantClass: Bool
     /// The first step size times the curvature of a row's loss. The larger it is, the more often replicas merge.
     private let stepShare: Double
-    /// The share of the loss's largest curvature that merges allow for. A step above `auto` soon moves most rows to
-    /// where a classifier's loss is flat. The squared loss has no such place.
-    private let curvatureShare: Float
+    /// See `DampingDiscount`. With the squared loss one overshoot enlarges the next, so it gets no discount.
+    private let undiscountedStep: Double
     private let sample: FeatureSample
 
     /// Nil if the rows are dense, or if workers have no rows of their own.
@@ -47,7 +46,8 @@ final class LayoutEstimate {
             $0 / problem.automaticInPlaceStepSize / Double(run.options.batchSize)
         }
         stepShare = Self.usualStepShare * max(1, factor ?? 1) * 4 * (run.capabilities.linearRows?.curvature ?? 0.25)
-        curvatureShare = run.capabilities.steepestRow == nil ? 1 / Float(max(1, factor ?? 1)) : 1
+        let hasDiscount = run.capabilities.steepestRow == nil && factor ?? 1 > 1
+        undiscountedStep = hasDiscount ? problem.automaticInPlaceStepSize : .infinity
     }
 
     /// The seconds that one worker takes for a row.
@@ -91,7 +91,7 @@ final class LayoutEstimate {
     /// The features that N `workers` keep copies of; nil if there are none.
     func frequentFeatures(workers: Int) -> FrequentFeatures? {
         var frequent = sample.frequent(period: period(workers: workers).typicalRows, workers: workers)
-        frequent.curvatureShare = curvatureShare
+        frequent.discount.automaticStep = undiscountedStep
         return frequent.features.isEmpty ? nil : frequent
     }
 

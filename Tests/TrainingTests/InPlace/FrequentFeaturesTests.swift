@@ -115,6 +115,52 @@ enum SkewedProblem: CaseIterable {
         #expect(abs(Double(model[0]) - shares * (1 - pow(0.9, updates))) < 1e-5)
     }
 
+    @Test func `the discount on the damping is limited by the step size and by half of the looseness`() throws {
+        // With k equal features in each row, each bound is k times the curvature along one feature.
+        for (count, expected) in [(1, [Float(1), 1, 1]), (12, [1, 4, 6])] {
+            let row = (0..<UInt32(count)).map { ($0, Float(2)) }
+            let data = try SparseDataset(rows: Array(repeating: (1, row), count: 64))
+            let problem = LinearProblem(objective: LinearObjective(intercept: false), train: data)
+            var discount = try sample(problem).frequent(period: 64).discount
+            #expect(discount.divisor(atStep: 100) == 1)
+            discount.automaticStep = 0.5
+            #expect([0.1, 2, 100].map(discount.divisor(atStep:)) == expected)
+        }
+    }
+
+    /// The model of 32 workers that start at 8 times the step size `auto`, and merge `rounds` times in an epoch.
+    private func model(
+        rounds: Int, epochs: Int, row: (UInt32) -> (Float, [(UInt32, Float)])
+    ) throws -> [Float] {
+        let data = try SparseDataset(rows: (0..<UInt32(rounds * 32 * 64)).map { row($0) })
+        let problem = LinearProblem(objective: LinearObjective(l2: 0, intercept: false), train: data)
+        return try takingTurns(
+            problem, workers: 32, "layout=frequent,merge=64", epochs: epochs, order: .sequential,
+            stepSize: StepSize(8 * problem.automaticInPlaceStepSize, decay: 0.125)
+        ).model
+    }
+
+    /// Each row also has a long feature of its own, which makes `auto` small.
+    @Test(arguments: [8, 9])
+    func `at long steps, the features of all rows settle at the log odds of the labels`(rounds: Int) throws {
+        let common = (0..<UInt32(16)).map { ($0, Float(0.25)) }
+        let model = try model(rounds: rounds, epochs: 1) { ($0 % 4 == 0 ? -1 : 1, common + [(16 + $0, 7)]) }
+        let score = Double(model[..<16].reduce(0, +)) / 4
+        #expect(abs(score - log(3.0)) < 0.3)
+    }
+
+    /// Features 0 and 1 have opposite log odds. Each other feature is in two rows with opposite signs, and makes `auto` small.
+    @Test(arguments: [8, 9])
+    func `at long steps, features whose bounds are tight do not overshoot`(rounds: Int) throws {
+        let model = try model(rounds: rounds, epochs: 2) { row in
+            let (pair, feature) = (row / 2, row / 8 % 2)
+            let label: Float = (pair % 4 == 0) == (feature == 0) ? -1 : 1
+            return (label, [(feature, 1), (16 + pair, row % 2 == 0 ? 2 : -2)])
+        }
+        #expect(abs(Double(model[0]) - log(3.0)) < 0.5)
+        #expect(abs(Double(model[1]) + log(3.0)) < 0.5)
+    }
+
     @Test func `the merge delay counts the updates that others have merged since a worker's last merge`() throws {
         let problem = try SkewedProblem.logistic.make(rows: 400)
         let trainer = try takingTurns(problem, workers: 4, "layout=frequent,merge=1", epochs: 1).trainer

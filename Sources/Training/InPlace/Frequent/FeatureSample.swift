@@ -12,15 +12,14 @@ struct FrequentFeatures {
     let weights: [Float]
     /// The mean of the rows in these features, scaled to length 1, and the same weight along it.
     let meanRow: (direction: [Float], weight: Float)
-    /// See `LayoutEstimate.curvatureShare`.
-    var curvatureShare: Float = 1
+    var discount: DampingDiscount
 
     /// The curvature of the mean loss along a parameter of a feature. Together they bound the curvature in any direction of these features.
     func curvatures(in table: Int) -> [Float] { weights.map(curvature(in: table)) }
 
     /// Turns a weight into a curvature.
     func curvature(in table: Int) -> (_ weight: Float) -> Float {
-        let (scale, penalty) = (curvatureShare * source.curvatures[table], source.penaltyCurvature)
+        let (scale, penalty) = (source.curvatures[table], source.penaltyCurvature)
         return { scale * $0 + penalty }
     }
 }
@@ -115,10 +114,12 @@ struct FeatureSample: ~Copyable {
         let ascending = places.sorted { $0.key < $1.key }
         let rows = Float(max(1, ends.count))
         let (direction, weight) = meanRow(placed, count: weights.count)
+        let bounds = ascending.map { sums[$0.value] / weights[$0.value] / rows }
+        let looseness = bounds.reduce(0, +) * rows / max(1e-30, squares.reduce(0, +))
         return FrequentFeatures(
-            source: source, features: ascending.map(\.key),
-            weights: ascending.map { sums[$0.value] / weights[$0.value] / rows },
-            meanRow: (ascending.map { direction[$0.value] }, weight))
+            source: source, features: ascending.map(\.key), weights: bounds,
+            meanRow: (ascending.map { direction[$0.value] }, weight),
+            discount: DampingDiscount(looseness: Double(looseness)))
     }
 
     /// The unit vector u along the mean of the rows in `count` frequent features, and the mean of (u x)^2. Both are 0

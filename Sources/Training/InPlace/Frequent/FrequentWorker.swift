@@ -17,7 +17,8 @@ internal import Synchronization
         /// Where the table begins in the common copy.
         let start: Int
         let count: Int
-        let merge: RacingMerge
+        /// Makes the merge, with this factor on the weight of the mean row.
+        let merge: (_ factor: Float) -> RacingMerge
     }
 
     private let tables: [Table]
@@ -29,6 +30,8 @@ internal import Synchronization
     /// The owner of the count of merged updates; nil if the merge delay is not recorded.
     private let counter: Unmanaged<FrequentCopies>?
     private let period: FrequentPeriod
+    private let discount: DampingDiscount
+    private let penalty: Float
     private let turns: MergeTurns?
     private let meter: CurvatureMeter?
     private let (rank, workers, rowsPerUpdate): (Int, Int, Int)
@@ -56,13 +59,16 @@ internal import Synchronization
         let base = unsafe copies.bases.pointer + worker.rank * copies.common.count
         let scratch = unsafe copies.scratch.pointer + worker.rank * (copies.scratch.count / copies.workers)
         let (direction, frequent) = unsafe (copies.direction.pointer, copies.frequent)
+        (discount, penalty) = (frequent.discount, frequent.source.penaltyCurvature)
         tables = own.widths.enumerated().map { table, width in
             let (inWide, start) = (copies.wideTables.start(of: first, in: table), own.start(of: 0, in: table))
             let count = (frequent.features.count * width + lineFloats - 1) / lineFloats * lineFloats
-            let merge = unsafe RacingMerge(
-                from: wide + inWide, since: base + start, count: count, width: width, direction: direction + start,
-                curvature: frequent.curvature(in: table)(frequent.meanRow.weight), scratch: scratch)
-            return Table(own: inWide, start: start, count: count, merge: merge)
+            let (curvature, weight) = (frequent.curvature(in: table), frequent.meanRow.weight)
+            return Table(own: inWide, start: start, count: count) { factor in
+                unsafe RacingMerge(
+                    from: wide + inWide, since: base + start, count: count, width: width, direction: direction + start,
+                    curvature: curvature(factor * weight), scratch: scratch)
+            }
         }
         unsafe (self.wide, self.base, common) = (wide, base, copies.common.pointer)
         turns = unsafe copies.turns.count == 0 ? nil : MergeTurns(copies.turns.pointer)
@@ -115,11 +121,14 @@ internal import Synchronization
     private func mergeChanges(into total: ParameterPointer, _ turns: MergeTurns?) {
         let rows = updatesUnmerged * rowsPerUpdate
         rowsMerged += rows
+        let divisor = discount.divisor(atStep: rowStep)
+        var measured = meter?.take(rows: rows) ?? MeasuredCurvature(penalty: penalty)
+        measured.ratio /= divisor
         let shares = unsafe MergeShares(
-            curvatures: curvatures, replicas: workers, steps: Float(rowStep * Double(rows)),
-            measured: meter?.take(rows: rows) ?? MeasuredCurvature())
+            curvatures: curvatures, replicas: workers, steps: Float(rowStep * Double(rows)), measured: measured)
         for table in tables {
-            unsafe table.merge.merge(into: total + table.start, shares: shares.from(table.start), turns: turns)
+            // The curvature along the mean row is exact, so that direction always needs its full damping.
+            unsafe table.merge(divisor).merge(into: total + table.start, shares: shares.from(table.start), turns: turns)
         }
         guard let counter = unsafe counter, updatesUnmerged > 0 else { return }
         let own = UInt64(updatesUnmerged)
