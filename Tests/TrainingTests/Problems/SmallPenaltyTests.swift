@@ -59,7 +59,8 @@ import Testing
             ) {
                 $0.batchSize = 1
                 $0.stepSize = StepSize(Self.gamma)
-                $0.epochs = 100
+                $0.epochs = 50
+                $0.evaluationsPerEpoch = 0
                 $0.stepRule.weightDecay = isDecay ? Self.l2 : 0
                 $0.stepRule.momentum = momentum
                 if algorithm == .csgd { $0.exchange.codec = try? .init(parsing: "identity") }

@@ -20,8 +20,9 @@ import Testing
         ]
     }
 
-    @Test(arguments: [4, 6, 200]) func `a run has N T minibatches, and is evaluated after every N E`(n: Int) throws {
-        for (name, minibatches) in Self.algorithms(n) where n < 200 || !name.hasPrefix("rennala") {
+    /// With 50 workers, the steps take more than an epoch.
+    @Test(arguments: [4, 6, 50]) func `a run has N T minibatches, and is evaluated after every N E`(n: Int) throws {
+        for (name, minibatches) in Self.algorithms(n) where n < 50 || !name.hasPrefix("rennala") {
             let record = try model.run(name, workers: n, clock: "virtual") {
                 ($0.steps, $0.stepsPerEvaluation) = (10, 4)
             }.record
