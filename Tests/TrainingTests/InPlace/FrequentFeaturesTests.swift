@@ -128,6 +128,18 @@ enum SkewedProblem: CaseIterable {
         }
     }
 
+    @Test(arguments: [(1, 6), (2, 6), (3, 4), (6, 2)] as [(UInt32, Float)])
+    func `features that occur together lower the discount`(size: UInt32, expected: Float) throws {
+        // A row has 12 features. Each field has five groups, and moves on to the next at its own pace.
+        let rows = (0..<UInt32(3_125)).map { row -> (Float, [(UInt32, Float)]) in
+            (1, (0..<UInt32(12)).map { (5 * $0 + row / ($0 / size + 1) % 5, 1) })
+        }
+        let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try SparseDataset(rows: rows))
+        var discount = try sample(problem).frequent(period: 64).discount
+        discount.automaticStep = 0.5
+        #expect(abs(discount.divisor(atStep: 100) / expected - 1) < 0.1)
+    }
+
     /// The model of 32 workers that start at 8 times the step size `auto`, and merge `rounds` times in an epoch.
     private func model(
         rounds: Int, epochs: Int, row: (UInt32) -> (Float, [(UInt32, Float)])

@@ -6,9 +6,13 @@
 struct DampingDiscount {
     /// The sum of the bounds, divided by the sum of the true curvatures along single features.
     let looseness: Double
+    /// How many features usually occur together. Along their sum, the curvature is that many times as high.
+    let groupSize: Double
     /// Steps along a row get no discount up to this size.
     var automaticStep: Double = .infinity
 
-    /// Half of the looseness leaves enough damping for pairs of features that always occur together.
-    func divisor(atStep step: Double) -> Float { Float(max(1, min(step / automaticStep, looseness / 2))) }
+    /// Leaves enough damping for a group, and at least for a pair.
+    func divisor(atStep step: Double) -> Float {
+        Float(max(1, min(step / automaticStep, looseness / max(2, groupSize))))
+    }
 }

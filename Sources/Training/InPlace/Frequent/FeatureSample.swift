@@ -119,7 +119,25 @@ struct FeatureSample: ~Copyable {
         return FrequentFeatures(
             source: source, features: ascending.map(\.key), weights: bounds,
             meanRow: (ascending.map { direction[$0.value] }, weight),
-            discount: DampingDiscount(looseness: Double(looseness)))
+            discount: DampingDiscount(looseness: Double(looseness), groupSize: groupSize(placed, squares: squares)))
+    }
+
+    /// The mean size of a frequent feature's group, weighted by `squares`. Features with the same first eight rows are a group.
+    ///
+    /// Features with fewer rows are left out. So are those in most rows, because the damping along the mean row covers them.
+    private func groupSize(_ placed: [Int], squares: [Float]) -> Double {
+        var firstRows = [SIMD8<UInt16>](repeating: .zero, count: squares.count)
+        var seen = [Int](repeating: 0, count: squares.count)
+        for (row, (start, end)) in zip([0] + ends, ends).enumerated() {
+            for place in placed[start..<end] where place >= 0 {
+                if seen[place] < 8 { firstRows[place][seen[place]] = UInt16(row) }
+                seen[place] += 1
+            }
+        }
+        let judged = seen.indices.filter { seen[$0] >= 8 && 2 * seen[$0] <= ends.count }
+        let sizes = Dictionary(judged.map { (firstRows[$0], 1.0) }, uniquingKeysWith: +)
+        let sum = judged.reduce(0) { $0 + Double(squares[$1]) * sizes[firstRows[$1], default: 1] }
+        return sum / max(1e-30, judged.reduce(0) { $0 + Double(squares[$1]) })
     }
 
     /// The unit vector u along the mean of the rows in `count` frequent features, and the mean of (u x)^2. Both are 0
