@@ -42,6 +42,7 @@ struct DataConvertCommand: VerbCommand {
         let team = try WorkerTeam(placement: given.place(workers: plan.readers(on: .ofThisMachine())).placement)
         var file = try RowWriter(AtomicFile(replacing: console.file(out)))
         let rows = try read(input, plan, target, team)
+        given.noteIfNamedAsCompressed(out)
         if !rows.hasLabels {
             given.note(
                 "\(data): the rows have no labels, so all get the label 0; "

@@ -49,6 +49,7 @@ struct OutputPlan {
         if given.modelIn != "-" {
             try OutputTargets.requireDistinct([(Options.files.modelIn.description, given.modelIn)] + others)
         }
+        if !areWritable { named.compactMap(\.path).forEach(given.noteIfNamedAsCompressed) }
     }
 
     /// The file of --json, if it can be replaced again and again; nil for standard output, a pipe or a device.
@@ -150,6 +151,12 @@ extension GivenOptions {
     /// Prints a note on standard error, unless quiet. Of several processes, only process 0 does so.
     func note(_ line: String) {
         if self.quiet == nil && !Processes.isFollower { console.note(Note(line)) }
+    }
+
+    /// No output is compressed, and readers refuse a plain file whose name says otherwise.
+    func noteIfNamedAsCompressed(_ path: String) {
+        guard let named = FileCompression.allCases.first(where: { path.hasSuffix($0.rawValue) }) else { return }
+        note("\(path) will not be compressed; remove \(named.rawValue) from its name, and then run \(named) on it")
     }
 }
 

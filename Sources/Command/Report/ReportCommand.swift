@@ -59,6 +59,7 @@ struct ReportCommand: VerbCommand {
             try OutputTargets.requireOwn(out, mark: ReportFigures.originTitle, option: "\(Options.output.out)")
         }
         try FigureFile.refuseOtherFormats(out)
+        given.noteIfNamedAsCompressed(out)
         let isLaTeX = out.lowercased().hasSuffix(".tex")
         var figures = try ReportFigures(
             try records.map { path throws(InputError) in

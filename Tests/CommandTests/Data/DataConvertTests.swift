@@ -12,6 +12,17 @@ import Testing
         #expect(outcome.code == 0, "\(line): \(outcome.errors)")
     }
 
+    @Test(arguments: [
+        ("data convert in.libsvm out", ".gz", "gzip"), ("data generate sparse --rows 3 --out out", ".zst", "zstd"),
+        ("train in.libsvm --algorithm sgd --epochs 1 --step-size 0.1,0.2 --json out", ".xz", "xz"),
+    ]) func `an output that is named as compressed gets one note`(line: String, end: String, program: String) throws {
+        try workspace.write("in.libsvm", "1 1:1\n-1 2:1\n")
+        let outcome = try workspace.relaxed(line + end)
+        let note = "will not be compressed; remove \(end) from its name, and then run \(program) on it"
+        #expect(outcome.code == 0 && outcome.errors.ranges(of: note).count == 1)
+        #expect(try !workspace.relaxed(line).errors.contains("compressed"))
+    }
+
     @Test func `rows come back as they were from the other format`() throws {
         let rows = "1 1:0.5 3:-2\n-1 2:1e-08\n1\n-1 1:3 2:0.1 3:7\n"
         try workspace.write("rows", rows)
