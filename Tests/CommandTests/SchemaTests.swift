@@ -50,12 +50,13 @@ import Testing
 
     private static let catalog = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
         .appendingPathComponent("../../Sources/RelaxedSGD/RelaxedSGD.docc").standardizedFileURL
+    private static let parsed = Result {
+        let file = catalog.appendingPathComponent("../../C/CBundledData/Resources/records.schema.json")
+        return try JSONDecoder().decode(JSON.self, from: Data(contentsOf: file))
+    }
     private let schema: JSON
 
-    init() throws {
-        let file = Self.catalog.appendingPathComponent("../../C/CBundledData/Resources/records.schema.json")
-        schema = try JSONDecoder().decode(JSON.self, from: Data(contentsOf: file))
-    }
+    init() throws { schema = try Self.parsed.get() }
 
     /// The places at which `value` breaks `rule`. Only those keywords of JSON schema are supported that the file uses.
     private func faults(_ value: JSON, _ rule: JSON, at place: String = "") throws -> [String] {

@@ -35,7 +35,7 @@ import Testing
     }
 
     @Test func `tau is that of the shared model, and the gain is that of the fastest layout`() throws {
-        #expect(try workspace.relaxed("data generate sparse --rows 20000 --features 500 --out rows.libsvm").code == 0)
+        #expect(try workspace.relaxed("data generate sparse --rows 10000 --features 500 --out rows.libsvm").code == 0)
         #expect(try workspace.relaxed("survey rows.libsvm --workers 2 --budget 1ms").code == 0)
         let runs = try #require(try record("survey.json")["runs"] as? [[String: Any]])
         let layouts = runs.compactMap { ($0["layout"] as? [String: Any])?["name"] as? String }

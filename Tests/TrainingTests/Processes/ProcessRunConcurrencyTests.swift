@@ -27,10 +27,10 @@ import Testing
         throws
     {
         var options = try ProcessRunTests.options(algorithm)
-        (options.epochs, options.evaluationsPerEpoch) = (1_000_000, 0)
+        (options.epochs, options.evaluationsPerEpoch) = (50_000, 0)
         let found = try ProcessRunTests.result(options, stopping: 2)
         #expect(found.record.status == .interrupted)
-        #expect(found.record.points.last!.epoch < 1_000_000)
+        #expect(found.record.points.last!.epoch < 50_000)
     }
 
     @Test(arguments: ["asgd", "asgd:servers=2,pipelined=2", "easgd:period=1"])
