@@ -155,7 +155,7 @@ extension GivenOptions {
 
     /// No output is compressed, and readers refuse a plain file whose name says otherwise.
     func noteIfNamedAsCompressed(_ path: String) {
-        guard let named = FileCompression.allCases.first(where: { path.hasSuffix($0.rawValue) }) else { return }
+        guard let named = FileCompression(name: path) else { return }
         note("\(path) will not be compressed; remove \(named.rawValue) from its name, and then run \(named) on it")
     }
 }

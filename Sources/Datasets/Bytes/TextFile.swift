@@ -117,7 +117,7 @@ package struct TextFile: ~Copyable {
         }
         if skipped && !head.isEmpty { throw blocks.broken("other data follow a skippable zstd frame") }
         if skipped { return (PlainDecoder(blocks), false) }
-        if let named = FileCompression.allCases.first(where: { name.hasSuffix($0.rawValue) }), isRegular {
+        if let named = FileCompression(name: name), isRegular {
             throw InputError(at: name, found: "bytes that are not \(named) data", expected: "a complete \(named) file")
         }
         return (PlainDecoder(blocks), isRegular)

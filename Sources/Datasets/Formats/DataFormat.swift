@@ -34,10 +34,7 @@ public enum DataFormat: String, Sendable, CaseIterable {
         } else if head.starts(with: MatrixMarketHeader.banner) {
             self = .ratings
         } else {
-            var stem = Substring(name.lowercased())
-            for compression in FileCompression.allCases where stem.hasSuffix(compression.rawValue) {
-                stem = stem.dropLast(compression.rawValue.utf8.count)
-            }
+            let stem = FileCompression.stem(of: name.lowercased())
             let isNamedSo = stem.hasSuffix(".csv") || stem.hasSuffix(".tsv")
             self =
                 TextSample.hasDoubleColons(head.prefix { $0 != UInt8(ascii: "\n") })

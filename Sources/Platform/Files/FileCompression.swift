@@ -1,4 +1,4 @@
-// Recognises compressed files by their first bytes. Any thread may use it.
+// Recognises compressed files by their first bytes or their names. Any thread may use it.
 
 /// The supported compressions, recognised by the first bytes of a file. The raw value is the usual end of its name.
 package enum FileCompression: String, CaseIterable {
@@ -14,6 +14,17 @@ package enum FileCompression: String, CaseIterable {
     package init?(head: [UInt8]) {
         guard let compression = Self.allCases.first(where: { $0.begins(head) }) else { return nil }
         self = compression
+    }
+
+    /// The compression that the end of this name announces; nil if there is none.
+    package init?(name: String) {
+        guard let compression = Self.allCases.first(where: { name.hasSuffix($0.rawValue) }) else { return nil }
+        self = compression
+    }
+
+    /// `name` without the ends that announce a compression.
+    package static func stem(of name: String) -> String {
+        Self(name: name).map { stem(of: String(name.dropLast($0.rawValue.count))) } ?? name
     }
 
     /// The program that unpacks such a file.

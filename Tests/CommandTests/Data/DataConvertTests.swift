@@ -15,8 +15,10 @@ import Testing
     @Test(arguments: [
         ("data convert in.libsvm out", ".gz", "gzip"), ("data generate sparse --rows 3 --out out", ".zst", "zstd"),
         ("train in.libsvm --algorithm sgd --epochs 1 --step-size 0.1,0.2 --json out", ".xz", "xz"),
+        ("report run.json --out out.html", ".bz2", "bzip2"),
     ]) func `an output that is named as compressed gets one note`(line: String, end: String, program: String) throws {
         try workspace.write("in.libsvm", "1 1:1\n-1 2:1\n")
+        try expectDone("train in.libsvm --algorithm sgd --epochs 1 --step-size 0.1 --json run.json")
         let outcome = try workspace.relaxed(line + end)
         let note = "will not be compressed; remove \(end) from its name, and then run \(program) on it"
         #expect(outcome.code == 0 && outcome.errors.ranges(of: note).count == 1)

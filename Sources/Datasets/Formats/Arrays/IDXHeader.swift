@@ -43,10 +43,7 @@ struct IDXHeader {
             text.split(separator: old, omittingEmptySubsequences: false).joined(separator: new)
         }
         let labels = replaced(replaced(file, "images", "labels"), "idx3", "idx1")
-        var stem = labels
-        for compression in FileCompression.allCases where stem.hasSuffix(compression.rawValue) {
-            stem = String(stem.dropLast(compression.rawValue.count))
-        }
+        let stem = FileCompression.stem(of: labels)
         let others = [stem] + FileCompression.allCases.map { stem + $0.rawValue }
         return ([labels] + others.filter { $0 != labels }).map { folder + $0 }
     }
