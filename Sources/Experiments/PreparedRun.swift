@@ -77,7 +77,7 @@ public struct PreparedRun: Sendable {
     {
         guard let first = request.seeds.first else { throw InputError(at: .seeds, found: "none", expected: "a seed") }
         func place(_ count: Int?) throws(InputError) -> Placement {
-            try Placement(request.placement, workers: count, on: machine)
+            try Placement(request.placementRule, workers: count, on: machine)
         }
         guard request.workers >= 1 else {
             throw InputError(at: .workers, found: "\(request.workers)", expected: "at least 1")
@@ -145,7 +145,7 @@ public struct PreparedRun: Sendable {
     /// Gives the run the number of workers that an earlier trial has chosen.
     mutating func use(_ choice: RunRecord.WorkerChoice, on machine: Topology) throws(InputError) {
         (workers, workerChoice) = (choice.workers, choice)
-        placement = try Placement(placement.policy, workers: choice.workers, on: machine)
+        placement = try Placement(placement.rule, workers: choice.workers, on: machine)
     }
 
     private func makeTuner(for request: RunRequest) throws -> StepSizeTuner {

@@ -30,6 +30,8 @@ public struct RunRequest {
     /// How threads are pinned.
     public var placement = PlacementPolicy.physicalFirst
 
+    /// Replaces `placement`.
+    package var namedPlacement: PlacementRule?
     /// Options that only this algorithm got, by name. Records list them with `swept`.
     package var ownOptions: [String: String] = [:]
     /// What `problem` contributes to the identity, if that is known. To find it takes a pass over the rows.
@@ -66,6 +68,8 @@ public struct RunRequest {
         return options
     }
 
+    var placementRule: PlacementRule { namedPlacement ?? .policy(placement) }
+
     var hasPilot: Bool { pilotsStepSize && !tunesStepSize }
 
     /// `problem` with a quarter of its training rows as the test rows.
@@ -87,7 +91,8 @@ public struct RunRequest {
         // Parameters that a saved model lacks are drawn. One fixed seed makes them equal for all runs.
         identity.add(options(seed: 0))
         identity[.workers] = options.algorithm.facts.isSerial || hasChosenWorkers ? nil : "\(workers)"
-        identity[.placement] = options.clock.kind.isVirtual || placement == .physicalFirst ? nil : "\(placement)"
+        identity[.placement] =
+            options.clock.kind.isVirtual || placementRule == .policy(.physicalFirst) ? nil : "\(placementRule)"
         identity["tune"] = tunesStepSize ? Setting.stepSize.name : nil
         identity["trials"] = tunesStepSize ? tuningTrials.map { "\($0)" } : nil
         identity[RunIdentity.keepsSchedule] = tunesStepSize && keepsSchedule ? "" : nil

@@ -213,7 +213,7 @@ final class RunScheduler {
         try tasks.makeSideBySide(width: width, stop: call.stop) { ended in
             for (index, var result) in ended {
                 // The record names the placement that was asked for, as that of a single run does.
-                result.record.settings.placement = tasks[index].placement.policy.description
+                result.record.settings.placement = tasks[index].placement.rule.description
                 jobs[index].end(result, nil)
             }
             call.observer.progress(nil)

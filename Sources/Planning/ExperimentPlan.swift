@@ -109,7 +109,7 @@ package struct ExperimentPlan {
         let placement =
             if request.clock.hasWorkersElsewhere {
                 try Self.helpers(evaluators, for: request, on: machine)
-            } else if team.count == workers && team.placement.policy == request.placement { team.placement } else {
+            } else if team.count == workers && team.placement.rule == request.placement { team.placement } else {
                 try Placement(request.placement, workers: workers, on: machine)
             }
         return try loaded.series(workers: workers, team: placement)

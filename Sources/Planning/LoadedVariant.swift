@@ -187,7 +187,7 @@ package struct LoadedVariant {
             algorithms.count == 1 && request.seeds.count == 1 && !request.variesWorkers && !request.isPart
         run.problemIdentity = problemIdentity
         run.problemIdentity?["code"] = request.parts.fingerprint(of: options)
-        (run.placement, run.placeOwnRanks) = (request.placement, request.placeOwnRanks)
+        (run.namedPlacement, run.placeOwnRanks) = (request.placement, request.placeOwnRanks)
         (run.team, run.coresToChooseFrom) = (team, coresToChooseFrom)
         (run.tunesStepSize, run.tuningTrials) = (request.tuning != nil, request.tuning?.trials)
         (run.tunesByHeldOutRows, run.heldOut) = (request.tuning?.byHeldOutRows == true, heldOut)

@@ -12,8 +12,8 @@ package enum SharedCPUs {
     package static var earlierProcesses: [Int] { earlier.withLock { $0 } }
 
     /// All processes of the group must call this.
-    package static func find(in group: ProcessGroup, _ policy: PlacementPolicy) throws(InputError) {
-        let own = "\(policy) of \(CPUList.format(try Topology.ofThisMachine().usableCPUs))"
+    package static func find(in group: ProcessGroup, _ rule: PlacementRule) throws(InputError) {
+        let own = "\(rule) of \(CPUList.format(try Topology.ofThisMachine().usableCPUs))"
         var message = ControlMessage()
         message.add(text: own)
         var all = try group.share(message)

@@ -45,7 +45,7 @@ package struct VariantRequest {
     package var variesWorkers = false
     /// Whether the user asks for the staleness of all workers, so that a faster, smaller N would not do.
     package var watchesWorkers = false
-    package var placement = PlacementPolicy.physicalFirst
+    package var placement = PlacementRule.policy(.physicalFirst)
     package var clock = ClockKind.native
     /// The ranks up to the last one that the network names.
     package var ranksOfNetwork = 0

@@ -24,9 +24,9 @@ package struct WorkerCount {
 }
 
 extension LoadedVariant {
-    /// The length of a list of CPUs; nil for a named placement.
+    /// The length of a list of CPUs, or the workers that fit at a distance; nil for a placement that may use all CPUs.
     private var listedCPUs: Int? {
-        if case .explicit(let cpus) = request.placement { cpus.count } else { nil }
+        request.placement.hasOwnCPUs ? request.placement.defaultWorkerCount(on: machine) : nil
     }
 
     /// The cores that the workers can use. The virtual clock has the same number on every machine.
@@ -50,7 +50,7 @@ extension LoadedVariant {
 
     /// The first rule that applies decides.
     private func wantedWorkers() throws -> WorkerCount {
-        if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each listed CPU") }
+        if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each CPU of the placement") }
         var wanted = WorkerCount(count: cores, reason: "one for each core")
         if basis.isFormer {
             wanted.reason = "as in the record"

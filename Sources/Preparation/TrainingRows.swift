@@ -57,7 +57,7 @@ extension TrainingRows {
         let cpus = placement.workers.compactMap(\.cpu).filter { seen.insert($0).inserted }
         return describe()
             + "read in \(Quantity.seconds(readSeconds)) by \(Quantity.plural(placement.workers.count, reader))"
-            + (cpus.isEmpty ? ", not pinned\n" : " on CPUs \(CPUList.format(cpus)) (\(placement.policy))\n")
+            + (cpus.isEmpty ? ", not pinned\n" : " on CPUs \(CPUList.format(cpus)) (\(placement.rule))\n")
     }
 
     /// Returns the batch size B of a worker. Default: 64, or the rows of each of N `workers` if they are fewer.

@@ -253,7 +253,7 @@ struct Expectation {
         let topology = try Topology.ofThisMachine()
         let all = try Placement(.compact, workers: topology.usableCPUs.count + 3, on: topology).workers.map(\.cpu)
         for earlier in 0..<3 {
-            let own = try Placement(.compact, workers: 2, after: earlier, on: topology)
+            let own = try Placement(.policy(.compact), workers: 2, after: earlier, on: topology)
             #expect(own.workers.map(\.cpu) == Array(all[earlier..<earlier + 2]))
         }
     }

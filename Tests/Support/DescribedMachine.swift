@@ -50,6 +50,29 @@ public final class DescribedMachine {
         return machine
     }
 
+    /// 16 cores, with an L3 for each 2 cores. The threads of core c are the CPUs c and c + 16.
+    public static func smallCaches(packages: Int, nodes: Int) throws -> DescribedMachine {
+        let machine = try DescribedMachine()
+        func cpus(cores count: Int, from first: Int) -> String {
+            "\(first)-\(first + count - 1),\(first + 16)-\(first + count + 15)"
+        }
+        try machine.write("sys/devices/system/cpu/online", "0-31")
+        for cpu in 0..<32 {
+            let core = cpu % 16
+            try machine.cpu(cpu, package: core * packages / 16, core: core, siblings: "\(core),\(core + 16)")
+            let sharers = cpus(cores: 2, from: core / 2 * 2)
+            for (name, text) in [("level", "3"), ("type", "Unified"), ("size", "32M"), ("shared_cpu_list", sharers)] {
+                try machine.write("sys/devices/system/cpu/cpu\(cpu)/cache/index0/\(name)", text)
+            }
+        }
+        for node in 0..<nodes {
+            try machine.node(
+                node, cpus: cpus(cores: 16 / nodes, from: node * 16 / nodes),
+                distances: (0..<nodes).map { $0 == node ? 10 : 20 }, kilobytes: 1 << 20)
+        }
+        return machine
+    }
+
     /// 4 nodes of 2 cores. The threads of core c are the CPUs 2c and 2c + 1. Node 2 has no memory, and node 3 is the
     /// nearest to it.
     public static func nodeWithoutMemory() throws -> DescribedMachine {

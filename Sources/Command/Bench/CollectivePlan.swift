@@ -92,7 +92,7 @@ struct CollectivePlan {
                 try given.workerCounts().map { Set($0).sorted() }
             }
         if counts == nil, given.clockKind == .virtual {
-            if case .explicit = try given.placementPolicy() { return nil }
+            if try given.placementPolicy().hasOwnCPUs { return nil }
             return [max(WorkerCount.usual, try given.ranksOfNetwork())]
         }
         guard let layout = given.processes else { return counts }

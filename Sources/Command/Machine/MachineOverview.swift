@@ -111,7 +111,7 @@ extension Placement {
                 .number("page on node") { cell(evidence[$0.rank].pageNode) },
             ]
         }
-        return "placement \(policy) of \(Quantity.plural(workers.count, "worker")):\n"
+        return "placement \(rule) of \(Quantity.plural(workers.count, "worker")):\n"
             + TextTable(workers, fields).rendered() + (evidence.map(verdict) ?? "")
     }
 

@@ -142,9 +142,9 @@ extension GivenOptions {
             isHosted: console.host?.problem != nil)
     }
 
-    func placementPolicy() throws(InputError) -> PlacementPolicy {
+    func placementPolicy() throws(InputError) -> PlacementRule {
         // By default, the launcher places the processes.
-        try PlacementPolicy(parsing: self.placement ?? (clockKind == .mpi ? "none" : "physical-first"))
+        try PlacementRule(parsing: self.placement ?? (clockKind == .mpi ? "none" : "physical-first"))
     }
 
     /// Where `workers` workers are pinned, by default one on each usable core. Without `machine`, it reads this one.

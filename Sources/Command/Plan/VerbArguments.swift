@@ -169,7 +169,7 @@ extension OptionFacts {
         case Options.data.format.facts.name: return .list(DataFormat.allCases.map(\.rawValue))
         case Options.model.objective.facts.name: return .list(ModelLoss.allCases.map(\.rawValue))
         case Options.run.placement.facts.name:
-            return .list([PlacementPolicy.physicalFirst, .compact, .scatter, .none].map(\.description))
+            return .list(PlacementRule.named.map(\.description))
         default: return nil
         }
     }

@@ -32,7 +32,10 @@ public struct Placement: Sendable, Equatable, Encodable {
         }
     }
 
+    /// For a placement that only the command line names, such as `spread`, this lists the CPUs.
     public let policy: PlacementPolicy
+    /// What has chosen the CPUs. Records name it.
+    package let rule: PlacementRule
     /// The workers by rank.
     public let workers: [Worker]
     /// The memory node of each replica, ascending; empty if workers are not pinned. There is then only replica 0.
@@ -44,11 +47,14 @@ public struct Placement: Sendable, Equatable, Encodable {
     /// Keeps other processes away from these CPUs for as long as a copy of the placement exists.
     private var claim: CPUClaims.Claim?
 
-    private enum CodingKeys: CodingKey { case policy, workers, replicaNodes, oversubscription, notices }
+    private enum CodingKeys: String, CodingKey {
+        case rule = "policy"
+        case workers, replicaNodes, oversubscription, notices
+    }
 
     public static func == (a: Placement, b: Placement) -> Bool {
-        (a.policy, a.workers, a.replicaNodes, a.oversubscription, a.notices)
-            == (b.policy, b.workers, b.replicaNodes, b.oversubscription, b.notices)
+        (a.rule, a.workers, a.replicaNodes, a.oversubscription, a.notices)
+            == (b.rule, b.workers, b.replicaNodes, b.oversubscription, b.notices)
     }
 
     /// The number of node-local replicas for these workers, at least 1.
@@ -62,25 +68,25 @@ public struct Placement: Sendable, Equatable, Encodable {
     ///
     /// Throws for fewer than one worker, and for a CPU in an explicit list that is missing, offline or not usable.
     public init(_ policy: PlacementPolicy, workers: Int? = nil, on topology: Topology) throws(InputError) {
-        try self.init(policy, workers: workers, after: nil, on: topology)
+        try self.init(.policy(policy), workers: workers, after: nil, on: topology)
     }
 
     /// The same CPUs for work that the first worker does alone. If these are all CPUs, it gets one that others have left free.
     package func startingAtFreeCPU(on topology: Topology) throws(InputError) -> Placement {
         guard claim == nil else { return self }
-        let one = try Placement(policy, workers: 1, on: topology)
+        let one = try Placement(rule, workers: 1, on: topology)
         let first = workers.firstIndex { $0.cpu == one.workers[0].cpu } ?? 0
-        var moved = first == 0 ? self : try Placement(policy, workers: workers.count, after: first, on: topology)
+        var moved = first == 0 ? self : try Placement(rule, workers: workers.count, after: first, on: topology)
         moved.claim = one.claim
         return moved
     }
 
     /// Places the workers after the `earlier` workers of other processes. These would see other programs on other CPUs,
     /// so busy CPUs are avoided only if `earlier` is nil.
-    package init(_ policy: PlacementPolicy, workers: Int?, after earlier: Int?, on topology: Topology)
+    package init(_ rule: PlacementRule, workers: Int? = nil, after earlier: Int? = nil, on topology: Topology)
         throws(InputError)
     {
-        let count = workers ?? policy.defaultWorkerCount(on: topology)
+        let count = workers ?? rule.defaultWorkerCount(on: topology)
         guard count >= 1 else {
             throw InputError(at: "the number of workers", found: "\(count)", expected: "at least 1")
         }
@@ -90,7 +96,7 @@ public struct Placement: Sendable, Equatable, Encodable {
         }
         var order: [Int]
         (order, claim) =
-            try earlier == nil ? policy.order(on: topology, workers: count) : (policy.order(on: topology), nil)
+            try earlier == nil ? rule.order(on: topology, workers: count) : (rule.order(on: topology), nil)
         if let earlier, !order.isEmpty {
             let first = earlier % order.count
             order = Array(order[first...] + order[..<first])
@@ -103,9 +109,9 @@ public struct Placement: Sendable, Equatable, Encodable {
         let memoryNodes = cores.map { core in core.flatMap { nearest[$0.node] } }
 
         let replicaNodes = Set(memoryNodes.compactMap { $0 }).sorted()
-        var cacheOf: [Int: Int] = [:]
-        for (index, cpus) in topology.lastCaches.enumerated() { for cpu in cpus { cacheOf[cpu] = index } }
-        self.policy = policy
+        let cacheOf = topology.lastCacheOfCPU
+        self.rule = rule
+        self.policy = if case .policy(let policy) = rule { policy } else { .explicit(order) }
         self.replicaNodes = replicaNodes
         self.workers = (0..<count).map { rank in
             let cpu = order.isEmpty ? nil : order[rank % order.count]
@@ -128,11 +134,10 @@ public struct Placement: Sendable, Equatable, Encodable {
                 "\(count) workers on \(usedCPUs) CPU\(usedCPUs == 1 ? "" : "s"): up to \(oversubscription) workers take turns on one CPU"
             )
         }
-        let isListed = if case .explicit = policy { true } else { false }
         let usable = topology.usableCoreCount
-        if workers == nil, !isListed, count < usable, count == topology.grantedCPUs {
+        if workers == nil, !rule.hasOwnCPUs, count < usable, count == topology.grantedCPUs {
             notices.append("SLURM_CPUS_PER_TASK sets the default number of workers to \(count)")
-        } else if workers == nil, !isListed, count < usable, let quota = topology.cpuQuota {
+        } else if workers == nil, !rule.hasOwnCPUs, count < usable, let quota = topology.cpuQuota {
             notices.append(
                 "the control group limits CPU time to \(quota) CPUs: \(count) worker\(count == 1 ? "" : "s") by default, "
                     + "although \(usable) cores are usable")
@@ -156,6 +161,7 @@ public struct Placement: Sendable, Equatable, Encodable {
     private init(unpinned count: Int) {
         precondition(count >= 1, "a placement of \(count) workers")
         policy = .none
+        rule = .policy(.none)
         workers = (0..<count).map {
             Worker(rank: $0, cpu: nil, core: nil, package: nil, node: nil, memoryNode: nil, replica: 0)
         }

@@ -143,7 +143,7 @@ final class InPlaceRunner: Runner {
         let team = run.team
         run.model.copy(from: run.kept, team: team)
         var result = RunnerResult(
-            parameters: [], placement: (team.placement.policy.description, team.pinnedCPUs()), workers: team.count,
+            parameters: [], placement: (team.placement.rule.description, team.pinnedCPUs()), workers: team.count,
             batchSize: 1, samples: trainer.rowsDone,
             variesBy: run.plan.options.algorithm.facts.isRacing && team.count > 1 ? .threads : nil,
             hasExactTime: false, staleness: .serial(updates: state.updates), updateLog: [])

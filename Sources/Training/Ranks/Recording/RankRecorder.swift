@@ -32,7 +32,7 @@ final class RankRecorder {
         let (ranks, plan) = (group.local, group.local.plan)
         let (figures, batchSize) = (exchange.record(of: state, models: own?.all ?? []), plan.run.options.batchSize)
         let (variesBy, hasExactTime) = plan.variation(figures)
-        let policy = (ranks.threads ?? ranks.evaluators).placement.policy
+        let policy = (ranks.threads ?? ranks.evaluators).placement.rule
         let skipped = ranks.workers.reduce(0) { $0 + $1.stoppedSteps } * UInt64(batchSize)
         return RunnerResult(
             parameters: kept, placement: (policy.description, Array(repeating: nil, count: plan.rankCount)),

@@ -1,0 +1,58 @@
+// Chooses CPUs that are a given distance apart. Any thread may use these plain values.
+
+/// How far apart the workers of a placement are, from near to far. An L3 stands for any last-level cache.
+///
+/// Workers stay within one part of the machine, and spread over it. So two workers are exactly this far apart, and
+/// no two of many workers are farther apart.
+package enum CPUDistance: String, Sendable, CaseIterable {
+    /// On the SMT siblings of as few cores as possible, within one L3.
+    case smtSiblings = "smt-siblings"
+    /// On different cores of one L3.
+    case oneL3 = "one-l3"
+    /// On different L3s of one node.
+    case acrossL3s = "across-l3s"
+    /// On different nodes of one socket.
+    case acrossNodes = "across-nodes"
+    case acrossSockets = "across-sockets"
+
+    /// The workers that fit at this distance; 0 if the usable CPUs do not have it. Except for `smtSiblings`, each
+    /// worker has a core of its own.
+    package func capacity(on topology: Topology) -> Int {
+        let cores = cores(on: topology)
+        return self == .smtSiblings ? cores.reduce(0) { $0 + $1.cpus.count } : cores.count
+    }
+
+    /// The CPUs in the order in which workers are assigned to them. Throws if the usable CPUs do not have this distance.
+    func order(on topology: Topology) throws(InputError) -> [Int] {
+        let cores = cores(on: topology)
+        if cores.isEmpty {
+            let present = Self.allCases.filter { $0.capacity(on: topology) > 0 }.map(\.rawValue)
+            throw InputError(
+                at: "the placement", found: rawValue,
+                expected: "a distance between the usable CPUs: "
+                    + (present.isEmpty ? "there is none" : present.joined(separator: ", ")))
+        }
+        return self == .smtSiblings ? cores.flatMap(\.cpus) : UsableCore.spread(cores)
+    }
+
+    /// The cores of the largest part that has this distance. Among equal parts, the one with the fewest other programs.
+    private func cores(on topology: Topology) -> [UsableCore] {
+        func cost(_ part: [UsableCore]) -> (Int, Int) {
+            (-part.count, part.flatMap(\.cpus).reduce(0) { $0 + topology.busyCPUs[$1, default: 0] })
+        }
+        return parts(of: UsableCore.all(on: topology)).min { cost($0) < cost($1) } ?? []
+    }
+
+    private func parts(of cores: [UsableCore]) -> [[UsableCore]] {
+        let sockets = cores.grouped(by: \.package)
+        let nodes = sockets.flatMap { $0.grouped(by: \.node) }
+        let caches = nodes.flatMap { $0.grouped(by: \.cache) }
+        return switch self {
+        case .smtSiblings: caches.map { $0.filter { $0.cpus.count > 1 } }.filter { !$0.isEmpty }
+        case .oneL3: caches.filter { $0.count > 1 }
+        case .acrossL3s: nodes.filter { $0.grouped(by: \.cache).count > 1 }
+        case .acrossNodes: sockets.filter { $0.grouped(by: \.node).count > 1 }
+        case .acrossSockets: sockets.count > 1 ? [cores] : []
+        }
+    }
+}

@@ -1,0 +1,101 @@
+// Defines all placements that a front end can name. Any thread may use these plain values.
+
+/// A policy, or one of the named placements that follow the caches. These cannot be cases of `PlacementPolicy`, because
+/// programs switch over that enum.
+package enum PlacementRule: Sendable, Equatable, CustomStringConvertible {
+    case policy(PlacementPolicy)
+    /// Round robin over the last-level caches of the whole machine.
+    case spread
+    case distance(CPUDistance)
+
+    /// All rules that have a name.
+    package static let named: [PlacementRule] =
+        PlacementPolicy.named.map { .policy($0) } + [.spread] + CPUDistance.allCases.map { .distance($0) }
+
+    /// A rule by name, or a list of CPUs such as `0-3,8`. An error also lists `otherNames`, which the caller accepts.
+    package init(parsing text: String, otherNames: [String] = []) throws(InputError) {
+        if let rule = Self.named.first(where: { $0.description == text }) {
+            self = rule
+        } else if let policy = try? PlacementPolicy(parsing: text) {
+            self = .policy(policy)
+        } else {
+            throw InputError(
+                at: "the placement", unknown: text, expected: Self.named.map(\.description) + otherNames,
+                as: "CPUs such as 0-3,8 or a policy: ")
+        }
+    }
+
+    package var description: String {
+        switch self {
+        case .policy(let policy): policy.description
+        case .spread: "spread"
+        case .distance(let distance): distance.rawValue
+        }
+    }
+
+    /// Whether the rule decides which CPUs are used, as a list and a distance do. The others only order all CPUs.
+    package var hasOwnCPUs: Bool {
+        switch self {
+        case .policy(.explicit), .distance: true
+        case .policy, .spread: false
+        }
+    }
+
+    /// The default number of workers. A distance has as many as fit, and at least 2.
+    package func defaultWorkerCount(on topology: Topology) -> Int {
+        switch self {
+        case .policy(let policy): policy.defaultWorkerCount(on: topology)
+        case .spread: topology.defaultWorkerCount
+        case .distance(let distance): max(2, min(distance.capacity(on: topology), topology.defaultWorkerCount))
+        }
+    }
+
+    /// The CPUs in the order in which workers are assigned to them; empty if workers are not pinned.
+    func order(on topology: Topology) throws(InputError) -> [Int] {
+        switch self {
+        case .policy(let policy): return try policy.order(on: topology)
+        case .spread: return UsableCore.spread(UsableCore.all(on: topology))
+        case .distance(let distance): return try distance.order(on: topology)
+        }
+    }
+
+    /// The CPUs in the order in which `workers` workers are assigned to them, and a claim on theirs if CPUs are left over.
+    ///
+    /// The order is then rotated to begin where other processes claim the fewest CPUs. Among such places it begins where the
+    /// fewest threads of other programs run.
+    func order(on topology: Topology, workers: Int) throws(InputError) -> (cpus: [Int], claim: CPUClaims.Claim?) {
+        var order = try order(on: topology)
+        if order.isEmpty || Set(order.prefix(workers)).count == topology.usableCPUs.count { return (order, nil) }
+        func choose(claimed: [Int: Int]) -> Set<Int> {
+            if hasOwnCPUs { return Set(order.prefix(workers)) }
+            let claims = Self.sums(of: claimed, in: order, window: workers, on: topology)
+            let threads = Self.sums(of: topology.busyCPUs, in: order, window: workers, on: topology)
+            let start = claims.indices.min { (claims[$0], threads[$0]) < (claims[$1], threads[$1]) } ?? 0
+            order = Array(order[start...] + order[..<start])
+            return Set(order.prefix(workers))
+        }
+        let claim = topology.claims?.claim(choose)
+        if claim == nil { _ = choose(claimed: [:]) }
+        return (order, claim)
+    }
+
+    /// The sum of `counts` over every `window` consecutive CPUs of `order`. A CPU counts with its whole core, because SMT
+    /// siblings slow each other down, and once more for itself, so that a free sibling is better than a shared CPU.
+    private static func sums(of counts: [Int: Int], in order: [Int], window: Int, on topology: Topology) -> [Int] {
+        var load = counts
+        for core in topology.cores where !counts.isEmpty {
+            let ofCore = core.cpus.reduce(0) { $0 + counts[$1, default: 0] }
+            for cpu in core.cpus { load[cpu, default: 0] += ofCore }
+        }
+        var before = [0]
+        for cpu in order { before.append(before[before.count - 1] + load[cpu, default: 0]) }
+        return zip(before, before.dropFirst(window)).map { $1 - $0 }
+    }
+}
+
+extension PlacementRule: Encodable {
+    package func encode(to encoder: any Encoder) throws {
+        var container = encoder.singleValueContainer()
+        try container.encode(description)
+    }
+}

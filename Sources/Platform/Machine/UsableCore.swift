@@ -1,0 +1,39 @@
+// Orders cores so that neighbours are far apart. Any thread may use these plain values.
+
+/// A core of which this process may use at least one CPU, and the parts of the machine that it belongs to.
+struct UsableCore {
+    let package: Int
+    let node: Int
+    /// The index in `Topology.lastCaches`; nil if the kernel lists no caches.
+    let cache: Int?
+    /// The usable ones.
+    let cpus: [Int]
+
+    /// Fast cores come first.
+    static func all(on topology: Topology) -> [UsableCore] {
+        let usable = Set(topology.usableCPUs)
+        let cacheOf = topology.lastCacheOfCPU
+        return topology.coresBySpeed.joined().compactMap { core in
+            let cpus = core.cpus.filter(usable.contains)
+            return cpus.first.map { UsableCore(package: core.package, node: core.node, cache: cacheOf[$0], cpus: cpus) }
+        }
+    }
+
+    /// The CPUs of `cores`, round robin over the caches. Among the caches, the sockets take turns, and within a socket
+    /// its nodes. SMT siblings follow when all cores are used.
+    static func spread(_ cores: [UsableCore]) -> [Int] {
+        let cachesBySocket = cores.grouped(by: \.package).map { socket in
+            socket.grouped(by: \.node).map { $0.grouped(by: \.cache) }.inTurn()
+        }
+        return cachesBySocket.inTurn().inTurn().map(\.cpus).inTurn()
+    }
+}
+
+extension Topology {
+    /// The index in `lastCaches` of each CPU's cache.
+    var lastCacheOfCPU: [Int: Int] {
+        var cacheOf: [Int: Int] = [:]
+        for (index, cpus) in lastCaches.enumerated() { for cpu in cpus { cacheOf[cpu] = index } }
+        return cacheOf
+    }
+}
