@@ -48,7 +48,7 @@ public final class ClockSection: OptionSection {
     public let straggler = text(
         .straggler, "model",
         """
-        Which workers are slow on a modelled clock, such as constant:0:10 (worker 0 takes 10 times as long) or \
+        Which workers are slow, such as constant:0:10 (worker 0 takes 10 times as long) or, on a modelled clock, \
         lognormal:0.5.
         """,
         [.train, .staleness, .theory, .advise, .benchCollectives],
@@ -119,7 +119,7 @@ public final class ClockSection: OptionSection {
 
     public var rules: [OptionRule] {
         let modelled = [
-            latency.facts, bandwidth.facts, compute.facts, transferPerMb.facts, ports.facts, straggler.facts,
+            latency.facts, bandwidth.facts, compute.facts, transferPerMb.facts, ports.facts,
             codecTime.facts, asParameters.facts, network.facts, overlap.facts, fetchTime.facts, updateTime.facts,
         ]
         let (tools, exchange) = (Options.tools, Options.exchange)
@@ -140,10 +140,11 @@ public final class ClockSection: OptionSection {
             OptionRule(ranksPerProcess.facts, needs: clock.facts, of: ["mpi"]),
             gradientMegabytes.needs(modelMegabytes), modelMegabytes.needs(gradientMegabytes),
             OptionRule(overlap.facts, needs: layers.facts, verbs: [.simulate]),
+            OptionRule(straggler.facts, needs: clock.facts, of: ["virtual", "wall"], verbs: [.benchCollectives]),
             OptionRule(layerwise.facts, needs: layers.facts, verbs: [.simulate]),
         ]
         let excluded = exclusions.flatMap { option, others in others.map { OptionRule(option, excludes: $0) } }
-        return [bandwidth.excludes(transferPerMb)] + excluded + needs
+        return [bandwidth.excludes(transferPerMb), straggler.excludes(clock, of: ["mpi"])] + excluded + needs
             + modelled.map { OptionRule($0, needs: clock.facts, of: ["virtual", "wall"], verbs: Self.clocked) }
     }
 }

@@ -59,7 +59,9 @@ public final class FileSection: OptionSection {
         [.train, .simulate, .benchCollectives], OptionTraits(rare: true), in: 0...1e9)
 
     public let trace = file(
-        .trace, "Write the timeline as a Chrome trace, for Perfetto.", [.train, .simulate, .benchCollectives],
+        .trace,
+        "Write the timeline as a Chrome trace, for Perfetto. train also shows how long each worker computed and waited.",
+        [.train, .simulate, .benchCollectives],
         OptionTraits(rare: true))
 
     public var rules: [OptionRule] {
@@ -67,11 +69,8 @@ public final class FileSection: OptionSection {
             + [stalenessOut.excludes(Options.run.staleness, of: ["off"])]
             + [computeTrace.excludes(Options.clock.clock, of: ["wall", "virtual"])]
             + [replay.excludes(Options.clock.clock, of: ["mpi"])]
-            + [svg.facts, trace.facts].flatMap {
-                [
-                    OptionRule($0, needs: Options.clock.clock.facts, of: ["virtual", "mpi"], verbs: [.train]),
-                    OptionRule($0, needs: Options.clock.clock.facts, of: ["virtual"], verbs: [.benchCollectives]),
-                ]
+            + [svg.facts, trace.facts].map {
+                OptionRule($0, needs: Options.clock.clock.facts, of: ["virtual"], verbs: [.benchCollectives])
             }
     }
 }

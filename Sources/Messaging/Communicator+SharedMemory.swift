@@ -1,4 +1,5 @@
 internal import Platform
+internal import SwitchModel
 
 extension Communicator {
     /// Whether all ranks can use each other's memory: on the native clock, in one process.
@@ -57,6 +58,7 @@ extension Communicator {
     /// `meetsByTree`. Returns false at once if `floats` are longer than `MemoryRendezvous.mostBytes`.
     package func sumAlongTree(_ floats: UnsafeMutableBufferPointer<Float>) throws(FabricError) -> Bool {
         guard let shared, 4 * floats.count <= MemoryRendezvous.mostBytes else { return false }
+        enter(.transfer)
         let meeting = unsafe shared.meetByTree(
             UnsafeMutableRawBufferPointer(floats), summing: true, endsBefore: &endsBefore)
         if meeting == .all { return true }
@@ -86,6 +88,7 @@ extension Communicator {
         _ memory: UnsafeMutableRawBufferPointer, asBytes: Bool, _ operation: StaticString
     ) throws(FabricError) -> MemoryRendezvous {
         guard let shared else { throw leaveRun(.needsNativeClock(operation: "\(operation)")) }
+        enter(.transfer)
         let meeting = unsafe shared.show(memory, asBytes: asBytes, endsBefore: &endsBefore)
         if meeting == .all { return shared }
         throw refusal(of: meeting, shared)

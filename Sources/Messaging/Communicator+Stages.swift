@@ -22,6 +22,7 @@ extension Communicator {
             ready += share * duration
             // The first part began before `body`.
             if part > 0 { transport.beginComputation() }
+            enter(.computing)
             let left = part == 0 ? share * duration : max(0, ready - transport.modelledSeconds)
             try call { () throws(FabricError) in try transport.endComputation(seconds: left) }
             try meanwhile(part)
@@ -30,6 +31,7 @@ extension Communicator {
 
     /// Runs a computation in real time.
     @inline(__always) func unmodelled<Result>(_ body: () throws -> Result) rethrows -> Result {
+        enter(.computing)
         guard let processes else { return try body() }
         processes.driver.handOver()
         return try processes.activity.compute(body)

@@ -1,5 +1,5 @@
 public import Platform
-internal import SwitchModel
+package import SwitchModel
 
 /// The interface of a worker program: its rank, its peers, messages, windows, a barrier and a clock.
 ///
@@ -53,6 +53,11 @@ internal import SwitchModel
     /// The number of computations so far, which the straggler model calls steps.
     private var steps: UInt64
     private var scratchMemory: PageBuffer<UInt8>?
+    /// This rank's log on a real thread, and the logs of all ranks on the virtual clock. Lanes have neither.
+    package let threadLog: ThreadLog?
+    let recorder: TimelineRecorder?
+    /// Whether there is one of the two.
+    package let isLogged: Bool
 
     init(fabric: Fabric, rank: Int, lane: Int = 0) {
         self.fabric = fabric
@@ -67,6 +72,9 @@ internal import SwitchModel
         let nativeTransport = transport as? NativeTransport
         unsafe nativeWindows = nativeTransport.map { unsafe .passUnretained($0) }
         native = nativeTransport?.messages
+        threadLog = fabric.threadLogs[rank]
+        recorder = lane == 0 ? fabric.scheduler?.recorder : nil
+        isLogged = threadLog != nil || recorder != nil
     }
 
     func begin() { transport.begin() }
@@ -128,6 +136,7 @@ internal import SwitchModel
     func timed<Result>(
         _ seconds: Double?, _ isStep: Bool, _ body: () throws -> Result
     ) throws -> (Result, seconds: Double) {
+        enter(.computing)
         if isStep { steps += 1 }
         let straggler = fabric.straggler
         // A trace records the seconds of whole steps, so it does not apply to computations that merely belong to a step.
@@ -148,6 +157,7 @@ internal import SwitchModel
 
     /// Waits until this rank's send port is free, that is until its messages are on their way. Returns at once on the native clock.
     public func awaitSendPort() throws(FabricError) {
+        enter(.transfer)
         try call { () throws(FabricError) in try transport.awaitSendPort() }
     }
 
@@ -155,6 +165,7 @@ internal import SwitchModel
     /// clock.
     public func letPass(byteCount: Int) throws(FabricError) {
         guard let cost = fabric.clock.cost else { return }
+        enter(.transfer)
         transport.beginComputation()
         let seconds = cost.holdSeconds(megabytes: Double(byteCount) / 1e6)
         try call { () throws(FabricError) in try transport.endComputation(seconds: seconds) }
@@ -170,6 +181,7 @@ internal import SwitchModel
     @discardableResult
     public func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Posted {
         try check(peer)
+        enter(.transfer)
         count(&traffic.sent, bytes.count)
         do {
             if let native { return try unsafe native.post(bytes, to: peer) }
@@ -213,6 +225,7 @@ internal import SwitchModel
     ) throws(FabricError) {
         precondition(byteCount >= 0, "\(byteCount) bytes")
         try check(peer)
+        enter(.transfer)
         count(&traffic.sent, byteCount)
         do { try unsafe transport.send(byteCount: byteCount, to: peer, fill) } catch { throw leaveRun(error) }
     }
@@ -252,6 +265,7 @@ internal import SwitchModel
     ) throws(FabricError) -> Result {
         precondition(!peers.isEmpty, "no peers to receive from")
         for peer in peers { try check(peer) }
+        enter(.transfer)
         let peer = try call { () throws(FabricError) in try transport.firstToArrive(of: peers) }
         return try unsafe receive(byteCount: byteCount, from: peer) { bytes in unsafe body(peer, bytes) }
     }
@@ -278,6 +292,7 @@ internal import SwitchModel
     /// Waits for the next message from `peer` and returns its bytes, which stay in place until `finishMessage` releases them.
     @usableFromInline func awaitMessage(byteCount: Int?, from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
         try check(peer)
+        enter(.transfer)
         let bytes: UnsafeRawBufferPointer
         do {
             if let native {
@@ -300,10 +315,11 @@ internal import SwitchModel
 
     /// Waits until all ranks have called this.
     public func barrier() throws(FabricError) {
+        enter(.waiting)
         do {
-            if let native { return try native.barrier() }
-            try transport.barrier()
+            if let native { try native.barrier() } else { try transport.barrier() }
         } catch { throw leaveRun(error) }
+        enter(.computing)
     }
 
     /// Waits for all ranks like `barrier`, to begin a measurement. On the wall clock all ranks continue at the same real time, and
@@ -319,7 +335,10 @@ internal import SwitchModel
     /// On the virtual clock one rank calls this, and all ranks pause where they are at this instant. On the native and the wall clock all ranks that
     /// have not ended must call it, and they wait for each other.
     public func pause() throws(FabricError) {
+        // On the virtual clock no rank waits for a pause.
+        threadLog?.enter(.waiting)
         try call { () throws(FabricError) in try transport.pause() }
+        threadLog?.enter(.computing)
     }
 
     /// The first step that this rank will not run, as far as it knows.

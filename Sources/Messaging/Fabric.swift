@@ -59,6 +59,9 @@ public final class Fabric: Sendable {
     let post: RankPost?
     /// One for each rank of this process, if the fabric spans processes.
     package let activities: [RankActivity]
+    /// By rank, on real threads in one process. All ranks have one for a timeline, and native stragglers always do.
+    let threadLogs: [ThreadLog?]
+    let keepsThreadTimeline: Bool
     /// The memory behind `barrier`, `sharedMemory(of:)` and `sleepers`, in this order.
     private let meetingPlace: PageBuffer<UInt8>
     private let arenas: [Arena]
@@ -149,6 +152,15 @@ public final class Fabric: Sendable {
         gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty, resumesTogether: cores.mostHaveOwn)
         post = processes.map { RankPost($0, count: count, hasTasks: lanes > 0) }
         activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
+        let hasThreads = !clock.isVirtual && processes == nil
+        let keepsAll = hasThreads && keptEvents > 0
+        let logClock = keepsAll || hasThreads && !clock.isModel && straggler != .none ? gate.makeLogClock() : nil
+        keepsThreadTimeline = keepsAll
+        threadLogs = (0..<count).map { rank in
+            guard let logClock, keepsAll || straggler.affects(rank) else { return nil }
+            return ThreadLog(keptEvents: keptEvents, threads: count, logClock)
+        }
+        for case (let rank, let log?) in threadLogs.enumerated() { sleepers.logWaits(of: rank, in: log) }
         failure = try FabricFailure(count: count, sleepers: sleepers, gate: gate)
         switch clock {
         case .native:

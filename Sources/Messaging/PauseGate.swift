@@ -1,4 +1,5 @@
 internal import Platform
+internal import SwitchModel
 internal import Synchronization
 
 /// Pauses the ranks of a run and lets them continue.
@@ -47,6 +48,9 @@ internal import Synchronization
 
     /// The monotonic clock minus the time that pauses have taken.
     var time: RunTime { unsafe RunTime(paused: paused) }
+
+    /// The same for the logs of ranks.
+    func makeLogClock() -> ThreadLog.Clock { unsafe ThreadLog.Clock(paused: paused) }
 
     // MARK: The ranks' side
 

@@ -1,4 +1,5 @@
 internal import Platform
+internal import SwitchModel
 internal import Synchronization
 
 /// One word for each rank, on a cache line of its own. While the rank sleeps, the word says which peer it waits for, and only that peer wakes it.
@@ -47,6 +48,17 @@ internal import Synchronization
         unsafe words.load(fromByteOffset: 128 &* rank &+ 8, as: Spinning.self)
     }
 
+    /// Makes the waits of `rank` appear in `log`, which must outlive them. Call this before the rank runs.
+    func logWaits(of rank: Int, in log: ThreadLog) {
+        unsafe words.storeBytes(of: .passUnretained(log), toByteOffset: 128 * rank + 16, as: Unmanaged<ThreadLog>?.self)
+    }
+
+    /// A rank waits only in the middle of a transfer, which continues afterwards.
+    @inline(__always) private func enter(_ activity: Activity, _ rank: Int) {
+        let log = unsafe words.load(fromByteOffset: 128 &* rank &+ 16, as: Unmanaged<ThreadLog>?.self)
+        unsafe log?._withUnsafeGuaranteedRef { $0.enter(activity) }
+    }
+
     @inline(__always) private func word(_ rank: Int) -> UnsafeMutablePointer<Atomic<UInt32>> {
         unsafe (words + 128 * rank).assumingMemoryBound(to: Atomic<UInt32>.self)
     }
@@ -54,17 +66,23 @@ internal import Synchronization
     /// Waits until `condition` holds. `awaited` says what can make it hold. The caller has already found that the
     /// condition does not hold yet. Only the thread of `rank` may call this.
     @inline(__always) func wait(_ rank: Int, for awaited: Awaited, until condition: () -> Bool) {
+        enter(.waiting, rank)
         unsafe order.wait(at: word(rank), token: awaited.token, spinning(of: rank), until: condition)
+        enter(.transfer, rank)
     }
 
     /// The first part of `wait`. Returns whether `condition` came to hold.
     @inline(__always) func spinBriefly(_ rank: Int, until condition: () -> Bool) -> Bool {
-        order.spinBriefly(spinning(of: rank), until: condition)
+        enter(.waiting, rank)
+        guard order.spinBriefly(spinning(of: rank), until: condition) else { return false }
+        enter(.transfer, rank)
+        return true
     }
 
     /// The part of `wait` that follows `spinBriefly`.
     func keepWaiting(_ rank: Int, for awaited: Awaited, until condition: () -> Bool) {
         unsafe order.keepWaiting(at: word(rank), token: awaited.token, spinning(of: rank), until: condition)
+        enter(.transfer, rank)
     }
 
     /// Sleeps for at most `nanoseconds`. Ends earlier if `isOver` holds at the start, if a peer does what is `awaited`,

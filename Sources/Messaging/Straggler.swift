@@ -59,6 +59,20 @@ public enum Straggler: Sendable, Equatable {
 }
 
 extension Straggler {
+    /// Whether any factor of `rank` differs from 1.
+    package func affects(_ rank: Int) -> Bool { isDrawn || factor(rank: rank, step: 0) != 1 }
+
+    /// Whether a computation may take less time than without this model. A real one cannot.
+    package var mayShorten: Bool {
+        switch self {
+        case .none: false
+        case .constant(_, let factor): factor < 1
+        case .factors(let factors): factors.contains { $0 < 1 }
+        case .exponential(let mean, _): mean < 0
+        case .lognormal, .trace: true
+        }
+    }
+
     /// The same distribution, drawn with another seed.
     package func seeded(_ seed: UInt64) -> Straggler {
         switch self {

@@ -1,4 +1,5 @@
 internal import Platform
+internal import SwitchModel
 
 /// The name of a window. Several owners may each have a window of the same name.
 public struct WindowName: Hashable, Sendable {
@@ -225,6 +226,7 @@ extension Communicator {
 
     /// Waits until at most `count` of this rank's posted messages are in flight. The oldest arrives first.
     public func awaitPosted(atMost count: Int) throws(FabricError) {
+        enter(.transfer)
         try call { () throws(FabricError) in try transport.awaitPosted(atMost: count) }
     }
 }

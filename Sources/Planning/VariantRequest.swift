@@ -46,6 +46,8 @@ package struct VariantRequest {
     /// Whether the user asks for the staleness of all workers, so that a faster, smaller N would not do.
     package var watchesWorkers = false
     package var placement = PlacementRule.policy(.physicalFirst)
+    /// Whether some workers are slow, which has a meaning only if there are others.
+    package var hasStragglers = false
     package var clock = ClockKind.native
     /// The ranks up to the last one that the network names.
     package var ranksOfNetwork = 0

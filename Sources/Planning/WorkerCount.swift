@@ -44,7 +44,7 @@ extension LoadedVariant {
         let isFree =
             request.workers == nil && !request.variesWorkers && listedCPUs == nil && groups == nil
             && request.clock == .native
-            && !request.watchesWorkers && !request.stepsByTheory
+            && !request.watchesWorkers && !request.hasStragglers && !request.stepsByTheory
         return isFree ? withRows(request.problem == nil || basis.isFormer ? cores : min(cores, WorkerCount.usual)) : nil
     }
 
@@ -77,7 +77,7 @@ extension LoadedVariant {
     private var describesWorkers: Bool {
         let exchange = request.common.exchange
         return request.clock != .native || request.data.partition != nil || exchange.collective != nil
-            || exchange.attack != nil
+            || exchange.attack != nil || request.hasStragglers
             || exchange.aggregate != nil || exchange.layerwise != nil
     }
 

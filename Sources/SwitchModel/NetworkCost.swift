@@ -47,6 +47,10 @@ public struct NetworkCost: Sendable, Hashable {
         box = nil
     }
 
+    /// A network on which messages take no time.
+    package static let free = NetworkCost(
+        NetworkLinks.Link(latencySeconds: 0, secondsPerMegabyte: 0), ports: .occupied)
+
     init(_ link: NetworkLinks.Link, ports: PortSemantics, links: NetworkLinks? = nil) {
         (latencySeconds, secondsPerMegabyte) = (link.latencySeconds, link.secondsPerMegabyte)
         (self.ports, box) = (ports, links.map(Box.init))

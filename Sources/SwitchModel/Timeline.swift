@@ -82,6 +82,8 @@ public struct Timeline: Sendable {
     public private(set) var work: [RankWork] = []
     /// The stages of each rank's iterations in order of time, if its program names them.
     public package(set) var stages: [RankStage] = []
+    /// What each rank did at each moment, if it has kept a log.
+    package var activities: RunActivities?
     /// Number of messages, kept or not.
     public private(set) var messageCount = 0
     /// Size of all messages together, in megabytes of 10^6 bytes.
@@ -150,7 +152,10 @@ public struct Timeline: Sendable {
     }
 
     /// The time in seconds when all messages and activities that were kept have ended.
-    public var end: Double { stages.reduce(work.reduce(lastEnd) { max($0, $1.end) }) { max($0, $1.end) } }
+    public var end: Double {
+        let end = max(lastEnd, activities?.coveredSeconds ?? lastEnd)
+        return stages.reduce(work.reduce(end) { max($0, $1.end) }) { max($0, $1.end) }
+    }
 
     mutating func note(_ done: RankWork) { work.append(done) }
 

@@ -18,6 +18,8 @@ struct TimelineLanes {
         case coding
         /// A stage of an iteration, which may take no time.
         case stage
+        /// An activity of a worker, in a time without a gradient or coding of its own.
+        case activity
     }
 
     /// The part of a rank that a lane shows.
@@ -30,7 +32,8 @@ struct TimelineLanes {
         let start: Double
         let end: Double
         /// The index of the message in `Timeline.passages`. In a processor's lane, it is the index of the work in
-        /// `Timeline.work`, and in a lane of stages the index in `Timeline.stages`.
+        /// `Timeline.work`, and in a lane of stages the index in `Timeline.stages`. An activity has its index in
+        /// `Timeline.spans`.
         let index: Int
     }
 
@@ -57,10 +60,7 @@ struct TimelineLanes {
             lanes[lane(stage.rank, .stages)].segments.append(
                 Segment(kind: .stage, start: stage.start, end: stage.end, index: index))
         }
-        for (index, work) in timeline.work.enumerated() {
-            lanes[lane(work.rank, .processor)].append(
-                work.isCoding ? .coding : .computing, from: work.start, to: work.end, index: index)
-        }
+        addProcessors(of: timeline)
         if let links = cost.links, links.hasCapacities {
             addHolds(of: timeline, over: links)
             return
@@ -88,6 +88,27 @@ struct TimelineLanes {
             lanes[receive].append(.latency, from: passage.start, to: arrival, index: index)
             lanes[receive].append(.transfer, from: arrival, to: passage.end, index: index)
         }
+    }
+
+    /// Adds the work of each rank, and fills the time around it with the rank's activities.
+    private mutating func addProcessors(of timeline: Timeline) {
+        let spans = timeline.spans
+        var pending = Dictionary(grouping: spans.indices) { spans[$0].rank }.mapValues { $0[...] }
+        func fill(_ rank: Int, until end: Double) {
+            while let index = pending[rank]?.first, spans[index].start < end {
+                let span = spans[index]
+                lanes[4 * rank + Place.processor.rawValue].append(
+                    .activity, from: span.start, to: min(span.end, end), index: index)
+                if span.end > end { return }
+                pending[rank]?.removeFirst()
+            }
+        }
+        for (index, work) in timeline.work.enumerated() {
+            fill(work.rank, until: work.start)
+            lanes[4 * work.rank + Place.processor.rawValue].append(
+                work.isCoding ? .coding : .computing, from: work.start, to: work.end, index: index)
+        }
+        for rank in 0..<timeline.ranks { fill(rank, until: .infinity) }
     }
 
     /// Adds the messages of a network with `access` or `site` lines. A lane shows when its own port is busy, which may
@@ -119,6 +140,11 @@ struct TimelineLanes {
                 to: 4 * passages[index].to + Place.receive.rawValue)
         }
     }
+}
+
+extension Timeline {
+    /// The activities of all ranks; empty if they have kept no logs.
+    var spans: [RunActivities.Span] { activities?.spans ?? [] }
 }
 
 /// A time axis: its marks, and the unit of their labels.

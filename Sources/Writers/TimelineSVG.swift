@@ -5,6 +5,24 @@ package import SwitchModel
 extension Timeline {
     private static let stageStyles =
         ".fetch { fill: #8a6d3b } .compute { fill: #666 } .communicate { fill: #2b6cb0 } .update { fill: #2f855a }\n"
+    private static let activityStyles = ".worker-waiting { fill: #d9534f } .worker-transfer { fill: #2a9d8f }\n"
+
+    private static func style(of activity: Activity) -> String {
+        activity == .computing ? "computing" : "worker-" + activity.name
+    }
+
+    /// The styles that the legend explains, with their texts.
+    private var legend: [(style: String, text: String)] {
+        let computes = !spans.isEmpty || work.contains { !$0.isCoding }
+        let ports = [
+            ("waiting", "waiting for a port"), ("latency", "latency"), ("send", "sending"), ("receive", "receiving"),
+        ]
+        var legend = computes ? [("computing", "computing")] : []
+        if work.contains(where: \.isCoding) { legend.append(("coding", "coding")) }
+        if spans.isEmpty { return legend + ports }
+        legend += [Activity.waiting, .transfer].map { (Self.style(of: $0), $0.name) }
+        return passages.isEmpty ? legend : legend + ports
+    }
 
     package func draw(
         into svg: inout GrowingText, title: String, until end: Double, isRing: Bool, rank name: (Int) -> String
@@ -25,19 +43,15 @@ extension Timeline {
             <style>
             .computing { fill: #9b9b9b } .coding { fill: #7b5ea7 }
             .waiting { fill: #cfe2f9 } .latency { fill: #f6d155 } .send { fill: #4a90d9 } .receive { fill: #ee8f3d }
-            \(stages.isEmpty ? "" : Self.stageStyles).lane { stroke: #ddd } .mark { stroke: #999 } rect[class] { stroke: #fff; stroke-width: 0.5 }
+            \(stages.isEmpty ? "" : Self.stageStyles)\(spans.isEmpty ? "" : Self.activityStyles)\
+            .lane { stroke: #ddd } .mark { stroke: #999 } rect[class] { stroke: #fff; stroke-width: 0.5 }
             </style>
             """)
-        var legend = left
-        let kinds =
-            (work.contains { !$0.isCoding } ? [("computing", "computing")] : [])
-            + (work.contains { $0.isCoding } ? [("coding", "coding")] : [])
-        for (style, text) in kinds + [
-            ("waiting", "waiting for a port"), ("latency", "latency"), ("send", "sending"), ("receive", "receiving"),
-        ] {
+        let entries = legend
+        for (index, (style, text)) in entries.enumerated() {
+            let legend = left + Double(index) * min(140, drawing / Double(entries.count))
             svg += "<rect class=\"\(style)\" x=\"\(place(legend))\" y=\"36\" width=\"14\" height=\"12\"/>"
             svg += "<text x=\"\(place(legend + 19))\" y=\"46\">\(text)</text>\n"
-            legend += 140
         }
         for (place, kind) in RankStage.Kind.allCases.filter({ kind in stages.contains { $0.kind == kind } })
             .enumerated()
@@ -87,6 +101,10 @@ extension Timeline {
                     // The last word is enough to tell gradients from models.
                     let short = stage.kind == .communicate ? String(stage.name.split(separator: " ").last ?? "") : style
                     label = [stage.name, short].first { 6 * Double($0.count) <= width }.map { HTML.escaped($0) }
+                } else if segment.kind == .activity {
+                    let activity = spans[segment.index].activity
+                    style = Self.style(of: activity)
+                    tooltip = "\(activity.name), start \(segment.start) s, end \(segment.end) s"
                 } else if lane.place == .processor {
                     let tau = work[segment.index].staleness.map { "tau \($0)" }
                     tooltip = "\(style), \(tau.map { $0 + ", " } ?? "")start \(segment.start) s, end \(segment.end) s"

@@ -31,6 +31,7 @@ extension Timeline {
                 case .stage:
                     let label = ("[" + stages[segment.index].name).prefix(range.count)
                     cells.replaceSubrange(range.prefix(label.count), with: label)
+                case .activity: cells.fill(range, with: ["▒", "-", "="][spans[segment.index].activity.rawValue])
                 case .coding: cells.fill(range, with: "▚")
                 case .waiting: cells.fill(range, with: "·")
                 case .latency: cells.fill(range, with: "░")
@@ -47,6 +48,9 @@ extension Timeline {
         text +=
             String(repeating: " ", count: margin) + " waiting ·  latency ░  sending █>to  receiving ▓<from"
             + (work.isEmpty ? "" : "  computing ▒") + (work.contains(where: \.isCoding) ? "  coding ▚" : "") + "\n"
+        if !spans.isEmpty {
+            text += String(repeating: " ", count: margin) + " work: computing ▒  waiting -  transfer =\n"
+        }
         if lanes.count < all.count { text += "\(all.count - lanes.count) more lanes are not shown\n" }
         return text
     }

@@ -4,7 +4,12 @@ package import SwitchModel
 
 extension Timeline {
     package func addChromeTrace(to json: inout GrowingText, rank name: (Int) -> String) {
-        json += "{\"displayTimeUnit\": \"ns\", \"traceEvents\": ["
+        json += "{\"displayTimeUnit\": \"ns\", "
+        if let activities {
+            json += "\"otherData\": {\"coveredSeconds\": " + NumberText.exact(activities.coveredSeconds)
+            json += ", \"runSeconds\": " + NumberText.exact(activities.seconds) + "}, "
+        }
+        json += "\"traceEvents\": ["
         var isFirst = true
         func add(_ fields: String) {
             json += (isFirst ? "\n{" : ",\n{") + fields + "}"
@@ -32,6 +37,10 @@ extension Timeline {
                 }
                 if lane.place == .stages {
                     addSlice("stage", stages[segment.index].name, "")
+                    continue
+                }
+                if segment.kind == .activity {
+                    addSlice("work", spans[segment.index].activity.name, "")
                     continue
                 }
                 if lane.place == .processor {

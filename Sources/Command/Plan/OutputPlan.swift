@@ -89,16 +89,17 @@ struct OutputPlan {
         }
     }
 
-    /// How many events of a run in virtual time to keep. A drawing of more than 300 could not be read.
-    var keptEvents: Int { given.svg != nil ? 300 : given.trace != nil ? 100_000 : 0 }
+    /// How many events of a run to keep. It is the same for both files, so that neither changes the other.
+    var keptEvents: Int { given.svg != nil || given.trace != nil ? 100_000 : 0 }
+    /// A drawing of more events could not be read.
+    private static let drawnEvents = 300
 
     /// Writes the timeline to --svg and --trace. `title` names the run. Ranks from `workers` on are servers.
     func write(_ timeline: Timeline, title: String, workers: Int) throws {
         func name(_ rank: Int) -> String { rank < workers ? "worker \(rank)" : "server \(rank - workers)" }
         if let svg = given.svg {
-            let drawn = timeline.first(iterations: 3)
-            let span = Quantity.seconds(drawn.end - drawn.begin)
-            let head = "\(title), \(Quantity.plural(workers, "worker")): the first \(span)"
+            let drawn = timeline.first(events: Self.drawnEvents).first(iterations: 3)
+            let head = "\(title), \(Quantity.plural(workers, "worker")): \(drawn.coverage)"
             try draw(drawn, title: head, to: svg, rank: name)
         }
         let aligned = given.clockKind == .mpi ? " (clock aligned at a barrier)" : ""
@@ -106,6 +107,7 @@ struct OutputPlan {
         if given.clockKind == .mpi {
             note("the timeline ends at the first evaluation; the clocks of the processes are aligned at a barrier")
         }
+        if let trace = given.trace, timeline.activities != nil { note("\(trace) covers \(timeline.coverage)") }
     }
 
     /// Writes the timeline to --svg and --trace. `name` returns the label of a rank.

@@ -48,6 +48,7 @@ extension VariantRequest {
         watchesWorkers =
             given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil
             || given.measureCost != nil
+        hasStragglers = given.straggler ?? "none" != "none"
         (placement, clock, processes) = (try given.placementPolicy(), given.clockKind, given.processes)
         if processes != nil { placeOwnRanks = given.place(ranks:) }
         ranksOfNetwork = try given.ranksOfNetwork()

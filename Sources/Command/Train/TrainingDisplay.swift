@@ -139,6 +139,7 @@ final class TrainingDisplay {
             running.show(StalenessRemarks.tunedStepSizes(of: records).wrapped() + TrainingTables.warning(on: records))
         }
         running.show(!swept.isEmpty ? sweepNote : isDetailed ? details(first) : outline(first))
+        running.show(TimeSharesTable.text(of: first, isDetailed: isDetailed))
         if isDetailed {
             var shown: Set<[String?]> = []
             for record in records where record.partition?.values.map({ shown.insert($0).inserted }) == true {

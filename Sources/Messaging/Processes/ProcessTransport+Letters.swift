@@ -86,9 +86,9 @@ extension ProcessTransport {
         post.mail(of: peer).bell.ring()
     }
 
-    private func note(_ kind: RankActivity.Event.Kind, _ letter: PacketHeader, peer: Int) {
+    private func note(_ kind: RankActivity.Event.Kind, _ letter: PacketHeader, peer: Int, since start: Double? = nil) {
         guard task == 0, letter.byteCount > 0 || !post.hasTasks else { return }
-        activity.note(kind, peer: peer, byteCount: letter.byteCount)
+        activity.note(kind, peer: peer, byteCount: letter.byteCount, since: start)
     }
 
     // The other process accepts every letter, whatever its ranks do. So the next waits end after a failure, too.
@@ -135,6 +135,7 @@ extension ProcessTransport {
     }
 
     private func peekInChannel(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
+        let start = activity.eventTime
         func hasNews() -> Bool { native.messages.isThere(from: peer) || context.signals.isLost(peer) }
         while followsPauses && !hasNews() {
             wait(for: "a message from rank \(peer)") { _ in hasNews() || isPauseDue }
@@ -146,7 +147,7 @@ extension ProcessTransport {
             repeat { sched_yield() } while !hasNews() && monotonicNanoseconds() < end
         }
         let bytes = try unsafe native.peek(from: peer)
-        activity.note(.received, peer: peer, byteCount: bytes.count)
+        activity.note(.received, peer: peer, byteCount: bytes.count, since: start)
         return unsafe bytes
     }
 
@@ -155,6 +156,7 @@ extension ProcessTransport {
         throws(FabricError) -> Packet?
     {
         let (lane, signals, landing) = (Lane(purpose, task: task), context.signals, nextLanding.take())
+        let start = task == 0 ? activity.eventTime : 0
         if let landing { driver.withLock { _ in mail.landings.append(landing) } }
         if deadline != nil { driver.catchUp() }
         var (letter, isHopeless): (Packet?, Bool) = (nil, false)
@@ -181,7 +183,7 @@ extension ProcessTransport {
             throw lost(peers.first ?? rank)
         }
         endsBefore = min(endsBefore, letter.header.endsBefore)
-        note(.received, letter.header, peer: Int(letter.header.from))
+        note(.received, letter.header, peer: Int(letter.header.from), since: start)
         return letter
     }
 

@@ -63,8 +63,8 @@ package final class RankActivity: @unchecked Sendable {
         return result
     }
 
-    /// The timeline of the events of all ranks. A message lasts from its `post` until its receiver takes it.
-    package static func timeline(of ranks: [[Event]]) -> Timeline? {
+    /// The timeline of the events of all ranks, in a run of `seconds`. A message lasts from its `post` until its receiver takes it.
+    package static func timeline(of ranks: [[Event]], seconds: Double) -> Timeline {
         var (passages, work): ([Passage], [RankWork]) = ([], [])
         func add(_ event: Event, from: Int, to: Int, end: Double) {
             let posting = Posting(at: event.start, from: from, to: to, megabytes: Double(event.byteCount) / 1e6)
@@ -87,7 +87,29 @@ package final class RankActivity: @unchecked Sendable {
                 }
             }
         }
-        guard let cost = try? NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0) else { return nil }
-        return Timeline(recorded: passages, work: work, ranks: ranks.count, cost: cost)
+        var timeline = Timeline(recorded: passages, work: work, ranks: ranks.count, cost: .free)
+        let posted = ranks.map { Dictionary(grouping: $0.filter { $0.kind == .sent }, by: \.peer) }
+        let logs = ranks.enumerated().map { rank, events in log(of: events, posted: posted.map { $0[rank] ?? [] }) }
+        timeline.activities = RunActivities(logs, from: 0, to: ranks.compactMap(\.last?.end).min())
+        timeline.activities?.extend(to: seconds)
+        return timeline
+    }
+
+    /// A rank waits until the message that it wants has been posted. Only its gradients count as computing.
+    /// `posted` has the messages to this rank, by sender.
+    private static func log(of events: [Event], posted: [[Event]]) -> ActivityLog {
+        var log = ActivityLog(capacity: nil)
+        var pending = posted.map { $0[...] }
+        log.begin(at: 0)
+        log.enter(.transfer, at: 0)
+        for event in events {
+            if event.kind == .computed {
+                log.enter(.computing, at: event.start)
+                log.enter(.transfer, at: event.end)
+            } else if event.kind == .received, let message = pending[event.peer].popFirst() {
+                log.queue(at: event.start, until: min(message.start, event.end))
+            }
+        }
+        return log
     }
 }

@@ -1,5 +1,6 @@
 internal import DequeModule
 internal import Platform
+internal import SwitchModel
 internal import Synchronization
 
 /// Messages through channels between all pairs of ranks, and real time.
@@ -10,6 +11,7 @@ internal import Synchronization
     private let sleepers: RankSleepers
     private let signals: FailureSignals
     private let memoryNodes: [Int?]
+    let log: ThreadLog?
     /// The memory in which `send` writes messages, by peer and slot.
     private var payloads: [PayloadKey: Payload] = [:]
 
@@ -33,6 +35,7 @@ internal import Synchronization
         sleepers = fabric.sleepers
         signals = fabric.failure.signals
         memoryNodes = fabric.memoryNodes
+        log = fabric.threadLogs[rank]
     }
 
     deinit { messages.deallocate() }
@@ -94,11 +97,21 @@ internal import Synchronization
 
     // MARK: Windows
 
+    /// Runs `body` under the window's lock, as a transfer.
+    @inline(__always) private func locking<Result>(_ window: WindowMemory, _ body: () -> Result) -> Result {
+        log?.enter(.waiting)
+        defer { log?.enter(.computing) }
+        return window.withLock(for: rank) {
+            log?.enter(.transfer)
+            return body()
+        }
+    }
+
     // The next two functions have no condition and make as few calls as possible, because an update takes only some ten
     // nanoseconds.
 
     func pull(_ window: WindowMemory, _ read: (Vector) -> Void) -> UInt64 {
-        window.withLock(for: rank) {
+        locking(window) {
             read(window.vector)
             window.merge(&messages.endsBefore)
             return window.version
@@ -108,7 +121,7 @@ internal import Synchronization
     @inline(__always) func push(
         _ window: WindowMemory, _ apply: (Vector, UInt64) -> Bool
     ) -> (t: UInt64, isUpdate: Bool) {
-        let found = window.withLock(for: rank) {
+        let found = locking(window) {
             let t = window.version
             let isUpdate = apply(window.vector, t)
             if isUpdate { window.note(updateBy: rank) }
@@ -124,7 +137,7 @@ internal import Synchronization
         _ read: () -> Void
     ) throws(FabricError) {
         while true {
-            let holds = window.withLock(for: rank) {
+            let holds = locking(window) {
                 if let condition, !condition(window.state) { return false }
                 read()
                 window.merge(&endsBefore)
@@ -164,7 +177,7 @@ internal import Synchronization
     }
 
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) {
-        let isUpdate = window.withLock(for: rank) {
+        let isUpdate = locking(window) {
             let isUpdate = apply()
             window.merge(&messages.endsBefore)
             return isUpdate
@@ -207,8 +220,11 @@ internal import Synchronization
     func exchange(_ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void) {
         // Locks the windows in the order of their owners, so that ranks cannot wait for each other in a circle.
         let (first, second) = own.owner < window.owner ? (own, window) : (window, own)
+        log?.enter(.waiting)
+        defer { log?.enter(.computing) }
         first.withLock {
             second.withLock {
+                log?.enter(.transfer)
                 apply()
                 for each in [own, window, own] { each.merge(&endsBefore) }
             }

@@ -53,8 +53,9 @@ package final class VirtualRank: RankLink {
     package func losePush(byteCount: Int, to owner: Int) throws(FabricError) {
         communicator.countPushed(byteCount)
         communicator.count(.lost)
-        let end = scheduler.reserve(byteCount: byteCount, from: transport.rank, to: owner, at: transport.now).end
-        try waiting { scheduler.advance(transport.rank, to: end) }
+        let passage = scheduler.reserve(byteCount: byteCount, from: transport.rank, to: owner, at: transport.now)
+        transport.queue(until: passage.start)
+        try waiting { scheduler.advance(transport.rank, to: passage.end) }
     }
 
     package func receive(from peers: [Int], until deadline: Double?) throws(FabricError) -> (

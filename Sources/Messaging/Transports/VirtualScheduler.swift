@@ -111,7 +111,12 @@ internal import SwitchModel
     func suspend(_ rank: Int) {
         if failure.isOver { return }
         unsafe states[rank].awaited = State.resumption
+        enter(.waiting, rank)
         leave(rank)
+    }
+
+    @inline(__always) private func enter(_ activity: Activity, _ rank: Int) {
+        recorder?.enter(activity, rank, at: seconds(of: rank))
     }
 
     /// Lets `rank` continue at the time of `other`, if it is suspended.
@@ -219,8 +224,9 @@ internal import SwitchModel
     /// Sends `byteCount` bytes that `fill` writes, at the rank's current time. The rank's clock does not move.
     func send(byteCount: Int, from rank: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
         if failure.isOver { return }
-        let end = unsafe reserve(byteCount: byteCount, from: rank, to: peer, at: states[rank].seconds).end
-        unsafe deliver(byteCount: byteCount, from: rank, to: peer, at: end, fill)
+        let time = seconds(of: rank)
+        let end = reserve(byteCount: byteCount, from: rank, to: peer, at: time).end
+        unsafe deliver(byteCount: byteCount, from: rank, to: peer, posted: time, at: end, fill)
     }
 
     /// Like `send`, for a message without content. It reserves its ports after all ranks have run at this instant, in an
@@ -232,7 +238,7 @@ internal import SwitchModel
         batchSenders.insert(rank)
         let send = { [unowned self] in
             let end = reserve(byteCount: byteCount, times: factor, from: rank, to: peer, at: time).end
-            if arrives { unsafe deliver(byteCount: byteCount, from: rank, to: peer, at: end) { _ in } }
+            if arrives { unsafe deliver(byteCount: byteCount, from: rank, to: peer, posted: time, at: end) { _ in } }
         }
         batch.append((rank % owners, peer % owners, send))
     }
@@ -244,7 +250,8 @@ internal import SwitchModel
     }
 
     @inline(__always) private func deliver(
-        byteCount: Int, from rank: Int, to peer: Int, at end: Double, _ fill: (UnsafeMutableRawBufferPointer) -> Void
+        byteCount: Int, from rank: Int, to peer: Int, posted: Double, at end: Double,
+        _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) {
         let message = unsafe mail.make(byteCount: byteCount)
         unsafe message.pointee.arrivalSeconds = end
@@ -252,9 +259,12 @@ internal import SwitchModel
         unsafe fill(message.bytes)
         unsafe mail.append(message, from: rank, to: peer)
         let awaited = unsafe states[peer].awaited
+        // A receiver waits for the sender only until the message is posted.
         if awaited == rank {
+            recorder?.enter(.transfer, peer, at: posted)
             wake(peer, at: end)
         } else if awaited == State.anybody && peers[peer]!.contains(rank) {
+            recorder?.enter(.transfer, peer, at: posted)
             if unsafe overtakes || states[peer].hasDeadlines { remind(peer, at: end) } else { wake(peer, at: end) }
         }
         if unsafe states[peer].interrupter == rank && end < states[peer].seconds {
@@ -285,6 +295,7 @@ internal import SwitchModel
             unsafe advance(rank, to: max(states[rank].seconds, message.pointee.arrivalSeconds))
         } else {
             unsafe states[rank].awaited = peer
+            enter(.waiting, rank)
             leave(rank)
         }
         guard !failure.isOver, let message = unsafe mail.first(from: peer, to: rank) else { return nil }
@@ -316,6 +327,8 @@ internal import SwitchModel
                 // If messages take the receive port in the order in which they are posted, no later one can arrive earlier.
                 if unsafe !overtakes || first.arrival <= states[rank].seconds { return first.peer }
                 remind(rank, at: first.arrival)
+            } else {
+                enter(.waiting, rank)
             }
             awaitAny(rank, of: peers)
         }
@@ -330,6 +343,7 @@ internal import SwitchModel
             if deadline <= seconds(of: rank) { return nil }
             unsafe states[rank].hasDeadlines = true
             remind(rank, at: min(deadline, first?.arrival ?? deadline))
+            enter(first == nil ? .waiting : .transfer, rank)
             awaitAny(rank, of: peers)
         }
         return nil
@@ -374,6 +388,7 @@ internal import SwitchModel
     func wait(_ rank: Int, for condition: @escaping (WindowState) -> Bool, of window: WindowMemory) {
         if failure.isOver { return }
         unsafe states[rank].awaited = State.window
+        enter(.waiting, rank)
         window.waiting.append((rank, condition))
         if !window.isAwaited {
             window.isAwaited = true

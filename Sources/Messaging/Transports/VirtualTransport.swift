@@ -95,6 +95,9 @@ final class VirtualTransport: Transport {
 
     // MARK: Windows
 
+    /// Logs a wait for the ports until `start`, and then a transfer.
+    func queue(until start: Double) { scheduler.recorder?.queue(rank, at: now, until: start) }
+
     func pull(
         _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
         _ read: () -> Void
@@ -108,6 +111,7 @@ final class VirtualTransport: Transport {
                 window.owner == rank
                 ? Switch.Reservation(start: now, end: now)
                 : scheduler.reserve(byteCount: byteCount, from: window.owner, to: rank, at: now)
+            queue(until: passage.start)
             if !beforePorts { try advance(to: passage.start) }
             // Other ranks may have changed the window while this one waited for the ports.
             let holds = condition.map { $0(window.state) } ?? true
@@ -120,7 +124,9 @@ final class VirtualTransport: Transport {
 
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) throws(FabricError) {
         if window.owner != rank {
-            try advance(to: scheduler.reserve(byteCount: byteCount, from: rank, to: window.owner, at: now).end)
+            let passage = scheduler.reserve(byteCount: byteCount, from: rank, to: window.owner, at: now)
+            queue(until: passage.start)
+            try advance(to: passage.end)
         }
         let isUpdate = apply()
         window.merge(&endsBefore)
@@ -133,6 +139,7 @@ final class VirtualTransport: Transport {
             passage = scheduler.reserve(byteCount: stream.byteCount, from: stream.owner, to: rank, at: now)
             free = scheduler.ports.sendPortFree(of: stream.owner)
         }
+        queue(until: passage.start)
         try advance(to: passage.start)
         for (place, window) in stream.windows.enumerated() {
             read(place)
@@ -175,6 +182,7 @@ final class VirtualTransport: Transport {
         if window.owner != rank {
             let there = scheduler.reserve(byteCount: byteCount, from: rank, to: window.owner, at: now)
             let back = scheduler.reserve(byteCount: byteCount, from: window.owner, to: rank, at: now)
+            queue(until: max(there.start, back.start))
             try advance(to: max(there.end, back.end))
         }
         apply()

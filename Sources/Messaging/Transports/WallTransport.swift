@@ -256,6 +256,13 @@ final class WallTransport: Transport {
 
     // MARK: Windows
 
+    /// Logs a wait for the ports until the start of a message that arrives at `arrival`, and then its transfer.
+    private func queue(from sender: Int, to receiver: Int, bytes: Int, arrival: Double) {
+        guard let log = native.log else { return }
+        let message = wall.cost.between(sender, receiver).messageSeconds(megabytes: Double(bytes) / 1e6)
+        log.queue(seconds: endsWaits() ? 0 : arrival - message - wall.seconds)
+    }
+
     func pull(
         _ window: WindowMemory, byteCount: Int, beforePorts: Bool, when condition: ((WindowState) -> Bool)?,
         _ read: () -> Void
@@ -267,6 +274,7 @@ final class WallTransport: Transport {
             let arrival = isOwn ? due : reserve(at: due, from: window.owner, to: rank, bytes: byteCount)
             let message = wall.cost.between(window.owner, rank).messageSeconds(megabytes: Double(byteCount) / 1e6)
             let start = isOwn || beforePorts ? due : max(due, arrival - message)
+            queue(from: window.owner, to: rank, bytes: byteCount, arrival: arrival)
             if !isOwn { try wait(until: start) }
             var holds = true
             self.read(window, at: start) {
@@ -304,6 +312,7 @@ final class WallTransport: Transport {
         let (link, megabytes) = (wall.cost.between(stream.owner, rank), Double(stream.byteCount) / 1e6)
         let arrival = reserve(at: due, from: stream.owner, to: rank, bytes: stream.byteCount)
         let start = max(due, arrival - link.messageSeconds(megabytes: megabytes))
+        queue(from: stream.owner, to: rank, bytes: stream.byteCount, arrival: arrival)
         try wait(until: start)
         for (place, window) in stream.windows.enumerated() { self.read(window, at: start) { read(place) } }
         pulling.append(stream.owner)
@@ -376,6 +385,7 @@ final class WallTransport: Transport {
         var due = enter()
         if window.owner != rank {
             let arrival = reserve(at: due, from: rank, to: window.owner, bytes: byteCount)
+            queue(from: rank, to: window.owner, bytes: byteCount, arrival: arrival)
             due = try arrive(from: rank, to: window.owner, at: due, arrival)
         }
         let isUpdate = window.withLock {
@@ -396,6 +406,7 @@ final class WallTransport: Transport {
         if window.owner != rank {
             let there = reserve(at: due, from: rank, to: window.owner, bytes: byteCount)
             let back = reserve(at: due, from: window.owner, to: rank, bytes: byteCount)
+            queue(from: rank, to: window.owner, bytes: byteCount, arrival: max(there, back))
             due = max(
                 try arrive(from: rank, to: window.owner, at: due, there), try arrive(from: window.owner, at: due, back))
         }

@@ -117,8 +117,10 @@ extension TrainingTables {
 
     /// Whether seconds are real or simulated, and the times that the modelled clock charges.
     private static func clock(_ figures: RunRecord.Exchange) -> String {
+        let stragglers = figures.straggler.map { "; stragglers \($0)" } ?? ""
         guard let latency = figures.latencySeconds, let transfer = figures.secondsPerMegabyte else {
-            return figures.clock == "mpi" ? "seconds are real time, over MPI" : "seconds are real time on this machine"
+            if figures.clock == "mpi" { return "seconds are real time, over MPI" }
+            return "seconds are real time on this machine" + stragglers
         }
         var line = "seconds are "
         line += figures.clock == "wall" ? "real time with the delays of" : "simulated time on"
@@ -141,8 +143,7 @@ extension TrainingTables {
             line += " take as long as for a model of "
             line += "\(Quantity.grouped(priced)) parameters"
         }
-        if let straggler = figures.straggler { line += "; stragglers \(straggler)" }
-        return line
+        return line + stragglers
     }
 
     /// A line that says that this machine could not keep the time of the wall clock's model; nil if it could.

@@ -94,6 +94,14 @@ extension Timeline {
         try json.commit()
     }
 
+    /// The part of its run that the timeline shows, such as `the first 12 ms of 1.3 s`.
+    package var coverage: String {
+        guard let activities else { return "the first \(Quantity.seconds(end - begin))" }
+        let whole = Quantity.seconds(activities.seconds)
+        return activities.coversWholeRun
+            ? "the whole run of \(whole)" : "the first \(Quantity.seconds(activities.coveredSeconds)) of \(whole)"
+    }
+
     /// The most events and ranks in a PDF or PNG. The converter cannot hold many more.
     private static let limits = (events: 50_000, ranks: 256)
 
@@ -105,7 +113,7 @@ extension Timeline {
         as format: Gnuplot.Format, title: String, axisEnd: Double = 0, isRing: Bool = false, at place: String,
         rank name: (Int) -> String
     ) throws -> [UInt8] {
-        let events = passages.count + work.count
+        let events = passages.count + work.count + (activities?.spans.count ?? 0)
         guard format == .svg || (events <= Self.limits.events && ranks <= Self.limits.ranks) else {
             throw InputError(
                 at: place, found: "\(Quantity.grouped(events)) events of \(Quantity.grouped(ranks)) ranks",

@@ -12,6 +12,8 @@ extension Timeline {
         var part = Timeline(
             recorded: passages.filter { $0.end <= end }, work: work.filter { $0.end <= end }, ranks: ranks, cost: cost)
         part.stages = stages.filter { $0.end <= end && !($0.kind == .fetch && $0.start == end) }
+        part.activities = activities
+        part.activities?.cut(at: end)
         return part
     }
 }

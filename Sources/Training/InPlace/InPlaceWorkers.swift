@@ -4,6 +4,7 @@ internal import Datasets
 internal import Kernels
 @_spi(Bench) internal import Measurement
 internal import Platform
+internal import SwitchModel
 
 /// The workers of one algorithm that update a model in place, and what they share in addition to the model.
 class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
@@ -30,6 +31,8 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
     private let rowsVisited: WorkerCounters
     /// Where the workers meet before each call of `work`, which all of them must make; nil if they need not meet.
     let startLine: StartLine?
+    /// Nil without a timeline and without stragglers.
+    private let activities: TeamActivities?
 
     /// - `recording`: how to record staleness; by default as the run's options say.
     init(
@@ -63,6 +66,7 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
         rowsVisited = WorkerCounters(workers: count)
         counters = WorkerCounters(workers: count)
         startLine = StartLine(workers: count, on: run.team.placement)
+        activities = TeamActivities(workers, run.plan)
         step = if let algorithm { try problem.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
         if let step { for worker in workers { worker.step = step(worker, run.model) } }
     }
@@ -93,9 +97,16 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
 
     /// Prepares the row order of an epoch on all workers; returns the seconds it took.
     func prepare(epoch: Int, stepSize: EpochStepSize) throws(InputError) -> Double {
-        run.team.run { rank in
-            if rank < self.workers.count { self.workers[rank].schedule.prepare(epoch: epoch) }
+        together(.computing) {
+            run.team.run { rank in
+                if rank < self.workers.count { self.workers[rank].schedule.prepare(epoch: epoch) }
+            }
         }
+    }
+
+    /// Runs a part of the training in which all workers have one activity.
+    private func together(_ activity: Activity, _ body: () -> Double) -> Double {
+        activities?.together(activity, body) ?? body()
     }
 
     /// Makes the workers update these copies from now on. Returns the seconds that count as training. Must not be called during a segment.
@@ -105,7 +116,8 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
         observation = nil
         let rows = run.problem.capabilities.linearRows
         for worker in workers { (worker.probe, worker.meter) = (nil, try CurvatureMeter(rows)) }
-        return copies.join(workers, team: run.team, usual: step)
+        defer { activities?.logMerges(of: workers) }
+        return together(.transfer) { copies.join(workers, team: run.team, usual: step) }
     }
 
     /// Runs a segment of the prepared epoch; returns its seconds and whether all derivatives were finite.
@@ -120,6 +132,7 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
         var seconds = 0.0
         for stretch in 0..<stretches where stretch == 0 || !segment.isOver {
             let (windows, before) = (observation?.nextWindows(), updates)
+            activities?.resume(segment)
             var taken = team.run(
                 { rank in
                     guard rank < self.workers.count else { return }
@@ -131,10 +144,12 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
                         self.rowsVisited.add(UInt64(rows), rank: rank)
                         self.counters.publish(worker.updates, rank: rank)
                     }
+                    worker.log?.enter(.waiting)
                 },
                 whileWaiting: whileWaiting, every: 0.1)
             taken = startLine?.seconds ?? taken
-            taken += copies?.settle(team: team) ?? 0
+            activities?.pause()
+            if let copies { taken += together(.transfer) { copies.settle(team: team) } }
             seconds += taken
             observation?.merge(workers, team: team, updates: updates - before, seconds: taken)
         }
@@ -155,6 +170,7 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
         let blocksPerPiece = max(1, Self.rowsPerLook / schedule.blockLength)
         let clock = StampClock.best
         startLine?.begin(rank: worker.rank)
+        worker.log?.enter(.computing)
         if let windows { worker.probe?.begin(windows, at: clock.now(), completed: worker.updates) }
         worker.copy?.begin(stepSize: worker.rowStep(segment.stepSize))
         defer {
@@ -185,6 +201,7 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
         result.placement.cpus = Array(result.placement.cpus.prefix(workers.count))
         // A minibatch ends with the rows of its worker.
         result.batchSize = min(batchSize, workers.reduce(1) { max($0, $1.schedule.partition.rowCount) })
+        activities?.complete(&result)
         observation?.finish(workers, team: run.team)
         result.staleness = stalenessSummary
         if copies == nil, status != .diverged && status != .interrupted && seconds > 0 {

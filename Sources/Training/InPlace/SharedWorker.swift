@@ -5,6 +5,7 @@ internal import Datasets
 internal import Kernels
 internal import Measurement
 internal import Platform
+internal import SwitchModel
 
 /// One worker: its row order, its buffers and its measurements.
 final class SharedWorker: @unchecked Sendable {
@@ -38,6 +39,9 @@ final class SharedWorker: @unchecked Sendable {
     var copy: (any WorkerCopy)?
     /// Measures the curvature for the merges of its copy; nil if they need none.
     var meter: CurvatureMeter?
+    /// The log of its activities, and what makes it a straggler; nil if the run needs none.
+    var log: ThreadLog?
+    var slowdown: Slowdown?
     /// Its step on the model or on its copy. `InPlaceWorkers` sets it.
     var step: ProblemStep!
     /// Coordinate updates that were checked for lost updates, how many of them overwrote another worker's, and the sum of the overwritten values.

@@ -67,8 +67,6 @@ extension RunPlan {
     /// Whether only one rank runs at a time.
     var ranksTakeTurns: Bool { options.clock.kind.isVirtual }
 
-    var hasStragglers: Bool { options.clock.straggler != .none }
-
     /// Whether messages wait for the ports of the switch model.
     var hasPorts: Bool { options.clock.kind.isModel }
 }

@@ -54,6 +54,7 @@ struct ResolvedPlan {
 
         let (algorithm, bytes) = try run.makeAlgorithm()
         let meeting = run.meeting(of: algorithm)
+        try run.checkThreads(meeting)
         if case .byMessages(let algorithm) = meeting {
             try run.refuseComputeTrace(inSharedMemory: false)
             try run.checkOrder(of: algorithm)

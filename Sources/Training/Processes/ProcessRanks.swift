@@ -127,7 +127,9 @@ final class ProcessRanks: RankGroup {
         }
         let all = (0..<plan.rankCount).map { reports[$0] ?? report(of: workers[$0], hasModel: false, isLast: true) }
         result.computeTrace = zip(workers, all).filter { !$0.0.isServer }.map(\.1.computeSeconds)
-        if plan.recording.keptEvents > 0 { result.timeline = RankActivity.timeline(of: all.map(\.events)) }
+        if plan.recording.keptEvents > 0 {
+            result.timeline = RankActivity.timeline(of: all.map(\.events), seconds: local.schedule?.reachedSeconds ?? 0)
+        }
         result.figures +=
             ProcessFigures(
                 layout, polling: polling, ranks: plan.run.capabilities.host == nil ? all : nil,

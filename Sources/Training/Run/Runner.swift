@@ -99,6 +99,6 @@ struct RunnerResult {
     var order: RecordedOrder? = nil
     /// The seconds of each computation, by worker, if they were requested.
     var computeTrace: [[Double]] = []
-    /// The timeline in virtual time, if it was requested.
+    /// The timeline, if it was requested.
     var timeline: Timeline? = nil
 }

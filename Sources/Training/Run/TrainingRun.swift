@@ -32,7 +32,7 @@ public struct TrainingResult: Sendable {
     public let order: RecordedOrder?
     /// The seconds of each minibatch computation, by worker, if they were requested; see `ComputeTrace`.
     public let computeTrace: [[Double]]
-    /// The first messages and computations of the ranks in virtual time, up to `TrainingOptions.keptEvents`.
+    /// The first messages and computations of the ranks, up to `TrainingOptions.keptEvents`.
     public let timeline: Timeline?
     /// See `FormerTrainers.swift`.
     var linearModel: LinearModel? = nil
@@ -229,6 +229,9 @@ public final class TrainingRun {
         let limit = step.limit?.figure(isAssumed: plan.run.capabilities.isHosted)
         for figure in result.figures + [limit].compactMap(\.self) { record.add(figure) }
         for figure in plan.run.capabilities.figures { record.add(figure) }
+        if let shares = result.timeline?.activities?.shares {
+            record.add(AlgorithmFigure(TimeShares.key, Array(shares.prefix(result.workers))))
+        }
         // With a file for each process, this one does not know all labels.
         if options.files == nil, let loss = plan.run.capabilities.constantLoss?(), loss.isFinite {
             record.add(AlgorithmFigure("constantLoss", loss))

@@ -74,12 +74,14 @@ final class LocalRanks: RankGroup {
         let schedule = RankSchedule(
             plan, segments: segments, computeSeconds: compute.seconds, stop: stop, workerRows: workerRows)
         try prepare(schedule)
-        run = try PausableRun(fabric, on: threads) { [algorithm = plan.algorithm, workers] communicator in
+        run = try PausableRun(fabric, on: threads) {
+            [algorithm = plan.algorithm, runPlan = plan.run, workers] communicator in
             let worker = workers[communicator.rank]
             let begin = try communicator.beginTogether()
             // A passive server runs no program.
             if worker.isPassive { return }
             worker.begin(schedule, over: communicator, at: begin)
+            worker.beginLog(slowedBy: communicator.threadLog.flatMap { runPlan.slowdown(of: worker.rank, $0) })
             do {
                 try algorithm.run(worker, over: communicator)
             } catch FabricError.windowClosed {

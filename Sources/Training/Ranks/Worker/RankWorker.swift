@@ -5,6 +5,7 @@ internal import Measurement
 public import Messaging
 internal import Objectives
 internal import Platform
+internal import SwitchModel
 
 /// One rank: its model x, and the function that decides when its loop ends.
 public final class RankWorker: @unchecked Sendable {
@@ -80,6 +81,10 @@ public final class RankWorker: @unchecked Sendable {
     var mayStrandPeers = false
     /// An error that this rank could not throw where it happened. Its next step throws it.
     private var failure: (any Error)?
+    /// Whether this rank logs its activities.
+    private var isLogged = false
+    /// Nil unless this rank is a straggler on the native clock.
+    private var slowdown: Slowdown?
 
     /// One step of a worker's loop.
     public struct Step: Sendable {
@@ -126,6 +131,16 @@ public final class RankWorker: @unchecked Sendable {
         recorder.begin(run)
     }
 
+    /// Begins this rank's log, if it has one. Call it after `begin`.
+    func beginLog(slowedBy slowdown: Slowdown?) {
+        isLogged = run.communicator.isLogged
+        run.communicator.beginLog()
+        self.slowdown = slowdown
+        slowdown?.mustEnd = { [unowned self] in run.mustEnd(.max) }
+    }
+
+    @inline(__always) private func enter(_ activity: Activity) { if isLogged { run.communicator.enter(activity) } }
+
     /// Counts the training time from `seconds` instead. Call it before the first step.
     func restartClock(at seconds: Double) {
         run.restart(at: seconds)
@@ -135,6 +150,7 @@ public final class RankWorker: @unchecked Sendable {
     /// Records the training time at the end of the program, and discards steps whose modelled delay was cut short.
     func end() {
         run.noteTime()
+        enter(.waiting)
         if let completed, run.hasEndedWallWaits { (ended, stoppedSteps) = completed.restore(x) }
     }
 
@@ -147,6 +163,7 @@ public final class RankWorker: @unchecked Sendable {
     /// `progress`, if given, replaces t: it is the counted work, in steps of the schedule.
     @inline(__always) func nextStep(at progress: UInt64?) throws -> Step? {
         if let failure { throw failure }
+        enter(.computing)
         let run = run!
         ended = begun
         completed?.save(x, ended: begun, stopped: stoppedSteps, run.communicator)
@@ -205,7 +222,8 @@ public final class RankWorker: @unchecked Sendable {
     /// Like `computeGradient`, but stops if a message from `peer` arrives first. Returns whether the computation was completed.
     public func computeGradient(untilMessageFrom peer: Int) throws -> Bool {
         let found = try run.communicator.compute(seconds: computeSeconds, untilMessageFrom: peer) {
-            minibatches.timedGradient(at: x, into: gradient)
+            defer { slowdown?.stall(step: begun &- 1) { run.communicator.hasMessage(from: peer) } }
+            return minibatches.timedGradient(at: x, into: gradient)
         }
         if let found { note(finite: found) }
         return found != nil
@@ -226,6 +244,7 @@ public final class RankWorker: @unchecked Sendable {
 
     /// Must follow each computation of a gradient. Ends the run as diverged if the gradient was not `finite`.
     @inline(__always) func note(finite: Bool) {
+        if isLogged { slowdown?.stall(step: begun &- 1) }
         recorder.endGradient()
         if !finite { noteNotFinite() }
     }
@@ -240,6 +259,7 @@ public final class RankWorker: @unchecked Sendable {
     /// Only the parameters in `range` change. Default: all.
     public func descend(_ stepSize: Float, share: Float = 1, in range: Range<Int>? = nil) {
         if isStopped { return }
+        enter(.computing)
         optimizer?.descend(x, along: gradient, stepSize, share: share, in: range ?? 0..<x.count)
     }
 

@@ -4,6 +4,7 @@ internal import Datasets
 internal import Kernels
 internal import Measurement
 internal import Platform
+internal import SwitchModel
 
 /// The workers of `GradientHogwild`.
 final class GradientHogwildTrainer: InPlaceWorkers, @unchecked Sendable {
@@ -25,6 +26,7 @@ final class GradientHogwildTrainer: InPlaceWorkers, @unchecked Sendable {
         let (loop, clock, interruption) = (loops[worker.rank], StampClock.best, InterruptionMark())
         loop.begin(range)
         startLine?.begin(rank: worker.rank)
+        worker.log?.enter(.computing)
         defer { startLine?.end(rank: worker.rank) }
         func next() -> GradientLoop.Update? {
             guard !segment.isOver, let update = loop.update(segment.stepSize, clock, interruption) else { return nil }
@@ -65,7 +67,7 @@ final class GradientHogwildTrainer: InPlaceWorkers, @unchecked Sendable {
 
     override func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
         try super.complete(&result, seconds: seconds, status: status)
-        result.figures = [RunRecord.Layout(name: "shared", reason: nil).figure]
+        result.figures.insert(RunRecord.Layout(name: "shared", reason: nil).figure, at: 0)
     }
 }
 
@@ -107,6 +109,7 @@ private final class GradientLoop {
         unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: x.pointer, count: x.count)
         let readEnd = clock.now()
         let isFinite = computeGradient(rows: count)
+        worker.slowdown?.stall(step: worker.updates)
         let (wasInterrupted, write) = (interruption.map { $0.bits == 0 }, clock.now())
         // t would need a shared counter. The worker's own count times the number of workers approximates it.
         let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))

@@ -59,6 +59,11 @@ final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
         }
     }
 
+    override func train(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize) {
+        guard let slowdown = worker.slowdown else { return super.train(worker, blocks: blocks, stepSize: stepSize) }
+        hogwild.run(worker, blocks: blocks, stepSize: stepSize, slowedBy: slowdown)
+    }
+
     /// Makes the replicas, and sets the step size for them. Nil if `auto` should rather share the model.
     private func replicas(_ plan: ReplicaPlan) throws(InputError) -> Replicas? {
         let fewestRows = workers.map(\.schedule.partition.rowCount).min()!
@@ -82,7 +87,7 @@ final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
                 rowsBetweenMerges: tallies.map(\.rowsBetween), merges: tallies.map(\.merges),
                 ticks: tallies.map(\.ticks))
         }
-        if let chosen { result.figures = [chosen.figure] }
+        if let chosen { result.figures.insert(chosen.figure, at: 0) }
         if tallies.isEmpty && workers.count > 1 { result.figures.append(AlgorithmFigure("contention", contention)) }
         let most = max(2, FrequentPeriod.mostWorkers(rows: run.problem.rowCount))
         if !tallies.isEmpty && run.problem.hasSparseSteps && workers.count > most {

@@ -2,7 +2,7 @@
 
 public import SwitchModel
 
-/// The first messages and computations of a run, for drawings of its timeline.
+/// The first messages and computations of a run, for drawings of its timeline, and the log of each rank.
 final class TimelineRecorder {
     private let most: Int
     private var passages: [Passage] = []
@@ -10,11 +10,15 @@ final class TimelineRecorder {
     private var stages: [RankStage] = []
     /// By rank, the index of its last computation in `work`.
     private var last: [Int?]
+    private var logs: [ActivityLog]
+    /// The latest time at which a rank has used its log.
+    private var reachedSeconds = 0.0
 
     /// Records at most `most` messages and computations together.
     init(most: Int, ranks: Int) {
         self.most = most
         last = Array(repeating: nil, count: ranks)
+        logs = Array(repeating: ActivityLog(capacity: nil), count: ranks)
     }
 
     private var isFull: Bool { passages.count + work.count >= most }
@@ -24,12 +28,30 @@ final class TimelineRecorder {
         passages.append(
             Passage(
                 Posting(at: seconds, from: sender, to: receiver, megabytes: Double(bytes) / 1e6), reservation))
+        if isFull { endLogs(at: seconds) }
     }
 
     func note(_ rank: Int, isCoding: Bool, from start: Double, to end: Double) {
         if isFull || end == start { return }
         if !isCoding { last[rank] = work.count }
         work.append(RankWork(rank: rank, isCoding: isCoding, start: start, end: end))
+        if isFull { endLogs(at: end) }
+    }
+
+    private func endLogs(at seconds: Double) { for rank in logs.indices { logs[rank].keptUntil = seconds } }
+
+    func begin(_ rank: Int, at seconds: Double) { logs[rank].begin(at: seconds) }
+
+    /// See `ActivityLog.enter`. Lanes, whose numbers follow those of the ranks, have no log.
+    func enter(_ activity: Activity, _ rank: Int, at seconds: Double) {
+        guard rank < logs.count else { return }
+        logs[rank].enter(activity, at: seconds)
+        reachedSeconds = max(reachedSeconds, seconds)
+    }
+
+    /// See `ActivityLog.queue`.
+    func queue(_ rank: Int, at seconds: Double, until start: Double) {
+        if rank < logs.count { logs[rank].queue(at: seconds, until: start) }
     }
 
     func note(_ stage: RankStage) {
@@ -45,13 +67,15 @@ final class TimelineRecorder {
     func timeline(cost: NetworkCost) -> Timeline {
         var timeline = Timeline(recorded: passages, work: work, ranks: last.count, cost: cost)
         timeline.stages = stages
+        timeline.activities = RunActivities(logs, from: 0, to: reachedSeconds)
         return timeline
     }
 }
 
 extension Fabric {
-    /// The recorded messages and computations; nil if none were requested.
+    /// The recorded messages and computations; nil if none were requested. Call this in a pause or after the run.
     public var timeline: Timeline? {
+        if keepsThreadTimeline { return Timeline(threads: threadLogs.compactMap(\.self)) }
         guard case .virtual(let cost) = clock, let recorder = scheduler?.recorder else { return nil }
         return recorder.timeline(cost: cost)
     }

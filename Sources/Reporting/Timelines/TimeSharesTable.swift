@@ -1,0 +1,28 @@
+// Formats where the workers of a run spent their time. Any thread may use it.
+
+package import Measurement
+import SwitchModel
+
+/// The shares of computing, waiting and transfer, with a line for each worker.
+package enum TimeSharesTable {
+    /// Without details, a table has at most this many workers.
+    private static let mostWorkers = 8
+
+    /// The table after an empty line; empty if the run has kept no timeline.
+    package static func text(of record: RunRecord, isDetailed: Bool) -> String {
+        guard let shares: [TimeShares] = record.figures[TimeShares.key] else { return "" }
+        var shown = Array(shares.indices)
+        var rest = ""
+        if !isDetailed && shares.count > mostWorkers {
+            let (ordered, half) = (shown.sorted { shares[$0].waiting < shares[$1].waiting }, mostWorkers / 2)
+            shown = (ordered.prefix(half) + ordered.suffix(half)).sorted()
+            rest = "the \(half) workers that wait least and the \(half) that wait most; --details shows all\n"
+        }
+        var table = TextTable([.number("worker")] + Activity.allCases.map { .number($0.name) })
+        for worker in shown {
+            let own = shares[worker]
+            table.append(["\(worker)"] + [own.computing, own.waiting, own.transfer].map(TrainingTables.percent))
+        }
+        return "\n" + table.rendered() + rest
+    }
+}

@@ -1,0 +1,83 @@
+// Records what one worker does, on any clock. One thread uses a log at a time.
+
+/// What a worker does. At each moment of a run it does exactly one of these.
+package enum Activity: Int, CaseIterable, Sendable {
+    /// It computes a gradient or a step.
+    case computing
+    /// It waits for another worker or for a lock.
+    case waiting
+    /// It sends, receives or merges vectors.
+    case transfer
+
+    package var name: String {
+        switch self {
+        case .computing: "computing"
+        case .waiting: "waiting"
+        case .transfer: "transfer"
+        }
+    }
+}
+
+/// The seconds that a worker has spent on each activity in the whole run, and its first changes of activity.
+package struct ActivityLog: Sendable {
+    package struct Change: Sendable {
+        package let seconds: Double
+        package let activity: Activity
+    }
+
+    /// The changes before `keptUntil`, in order of time. Neighbours differ in both time and activity.
+    package private(set) var changes: [Change] = []
+    /// The time from which changes only count towards the totals.
+    package var keptUntil = Double.infinity
+    /// Nil until the log has begun.
+    package private(set) var current: Activity?
+    /// When the current activity began.
+    package private(set) var since = 0.0
+    /// The seconds of each activity before `since`.
+    private var totals = SIMD4<Double>.zero
+    private let capacity: Int?
+
+    /// A log with room for `capacity` changes, which never allocates again. With nil it grows until `keptUntil`.
+    package init(capacity: Int?) {
+        self.capacity = capacity
+        changes.reserveCapacity(capacity ?? 0)
+    }
+
+    /// Begins the log with a computation. It ignores all earlier calls.
+    package mutating func begin(at seconds: Double) {
+        current = .computing
+        since = seconds
+        keep(.computing)
+    }
+
+    /// Ends the current activity at `seconds`, or at its beginning if that is later.
+    package mutating func enter(_ activity: Activity, at seconds: Double) {
+        guard let ended = current, ended != activity else { return }
+        let now = max(seconds, since)
+        totals[ended.rawValue] += now - since
+        current = activity
+        since = now
+        if now < keptUntil { keep(activity) }
+    }
+
+    /// Records that a transfer, which is requested at `seconds`, waits for a port until `start`.
+    package mutating func queue(at seconds: Double, until start: Double) {
+        if start > seconds { enter(.waiting, at: seconds) }
+        enter(.transfer, at: max(seconds, start))
+    }
+
+    /// The seconds spent on `activity`, if the current one lasts until `end`.
+    package func seconds(of activity: Activity, until end: Double) -> Double {
+        totals[activity.rawValue] + (activity == current ? max(0, end - since) : 0)
+    }
+
+    private mutating func keep(_ activity: Activity) {
+        if changes.last?.seconds == since { changes.removeLast() }
+        if changes.last?.activity == activity { return }
+        if changes.count == capacity {
+            keptUntil = since
+        } else {
+            changes.append(Change(seconds: since, activity: activity))
+        }
+    }
+}

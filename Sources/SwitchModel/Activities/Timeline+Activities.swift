@@ -1,0 +1,37 @@
+// Makes the timelines of real threads, and the excerpts that fit into a drawing. Any thread may use it.
+
+extension Timeline {
+    /// The timeline of threads that have ended or paused, with a log for each rank. It has no messages.
+    package init(threads logs: [ThreadLog]) {
+        self.init(recorded: [], ranks: logs.count, cost: .free)
+        activities = RunActivities(logs.map(\.log))
+    }
+
+    /// The first `count` messages and computations, with the stages and activities of that time.
+    ///
+    /// A timeline of activities alone ends when one of its ranks has had a third as many.
+    package func first(events count: Int) -> Timeline {
+        var part = self
+        if passages.isEmpty && work.isEmpty {
+            let byRank = Dictionary(grouping: activities?.spans ?? [], by: \.rank).values
+            let ends = byRank.compactMap { $0.dropFirst(count / 3).first?.start }
+            part.activities?.cut(at: ends.min() ?? .infinity)
+            return part
+        }
+        // A run records a computation at its end, and a message when it is posted.
+        let times = work.map(\.end) + passages.map(\.at)
+        guard times.count > count else { return self }
+        let kept = times.indices.sorted { times[$0] < times[$1] }.prefix(count).sorted()
+        let end = kept.reduce(0) { max($0, times[$1]) }
+        part = Timeline(
+            recorded: kept.filter { $0 >= work.count }.map { passages[$0 - work.count] },
+            work: kept.filter { $0 < work.count }.map { work[$0] }, ranks: ranks, cost: cost)
+        // With thousands of ranks, most have none of these events.
+        let shown = Set(part.work.map(\.rank) + part.passages.flatMap { [$0.from, $0.to] })
+        part.stages = stages.filter { $0.end <= end && shown.contains($0.rank) }
+        part.activities = activities
+        part.activities?.cut(at: end)
+        part.activities?.spans.removeAll { !shown.contains($0.rank) }
+        return part
+    }
+}

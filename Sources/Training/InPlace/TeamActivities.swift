@@ -1,0 +1,110 @@
+// Keeps the logs and the slowdowns of workers that update a model in place. The coordinator's thread uses it, and each
+// worker uses its own log.
+
+internal import Kernels
+internal import Measurement
+internal import Platform
+internal import SwitchModel
+internal import Synchronization
+
+/// An algorithm in shared memory whose workers can have a timeline, and can be stragglers.
+protocol LoggedAlgorithm: SharedAlgorithm {}
+
+/// What the workers do. They compute while they have rows, and then wait for the last one. Merges are their transfers.
+@safe final class TeamActivities {
+    private let logs: [ThreadLog]
+    private let slowdowns: [Slowdown]
+    private let keepsTimeline: Bool
+    /// The value of `--straggler`, if there is one.
+    private let straggler: String?
+    /// The nanoseconds in which the team did not train, and when it last stopped.
+    private let paused: UnsafeMutablePointer<Atomic<UInt64>>
+    private var stopped: UInt64
+
+    /// Gives each worker its log and its slowdown. Nil if the run has neither a timeline nor a straggler.
+    init?(_ workers: [SharedWorker], _ plan: RunPlan) {
+        let keptEvents = plan.options.keptEvents
+        guard keptEvents > 0 || plan.hasStragglers else { return nil }
+        keepsTimeline = keptEvents > 0
+        straggler = plan.stragglerText
+        unsafe paused = .allocate(capacity: 1)
+        unsafe paused.initialize(to: Atomic(0))
+        let clock = unsafe ThreadLog.Clock(paused: paused)
+        logs = workers.map { _ in ThreadLog(keptEvents: keptEvents, threads: workers.count, clock) }
+        for (worker, log) in zip(workers, logs) {
+            worker.log = log
+            worker.slowdown = plan.slowdown(of: worker.rank, log)
+            log.begin()
+            log.enter(.waiting)
+        }
+        slowdowns = workers.compactMap(\.slowdown)
+        stopped = monotonicNanoseconds()
+    }
+
+    deinit { unsafe paused.deallocate() }
+
+    /// Call this when the workers have got their copies.
+    func logMerges(of workers: [SharedWorker]) {
+        for (worker, log) in zip(workers, logs) { worker.copy = worker.copy.map { LoggedCopy($0, log) } }
+    }
+
+    /// Lets the clock of the logs run. Call this before the team starts on `segment`.
+    func resume(_ segment: Segment) {
+        for slowdown in slowdowns { slowdown.mustEnd = { segment.isOver } }
+        resume()
+    }
+
+    private func resume() {
+        // Relaxed: starting the team publishes it.
+        unsafe paused.pointee.add(monotonicNanoseconds() - stopped, ordering: .relaxed)
+    }
+
+    /// Stops the clock of the logs. Call this after the team has ended.
+    func pause() { stopped = monotonicNanoseconds() }
+
+    /// Runs `body`, in which all workers have one activity. The clock of the logs runs meanwhile.
+    func together<Result>(_ activity: Activity, _ body: () -> Result) -> Result {
+        resume()
+        for log in logs { log.enter(activity) }
+        defer {
+            for log in logs { log.enter(.waiting) }
+            pause()
+        }
+        return body()
+    }
+
+    func complete(_ result: inout RunnerResult) {
+        if keepsTimeline { result.timeline = Timeline(threads: logs) }
+        if let straggler {
+            result.figures.append(AlgorithmFigure("straggler", straggler, text: "stragglers \(straggler)"))
+        }
+    }
+}
+
+/// A copy whose merges are logged as transfers.
+private final class LoggedCopy: WorkerCopy {
+    private let copy: any WorkerCopy
+    private let log: ThreadLog
+
+    init(_ copy: any WorkerCopy, _ log: ThreadLog) {
+        self.copy = copy
+        self.log = log
+    }
+
+    var isAlone: Bool { copy.isAlone }
+    var lineMarks: LineMarks? { unsafe copy.lineMarks }
+    var updatesUntilMerge: Int { copy.updatesUntilMerge }
+    var tally: MergeTally { copy.tally }
+    var staleness: StalenessRecorder { copy.staleness }
+    var delayedBy: [UInt64]? { copy.delayedBy }
+
+    func begin(stepSize: Double) { copy.begin(stepSize: stepSize) }
+    func count(_ updates: Int) { copy.count(updates) }
+    func finish(updates: UInt64) { copy.finish(updates: updates) }
+
+    func merge(updates: UInt64, stepSize: Double) {
+        log.enter(.transfer)
+        copy.merge(updates: updates, stepSize: stepSize)
+        log.enter(.computing)
+    }
+}

@@ -1,0 +1,35 @@
+// Decides whether real threads can have the requested timeline and stragglers. The coordinator's thread uses it.
+
+internal import Messaging
+internal import Platform
+internal import SwitchModel
+
+extension RunPlan {
+    var hasStragglers: Bool { options.clock.straggler != .none }
+
+    /// The value of `--straggler`; nil without stragglers.
+    var stragglerText: String? { hasStragglers ? options.clock.straggler.text : nil }
+
+    /// What slows the thread of `rank` down; nil if it keeps its speed, or if a modelled clock charges the time instead.
+    func slowdown(of rank: Int, _ log: ThreadLog) -> Slowdown? {
+        let straggler = options.clock.straggler
+        guard !options.clock.sendsMessages, rank < workers, straggler.affects(rank) else { return nil }
+        return Slowdown(log) { straggler.factor(rank: rank, step: $0) }
+    }
+
+    /// Throws if real threads cannot follow the straggler model, or if the algorithm has neither stragglers nor a timeline.
+    func checkThreads(_ meeting: Meeting) throws(InputError) {
+        let straggler = options.clock.straggler
+        if !options.clock.sendsMessages && straggler.mayShorten {
+            throw InputError(
+                at: .straggler, found: "\(straggler.text), which can shorten a computation",
+                expected: "factors of at least 1 (constant, factors, exponential), or \(Setting.clock) wall or virtual")
+        }
+        guard case .inPlace(let algorithm, _) = meeting, !(algorithm is any LoggedAlgorithm) else { return }
+        guard let request = hasStragglers ? "stragglers" : options.keptEvents > 0 ? "timeline" : nil else { return }
+        let clock = algorithm is any MessageAlgorithm ? "\(Setting.clock) wall or virtual, " : ""
+        throw InputError(
+            at: .algorithm, found: "\(options.algorithm.name), which has no \(request) in shared memory",
+            expected: clock + "hogwild, or an algorithm that sends messages")
+    }
+}
