@@ -111,6 +111,7 @@ import Training
                         "train sparse --workers 2 --optimizer adamw --steps 4 --warm-up-steps 2 --evaluate-every 2",
                         "train sparse --epochs 1 --algorithm sgd --order importance",
                         "train sparse --epochs 1 --algorithm svrg --workers 1",
+                        "train sparse --workers 2 --algorithm \(racing[0]) --straggler constant:0:2 --trace /dev/null",
                         "train sparse --epochs 8 --workers 2 --batch-size 8 --algorithm one-bit-adam",
                     ]
             ),

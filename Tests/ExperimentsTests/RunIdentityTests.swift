@@ -53,7 +53,7 @@ import Testing
         "comparesStalenessMethods",
         "recordingCost", "keepsUpdateLog", "recordsOrder", "keepsComputeTrace", "keptEvents", "files", "isOnlyRun",
         "former", "allowsBias", "computeWasMeasured", "messageScale", "processes", "exchange", "stepRule", "clock",
-        "optimizerKinds",
+        "optimizerKinds", "isStrict",
     ]
 
     private func identity(_ change: Change) throws -> RunIdentity {

@@ -101,6 +101,7 @@ extension GivenOptions {
         var options = ClockOptions()
         options.kind = try fabricClock(workers: workers)
         options.processes = processes
+        options.isStrict = true
         options.computeSeconds = self.compute
         (options.fetchSeconds, options.updateSeconds) = (self.fetchTime ?? 0, self.updateTime ?? 0)
         options.straggler = try stragglers(workers: workers, computing: computing, seed: seed)

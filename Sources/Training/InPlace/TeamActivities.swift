@@ -24,7 +24,7 @@ protocol LoggedAlgorithm: SharedAlgorithm {}
     /// Gives each worker its log and its slowdown. Nil if the run has neither a timeline nor a straggler.
     init?(_ workers: [SharedWorker], _ plan: RunPlan) {
         let keptEvents = plan.options.keptEvents
-        guard keptEvents > 0 || plan.hasStragglers else { return nil }
+        guard plan.logsInPlace else { return nil }
         keepsTimeline = keptEvents > 0
         straggler = plan.stragglerText
         unsafe paused = .allocate(capacity: 1)

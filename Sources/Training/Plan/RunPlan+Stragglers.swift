@@ -10,15 +10,23 @@ extension RunPlan {
     /// The value of `--straggler`; nil without stragglers.
     var stragglerText: String? { hasStragglers ? options.clock.straggler.text : nil }
 
+    /// Whether workers that update a model in place need logs: for a timeline, or to be slowed down.
+    var logsInPlace: Bool {
+        (options.keptEvents > 0 || hasStragglers) && options.algorithm.type is any LoggedAlgorithm.Type
+    }
+
     /// What slows the thread of `rank` down; nil if it keeps its speed, or if a modelled clock charges the time instead.
     func slowdown(of rank: Int, _ log: ThreadLog) -> Slowdown? {
         let straggler = options.clock.straggler
-        guard !options.clock.sendsMessages, rank < workers, straggler.affects(rank) else { return nil }
+        guard !options.clock.sendsMessages, rank < workers, !straggler.mayShorten, straggler.affects(rank) else {
+            return nil
+        }
         return Slowdown(log) { straggler.factor(rank: rank, step: $0) }
     }
 
     /// Throws if real threads cannot follow the straggler model, or if the algorithm has neither stragglers nor a timeline.
     func checkThreads(_ meeting: Meeting) throws(InputError) {
+        guard options.clock.isStrict else { return }
         let straggler = options.clock.straggler
         if !options.clock.sendsMessages && straggler.mayShorten {
             throw InputError(

@@ -64,7 +64,7 @@ struct DataParallelRefusalTests {
         ("\(gradient) --latency 1e-3", ["--latency", "needs --clock virtual or --clock wall"]),
         ("\(gradient) --ports pipelined", ["--ports", "needs --clock virtual or --clock wall"]),
         ("\(gradient) --compute 1", ["--compute", "needs --clock virtual or --clock wall"]),
-        ("\(gradient) --straggler lognormal:1", ["--straggler", "needs --clock virtual or --clock wall"]),
+        ("\(gradient) --straggler lognormal:1", ["--straggler", "--clock wall or virtual"]),
         ("\(gradient) --codec-time 1", ["--codec-time", "needs --clock virtual or --clock wall"]),
         ("\(gradient) --clock virtual --codec-time -1", ["--codec-time", "\"-1\"", "none, measured"]),
         ("\(gradient) --clock virtual --codec-time inf", ["--codec-time", "\"inf\""]),
@@ -87,7 +87,6 @@ struct DataParallelRefusalTests {
         ("--algorithm csgd --dense-messages", ["--dense-messages"]), ("--algorithm csgd --workers 0", ["--workers"]),
         ("--algorithm csgd --workers 50", ["of which worker 0 of 50 gets none"]),
         ("\(gradient) --clock virtual --straggler trace:none.csv", ["none.csv: found no such file", "rank,seconds"]),
-        ("\(gradient) --straggler trace:none.csv", ["--straggler", "needs --clock virtual or --clock wall"]),
         ("\(gradient) --clock virtual --straggler trace:data", ["data:1: ", "the line rank,seconds"]),
         (
             "\(gradient) --clock virtual --compute-trace t.csv",

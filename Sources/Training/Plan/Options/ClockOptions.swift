@@ -12,7 +12,10 @@ public struct ClockOptions: Sendable {
     public var computeSeconds: Double?
     /// Whether `computeSeconds` was measured by an earlier run.
     public var computeWasMeasured = false
+    /// Slow workers. The native clock ignores a model that can shorten a computation.
     public var straggler: Straggler = .none
+    /// Whether a run refuses a straggler or a timeline that its threads cannot have. Otherwise it ignores them.
+    package var isStrict = false
     /// The time that coding takes on a modelled clock.
     public var codecTime: CodecTime = .none
     /// The seconds that a modelled clock charges for fetching the model and a minibatch (Figures 2.1 to 2.3).

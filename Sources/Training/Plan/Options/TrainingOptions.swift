@@ -135,7 +135,7 @@ public struct TrainingOptions: Sendable {
     public var replay: RecordedOrder?
     /// Whether to record the duration of each computation: for workers that exchange messages, under the native clock.
     public var keepsComputeTrace = false
-    /// How many messages and computations of a run in virtual time to keep for a drawing.
+    /// How many events to keep for a timeline: messages and computations, or on real threads changes of activity.
     public var keptEvents = 0
     /// What workers send to each other.
     public var exchange = ExchangeOptions()
