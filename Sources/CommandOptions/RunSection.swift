@@ -266,11 +266,13 @@ public final class RunSection: OptionSection {
     public let placement = text(
         .placement, "policy",
         """
-        How to pin workers: physical-first, compact, scatter, none, or CPUs such as 0-3,8. Default: physical-first; \
-        with --clock mpi, none.
+        How to pin workers: physical-first, compact, scatter, spread (over the L3 caches), none, CPUs such as 0-3,8, or \
+        a distance: smt-siblings, one-l3, across-l3s, across-nodes or across-sockets. In train, staleness, bench \
+        collectives and bench mailboxes, `distances` compares all that the machine has. Default: physical-first; with \
+        --clock mpi, none.
         """,
         .training.union(Set<Verb>.benchmarks).union([.machine]),
-        OptionTraits(rare: true, soughtAs: ["pin", "affinity", "cpus"]),
+        OptionTraits(rare: true, soughtAs: ["pin", "affinity", "cpus", "distances", "numa"]),
         example: "none")
 
     public let faults = text(

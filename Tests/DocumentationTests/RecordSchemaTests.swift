@@ -78,7 +78,12 @@ import Training
          "asked": {"straggler": ""}}
         """,
         "bench-codecs": #"{"smallestCodec": "", "choices": [{"compressedSeconds": 1, "givenCodec": ""}]}"#,
-        "bench-collectives": #"{"straggler": "", "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1}]}"#,
+        "bench-collectives": """
+        {"straggler": "", "fits": [{"distance": ""}],
+         "rows": [{"lateP50Seconds": 1, "lateMaximumSeconds": 1, "distance": "", "cpus": ""}]}
+        """,
+        "bench-mailboxes": #"{"rows": [{"distance": "", "cpus": ""}]}"#,
+        "bench-compare": #"{"rows": [{"distance": ""}]}"#,
         "topology": #"{"imaginaryParts": [1]}"#, "predict": #"{"meanSquaredError": 1, "classes": [""]}"#,
         "data": #"{"labelRange": {"min": 1, "max": 1, "mean": 1}}"#, "data-dense": #"{"labelRange": {"min": 1}}"#,
     ]

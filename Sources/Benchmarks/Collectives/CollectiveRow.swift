@@ -1,5 +1,6 @@
 // Stores the measurements of one collective at one size. Any thread may use it.
 
+package import Platform
 import SwitchModel
 
 /// One collective at one size in one round. Each round has threads and memory of its own.
@@ -43,6 +44,8 @@ package struct CollectiveRow: Sendable {
     package let copyBytesPerSecond: Double?
     /// The median time that the switch model predicts. Modelled clocks only.
     package let predictedSeconds: Double?
+    /// Where its ranks ran; nil unless the benchmark compares distances.
+    package var compared: Placement?
 
     /// `rounds` is not empty. Its first round has the check.
     package init(_ rounds: [CollectiveRound], of sweep: CollectiveSweep, bytes: Int, predictedSeconds: Double?) {

@@ -24,20 +24,25 @@ struct BenchCollectivesCommand: VerbCommand {
 
     @OptionGroup var arguments: VerbArguments<Self>
 
+    /// Whether `--placement distances` is given.
+    private var comparesDistances: Bool { (try? arguments.grid())?.compared != nil }
+
     func run() throws {
+        let grid = try arguments.grid()
         let output = try OutputPlan(given)
         var rounds = try BenchRounds(given)
-        let plan = try CollectivePlan(given, rounds: rounds.count, keptEvents: output.keptEvents)
+        let plan = try CollectivePlan(grid.variants.map(\.given), rounds: rounds.count, keptEvents: output.keptEvents)
         if let option = [Options.files.svg, Options.files.trace].first(where: { given.has($0.facts) }),
             plan.parts.count > 1
         {
             throw InputError(
-                at: "\(option)", "needs one \(Options.run.algorithm) at one worker count, not \(plan.parts.count)")
+                at: "\(option)",
+                "needs one \(Options.run.algorithm) at one worker count and placement, not \(plan.parts.count)")
         }
-        output.note(plan.notes)
+        output.note((grid.compared?.notes ?? []) + plan.notes)
 
-        let workers = plan.placement.workers.count
-        let pingPong = given.clockKind != .native || workers < 2 ? nil : try pingPongSeconds()
+        let workers = plan.placements[0].workers.count
+        let pingPong = given.clockKind != .native || workers < 2 || comparesDistances ? nil : try pingPongSeconds()
         let running = output.running()
         let sweeps = try measure(plan, &rounds, output, running)
         if Processes.isFollower { return }
@@ -45,7 +50,11 @@ struct BenchCollectivesCommand: VerbCommand {
         let fits = sweeps.filter { given.fit != nil && ![.library, .barrier].contains($0[0].algorithm) }.map {
             CollectiveFit(of: $0, ports: plan.cost.ports, isOverMPI: given.processes != nil)
         }
-        if !output.isDetailed { running?.show(CollectiveOutline(sweeps).text) }
+        if !output.isDetailed {
+            let entries = rows.compactMap { $0.entry(namingWorkers: plan.workerCounts.count > 1) }
+            running?.show(comparesDistances ? DistanceOutline(entries: entries).text : CollectiveOutline(sweeps).text)
+        }
+        if comparesDistances { running?.show(DistanceOutline.legend(plan.placements)) }
         let warnings = CollectiveRow.warnings(rows, isSteady: given.clockKind != .virtual && !plan.hasRandomDelays)
         running?.show(warnings.map { $0.wrapped() + "\n" }.joined())
         if let pingPong { running?.show("ping-pong: a round trip of 8 bytes takes \(Quantity.seconds(pingPong))\n") }
@@ -68,7 +77,8 @@ struct BenchCollectivesCommand: VerbCommand {
         try output.finish(
             rows,
             [
-                "clock": given.clockKind.rawValue, "workers": workers, "placement": plan.placement,
+                "clock": given.clockKind.rawValue, "workers": workers,
+                "placement": comparesDistances ? nil : plan.placements[0],
                 "pingPongSeconds": pingPong, "cacheLineSeconds": rounds.cacheLineSeconds,
                 "fits": given.fit == nil ? nil : fits, "cost": isModel ? network : nil,
                 "computeSeconds": isModel ? given.compute ?? 0 : nil, "straggler": given.straggler,
@@ -84,9 +94,10 @@ struct BenchCollectivesCommand: VerbCommand {
     private func measure(
         _ plan: CollectivePlan, _ rounds: inout BenchRounds, _ output: OutputPlan, _ running: RunningOutput?
     ) throws -> [[CollectiveRow]] {
-        var table = RowTable(
-            CollectiveRow.details(
-                plan.collectives, isModel: given.clockKind.isModel, namesWorkers: plan.workerCounts.count > 1))
+        var fields = CollectiveRow.details(
+            plan.collectives, isModel: given.clockKind.isModel, namesWorkers: plan.workerCounts.count > 1)
+        if comparesDistances { fields.insert(CollectiveRow.distanceField, at: 1) }
+        var table = RowTable(fields)
         let details = output.isDetailed ? running : nil
         details?.show(table.header)
         var line = ProgressLine(isQuiet: output.isQuiet)
@@ -98,16 +109,19 @@ struct BenchCollectivesCommand: VerbCommand {
         func finishNext() {
             let (part, times) = (plan.parts[sweeps.count], found[sweeps.count])
             let rows = times[0].indices.map { i in
-                CollectiveRow(
+                var row = CollectiveRow(
                     times.map { $0[i] }, of: part.sweep, bytes: part.sweep.sizes[i],
                     predictedSeconds: part.predictedSeconds?[i])
+                row.compared = comparesDistances ? part.placement : nil
+                return row
             }
             sweeps.append(rows)
             if details != nil { line.clear() }
             for row in rows { details?.show(table.line(row)) }
         }
         let stop = rounds.stop
-        try rounds.run(across: given.clockKind == .native ? plan.placement : nil) { round, isLast in
+        try rounds.run(across: given.clockKind == .native && !comparesDistances ? plan.placements[0] : nil) {
+            round, isLast in
             for (index, part) in plan.parts.enumerated() where !stop.isRequested || found[0].isEmpty {
                 let (sweep, done) = (part.sweep, Double(round * plan.parts.count + index))
                 line.update(.init(label: "\(sweep.collective.label), N = \(sweep.workers)", fraction: done / steps))

@@ -27,6 +27,25 @@ extension BenchRow {
     static var wrongField: TableField<Self> { .number("#wrong") { $0.wrong.map { "\($0)" } ?? "-" } }
 }
 
+/// A line of a benchmark that can compare distances.
+protocol PlacedBenchRow: BenchRow {
+    /// Where its ranks ran; nil unless distances are compared.
+    var compared: Placement? { get }
+}
+
+extension PlacedBenchRow {
+    var distance: String? { compared?.rule.description }
+    static var distanceField: TableField<Self> { .text("distance", width: 14) { $0.distance ?? "-" } }
+}
+
+extension Array where Element: BenchRow {
+    /// The first index, the last one, and others between them. `most` is at least 2.
+    func evenlySpacedIndices(atMost most: Int) -> [Int] {
+        let step = Double(count - 1) / Double(most - 1)
+        return count <= most ? [Int](indices) : (0..<most).map { Int((Double($0) * step).rounded()) }
+    }
+}
+
 extension OutputPlan {
     /// Writes the results of a benchmark, and ends its output. Throws exit code 1 if a result is wrong, and that of the signal after `stop`.
     func finish(

@@ -15,8 +15,8 @@ struct BenchMailboxesCommand: VerbCommand {
         "Time messages between two workers.",
         more: """
             communicator: messages in one direction, as in collectives. round-trip: a message there and back. window: \
-            updates of a vector that the other worker reads, as in asynchronous algorithms. time is the mean time of a \
-            message, round trip or update. rate is size / time. Records and CSV files also have the library's \
+            updates of a vector that the other worker reads, as in asynchronous algorithms. rate is size / time. \
+            --placement distances compares cores that are near and far apart. Records and CSV files also have the library's \
             standalone mailboxes: ring, ring-round-trip, one-slot-round-trip and latest-value.
             """)
 
@@ -39,46 +39,77 @@ struct BenchMailboxesCommand: VerbCommand {
         let largest = sizes.max() ?? 0
         // The sender's message, the receiver's copy, and a window; or two rings of two slots.
         try given.requireMemory((contests.contains(.ringRoundTrip) ? 4 : 3) * largest, at: largest)
-        let placement = try output.placement(workers: 2)
+        let grid = try arguments.grid()
+        let placed = try grid.variants.map { try $0.given.place(workers: 2) }
+        let placements = placed.map(\.placement)
+        let single = grid.compared == nil ? placements[0] : nil
+        output.note((grid.compared?.notes ?? []) + placed.flatMap(\.notices).distinct)
 
         var rounds = try BenchRounds(given)
         let running = output.running()
-        var table = RowTable(MailboxRow.fields(contests))
-        running?.show(table.header)
         let cases = contests.flatMap { contest in (contest == .oneSlotRoundTrip ? [8] : sizes).map { (contest, $0) } }
-        var found = cases.map { _ in [MailboxRound]() }
-        var rows: [MailboxRow] = []
-        let planned = rounds.count
-        var line = ProgressLine(isQuiet: output.isQuiet)
-        /// Turns the rounds of the next case into a row.
-        func finishNext() {
-            let (contest, bytes) = cases[rows.count]
-            rows.append(MailboxRow(contest, bytes: bytes, found[rows.count], isChecked: given.checksResults))
-            line.clear()
-            running?.show(table.line(rows[rows.count - 1]))
+        let (rows, load) = try measure(cases, on: placements, single: single, &rounds, isQuiet: output.isQuiet)
+        var writes: LatestValueWrites?
+        if let single, contests.contains(.latestValue), !rounds.stop.isRequested {
+            writes = try LatestValueWrites(bytes: sizes[0], team: WorkerTeam(placement: single))
         }
-        let stop = rounds.stop
-        try rounds.run(across: placement) { round, isLast in
-            let team = try WorkerTeam(placement: placement)
-            for (index, (contest, bytes)) in cases.enumerated() where !stop.isRequested {
-                let done = Double(round * cases.count + index)
-                line.update(.init(label: contest.name, fraction: done / Double(planned * cases.count)))
-                found[index].append(try measure(contest, bytes: bytes, team: team, rounds: planned))
-                if isLast { finishNext() }
-            }
+
+        running?.show(
+            single == nil
+                ? DistanceOutline(entries: rows.compactMap(\.entry)).text + DistanceOutline.legend(placements)
+                : MailboxOutline(rows).text)
+        let warnings = MailboxRow.warnings(rows, load: load)
+        running?.show(warnings.map { $0.wrapped() + "\n" }.joined())
+        if output.isDetailed {
+            var fields = MailboxRow.fields(contests)
+            if single == nil { fields.insert(MailboxRow.distanceField, at: 1) }
+            running?.show("\n" + RowTable(fields).rendered(rows) + (writes?.text ?? ""))
+        } else {
+            running?.show("\(Options.output.details) shows all sizes, percentiles and message rates\n")
         }
-        while found.dropFirst(rows.count).first?.isEmpty == false { finishNext() }
-        running?.show(table.rest)
-        let writes =
-            contests.contains(.latestValue) && !stop.isRequested
-            ? try LatestValueWrites(bytes: sizes[0], team: WorkerTeam(placement: placement)) : nil
-        if let writes { running?.show(writes.text) }
         try output.finish(
             rows,
             [
-                "placement": placement, "capacity": capacity, "latestValueWrites": writes,
+                "placement": single, "capacity": capacity, "latestValueWrites": writes,
                 "cacheLineSeconds": rounds.cacheLineSeconds,
-            ], console.environment(seed: nil), running, stop: stop)
+            ], console.environment(seed: nil), running, warnings: warnings, stop: rounds.stop)
+    }
+
+    /// A row for each placement and case, and the share of the workers' time that other programs took. `single` is the
+    /// placement, unless distances are compared.
+    private func measure(
+        _ cases: [(contest: MailboxContest, bytes: Int)], on placements: [Placement], single: Placement?,
+        _ rounds: inout BenchRounds, isQuiet: Bool
+    ) throws -> (rows: [MailboxRow], load: Double) {
+        // By placement, case and round.
+        var found = placements.map { _ in cases.map { _ in [MailboxRound]() } }
+        var loads: [Double] = []
+        var line = ProgressLine(isQuiet: isQuiet)
+        let (stop, planned) = (rounds.stop, rounds.count)
+        try rounds.run(across: single) { round, _ in
+            for (place, placement) in placements.enumerated() {
+                let team = try WorkerTeam(placement: placement)
+                // A batch outlasts a time slice, so a busy machine slows all batches alike, and their spread hides it.
+                // Workers that take turns would count each other as load.
+                if placement.oversubscription == 1 { loads.append(CoreLoad.ofOthers(on: team, seconds: 0.03)) }
+                for (index, (contest, bytes)) in cases.enumerated() where !stop.isRequested {
+                    let done = Double((round * placements.count + place) * cases.count + index)
+                    let steps = Double(planned * placements.count * cases.count)
+                    line.update(.init(label: contest.name, fraction: done / steps))
+                    found[place][index].append(try measure(contest, bytes: bytes, team: team, rounds: planned))
+                }
+            }
+        }
+        line.clear()
+        var rows: [MailboxRow] = []
+        for (placement, own) in zip(placements, found) {
+            for (subject, times) in zip(cases, own) where !times.isEmpty {
+                var row = MailboxRow(subject.contest, bytes: subject.bytes, times, isChecked: given.checksResults)
+                row.compared = single == nil ? placement : nil
+                rows.append(row)
+            }
+        }
+        return (rows, loads.reduce(0, +) / Double(max(1, loads.count)))
     }
 
     /// One of `rounds` rounds. By default, they share 5 warm-up batches and 20 timed ones.
@@ -96,60 +127,5 @@ struct BenchMailboxesCommand: VerbCommand {
         }
         return MailboxRound(
             messages: count, seconds: seconds, wrong: wrong, copyBytesPerSecond: try copyRate(bytes: bytes, team: team))
-    }
-}
-
-/// The batches of one row in one round.
-struct MailboxRound {
-    let messages: Int
-    let seconds: [Double]
-    let wrong: Int
-    let copyBytesPerSecond: Double
-}
-
-/// One way to pass messages, at one size.
-struct MailboxRow: BenchRow {
-    let mailbox: MailboxContest
-    let bytes: Int
-    /// The number of messages or round trips in a batch.
-    let messages: Int
-    /// The time of a message or a round trip, averaged over a batch; one sample per batch.
-    let seconds: Samples
-    /// The median of each round.
-    let roundSeconds: [Double]
-    let wrong: Int?
-    let copyBytesPerSecond: Double
-
-    init(_ mailbox: MailboxContest, bytes: Int, _ rounds: [MailboxRound], isChecked: Bool) {
-        (self.mailbox, self.bytes, messages) = (mailbox, bytes, rounds[0].messages)
-        seconds = Samples(rounds.flatMap(\.seconds))
-        roundSeconds = rounds.map { Samples($0.seconds).p50Seconds }
-        wrong = isChecked ? rounds.reduce(0) { $0 + $1.wrong } : nil
-        copyBytesPerSecond = rounds.map(\.copyBytesPerSecond).sorted()[rounds.count / 2]
-    }
-
-    private var messagesPerSecond: Double { 1 / seconds.meanSeconds }
-    private var bytesPerSecond: Double { Double(bytes) / seconds.meanSeconds }
-
-    var json: JSONObject {
-        [
-            "mailbox": mailbox.name, "bytes": bytes, "messages": messages, "seconds": seconds, "wrong": wrong,
-            "copyBytesPerSecond": copyBytesPerSecond, "messagesPerSecond": messagesPerSecond,
-            "bytesPerSecond": bytesPerSecond, "roundSeconds": roundSeconds.count > 1 ? roundSeconds : nil,
-        ]
-    }
-
-    static func fields(_ contests: [MailboxContest]) -> [TableField<Self>] {
-        [
-            .text("mailbox", width: contests.map(\.name.count).max() ?? 0) { $0.mailbox.name },
-            .number("size", unit: "B") { "\($0.bytes)" }, .number("count", width: 6) { "\($0.messages)" },
-            .number("time", unit: "us") { Samples.microseconds($0.seconds.meanSeconds) },
-            .number("messages/s") { Quantity.count($0.messagesPerSecond) },
-            .number("rate", unit: "GB/s") { Quantity.number($0.bytesPerSecond / 1e9, digits: 3) }, wrongField,
-            .number("min", width: 7) { Samples.microseconds($0.seconds.minimumSeconds) },
-            .number("p50", width: 7) { Samples.microseconds($0.seconds.p50Seconds) },
-            .number("p99", width: 7) { Samples.microseconds($0.seconds.p99Seconds) },
-            .number("memcpy", unit: "GB/s") { Quantity.number($0.copyBytesPerSecond / 1e9, digits: 3) },
-        ]
     }
 }

@@ -58,11 +58,7 @@ struct CollectiveOutline {
     }
 
     /// The indices of the sizes for which a table of 80 columns has room.
-    private var shownSizes: [Int] {
-        let (count, most) = (sweeps[0].count, hasCodecs ? 3 : 4)
-        let step = Double(count - 1) / Double(most - 1)
-        return count <= most ? Array(0..<count) : (0..<most).map { Int((Double($0) * step).rounded()) }
-    }
+    private var shownSizes: [Int] { sweeps[0].evenlySpacedIndices(atMost: hasCodecs ? 3 : 4) }
 
     /// If there are too many sweeps, those that are the fastest of their worker count at a size of the table.
     private var shownSweeps: [[CollectiveRow]] {

@@ -13,7 +13,7 @@ import SwitchModel
 
 /// What `relaxed bench collectives` measures.
 struct CollectivePlan {
-    /// One collective at one worker count.
+    /// One collective at one worker count and placement.
     struct Part {
         let sweep: CollectiveSweep
         /// The places of this process's ranks; nil if it has none.
@@ -25,8 +25,8 @@ struct CollectivePlan {
     let collectives: [SweptCollective]
     /// Ascending.
     let workerCounts: [Int]
-    /// The placement of the largest worker count.
-    let placement: Placement
+    /// The placement of the largest worker count, at each distance if distances are compared.
+    let placements: [Placement]
     /// The sizes in bytes, which are the same for all worker counts.
     let sizes: [Int]
     let cost: NetworkCost
@@ -48,20 +48,23 @@ struct CollectivePlan {
 
     /// Throws if a sweep needs more memory than is free, if a modelled clock would have to carry more than
     /// `SimulateCommand.mostMessages` messages, or if the wall clock would run for more than an hour.
-    init(_ given: GivenOptions, rounds: Int, keptEvents: Int) throws(InputError) {
+    ///
+    /// `variants` differ only in their placements.
+    init(_ variants: [GivenOptions], rounds: Int, keptEvents: Int) throws(InputError) {
+        let given = variants[0]
         self.given = given
         cost = try given.networkCost()
         let asked = try given.sizes(unit: 4, largest: given.clockKind == .mpi ? "4M" : "64M")
         collectives = try given.sweptCollectives()
         let counts = try Self.workerCounts(given, collectives)
-        let (placement, notices) = try given.place(workers: counts?.last)
-        let most = placement.workers.count
-        (self.placement, workerCounts) = (placement, counts ?? [most])
+        let placed = try variants.map { variant throws(InputError) in try variant.place(workers: counts?.last) }
+        let most = placed[0].placement.workers.count
+        (placements, workerCounts) = (placed.map(\.placement), counts ?? [most])
         sizes = given.e == nil ? Self.affordable(asked, workers: most, given) : asked
         hasRandomDelays = try Self.straggler(given, workers: most).isDrawn
 
         // On the virtual clock all workers share one thread, so their placement does not matter.
-        if given.clockKind == .native || given.clockKind == .wall { notes = notices }
+        if given.clockKind == .native || given.clockKind == .wall { notes = placed.flatMap(\.notices).distinct }
         if let note = given.processes?.bindingNote { notes.append(note) }
         if sizes.count < asked.count {
             notes.append(
@@ -70,8 +73,15 @@ struct CollectivePlan {
         }
         for workers in workerCounts {
             for collective in collectives {
-                try add(collective, workers: workers, rounds: rounds, keptEvents: keptEvents)
+                for variant in variants {
+                    let placement = try variant.place(ranks: collective.ranks(workers: workers))
+                    try add(collective, workers: workers, on: placement, rounds: rounds, keptEvents: keptEvents)
+                }
             }
+        }
+        // A server is one more rank, which may have a CPU of its own only at some distances.
+        for case let placement? in parts.map(\.placement) where variants.count > 1 {
+            notes = (notes + placement.notices.map { "\(placement.rule): \($0)" }).distinct
         }
         let total = Double(rounds) * modelledSeconds
         if given.clockKind == .wall, total > Self.longestWait {
@@ -135,12 +145,13 @@ struct CollectivePlan {
 
     // MARK: One part
 
-    private mutating func add(_ collective: SweptCollective, workers: Int, rounds: Int, keptEvents: Int)
+    private mutating func add(
+        _ collective: SweptCollective, workers: Int, on placement: Placement?, rounds: Int, keptEvents: Int
+    )
         throws(InputError)
     {
         let isModel = given.clockKind.isModel
         let straggler = try Self.straggler(given, workers: workers)
-        let placement = try given.place(ranks: collective.ranks(workers: workers))
         var sweep = CollectiveSweep(
             collective: collective, workers: workers, clock: try given.fabricClock(workers: workers),
             computeSeconds: given.compute ?? 0, straggler: straggler, sizes: collective == .barrier ? [0] : sizes,
@@ -161,7 +172,7 @@ struct CollectivePlan {
                 // Half of a time limit is left for warm-ups and checks.
                 let share =
                     (given.maxSeconds ?? .infinity)
-                    / Double(2 * collectives.count * workerCounts.count * sizes.count * rounds)
+                    / Double(2 * collectives.count * workerCounts.count * placements.count * sizes.count * rounds)
                 sweep.secondsPerSize = min(share, Self.secondsPerSize / Double(min(rounds, 5)))
             }
             if given.w == nil { sweep.warmupSeconds = sweep.secondsPerSize / 4 }

@@ -7,7 +7,7 @@ import Platform
 import Reporting
 import SwitchModel
 
-extension CollectiveRow: BenchRow {
+extension CollectiveRow: PlacedBenchRow {
     private var busFactor: Double { algorithm.busFactor(workers: workers) }
     /// algbw and busbw of all tables and records. They use the median, which interrupted iterations do not change.
     var bytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
@@ -34,8 +34,14 @@ extension CollectiveRow: BenchRow {
             "roundSeconds": roundSeconds.count > 1 ? roundSeconds : nil, "groups": groups,
             "fastestRank": fastest.rank, "fastestRankSeconds": fastest.seconds, "slowestRank": slowest.rank,
             "slowestRankSeconds": slowest.seconds, "codec": algorithm.codec?.description, "ratio": compressionRatio,
-            "resultRelativeSquaredError": relativeSquaredError,
+            "resultRelativeSquaredError": relativeSquaredError, "distance": distance, "cpus": compared?.cpuList,
         ]
+    }
+
+    /// Nil unless distances are compared.
+    func entry(namingWorkers: Bool) -> DistanceOutline.Entry? {
+        let name = algorithm.label + (namingWorkers ? ", N = \(workers)" : "")
+        return distance.map { .init(name: name, bytes: bytes, distance: $0, seconds: seconds.p50Seconds) }
     }
 
     // MARK: Tables
@@ -125,6 +131,8 @@ extension CollectiveRow: BenchRow {
 struct CollectiveFit: Encodable {
     let algorithm: SweptCollective
     let workers: Int
+    /// Nil unless distances are compared.
+    let distance: String?
     let fit: NetworkFit?
     let reason: String?
 
@@ -148,6 +156,7 @@ struct CollectiveFit: Encodable {
                 seconds: seconds, pattern: pattern, workers: workers, megabytes: megabytes, ports: ports)
         }
         (self.algorithm, self.workers) = (algorithm, workers)
+        distance = rows.first?.distance
         fit = NetworkFit(samples)
         reason =
             if fit != nil { nil } else if samples.count < rows.count {
@@ -159,7 +168,7 @@ struct CollectiveFit: Encodable {
     }
 
     func line(namingWorkers: Bool) -> String {
-        let name = algorithm.name + (namingWorkers ? ", N = \(workers)" : "")
+        let name = algorithm.name + (namingWorkers ? ", N = \(workers)" : "") + (distance.map { ", " + $0 } ?? "")
         guard let fit else { return "no fit of \(name): \(reason ?? "")" }
         let latency = Quantity.seconds(fit.latencySeconds)
         let transfer = Quantity.seconds(fit.secondsPerMegabyte)

@@ -67,7 +67,7 @@ final class ExperimentRun {
         host?.begin(runs)
         (self.experiment, self.series, self.grid, output) = (experiment, series, grid, plan.output)
         (self.environment, self.file, self.kept) = (environment, file, kept)
-        say(planned.notes)
+        say((grid.compared?.notes ?? []).map { Note($0) } + planned.notes)
     }
 
     /// Prints each note once. Warnings stand next to the tables instead.

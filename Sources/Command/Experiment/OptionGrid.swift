@@ -6,7 +6,8 @@ import Planning
 import Platform
 import Training
 
-/// The options of `train` or `staleness`, with one variant for each algorithm and point of a sweep.
+/// The options of `train` or `staleness`, with one variant for each algorithm and point of a sweep. A benchmark has
+/// a variant for each distance that it compares.
 struct OptionGrid {
     /// One algorithm at one point of the sweep.
     struct Variant {
@@ -31,6 +32,8 @@ struct OptionGrid {
     private(set) var variants: [Variant] = []
     /// The names of the axes.
     let swept: [String]
+    /// Nil without `--placement distances`.
+    let compared: ComparedDistances?
     /// Whether there is neither a sweep nor an option for one algorithm.
     let isPlain: Bool
     private let verb: Verb
@@ -39,7 +42,9 @@ struct OptionGrid {
     init(_ texts: [String: String], for verb: Verb) throws(InputError) {
         self.verb = verb
         var texts = texts
-        let axes = Self.verbs.contains(verb) ? try SweepAxis.take(from: &texts, for: verb) : []
+        var axes = Self.verbs.contains(verb) ? try SweepAxis.take(from: &texts, for: verb) : []
+        compared = try ComparedDistances.take(from: &texts, for: verb, beside: axes)
+        if let compared { axes.append(compared.axis) }
         swept = axes.map(Self.name)
         var listed: [ListedAlgorithm] = []
         let outer = texts[Options.run.outerOptimizer.facts.name]

@@ -15,6 +15,11 @@ struct SweepAxis {
         Options.clock.bandwidth.facts, Options.clock.latency.facts,
     ]
 
+    init(key: String, values: [String]) {
+        self.key = key
+        self.values = values
+    }
+
     /// Reads `NAME=A,B,C`. In `codec=qsgd:levels=4,bucket=64,sign`, `bucket=64` belongs to the value before it. If
     /// there is a semicolon, it separates the values instead of the comma.
     init(parsing text: String) throws(InputError) {

@@ -143,8 +143,10 @@ extension GivenOptions {
     }
 
     func placementPolicy() throws(InputError) -> PlacementRule {
+        if self.placement == ComparedDistances.name { throw ComparedDistances.refusal }
         // By default, the launcher places the processes.
-        try PlacementRule(parsing: self.placement ?? (clockKind == .mpi ? "none" : "physical-first"))
+        let name = self.placement ?? (clockKind == .mpi ? "none" : "physical-first")
+        return try PlacementRule(parsing: name, otherNames: [ComparedDistances.name])
     }
 
     /// Where `workers` workers are pinned, by default one on each usable core. Without `machine`, it reads this one.

@@ -169,7 +169,7 @@ extension OptionFacts {
         case Options.data.format.facts.name: return .list(DataFormat.allCases.map(\.rawValue))
         case Options.model.objective.facts.name: return .list(ModelLoss.allCases.map(\.rawValue))
         case Options.run.placement.facts.name:
-            return .list(PlacementRule.named.map(\.description))
+            return .list(PlacementRule.named.map(\.description) + [ComparedDistances.name])
         default: return nil
         }
     }

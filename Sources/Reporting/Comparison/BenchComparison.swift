@@ -43,7 +43,8 @@ package struct BenchComparison: Sendable {
             [
                 "algorithm": subject.algorithm, "mailbox": subject.mailbox, "codec": subject.codec,
                 "operation": subject.operation, "tensor": subject.tensor, "workers": subject.workers,
-                "bytes": subject.bytes, "oldSeconds": oldSeconds, "newSeconds": newSeconds, "timeRatio": timeRatio,
+                "distance": subject.distance, "bytes": subject.bytes, "oldSeconds": oldSeconds,
+                "newSeconds": newSeconds, "timeRatio": timeRatio,
                 "timeRatioStandardError": standardError, "noiseRatio": noiseRatio, "verdict": verdict,
             ]
         }

@@ -41,7 +41,7 @@ struct BenchTimes: Decodable, Sendable {
 
     private struct Row: Decodable {
         struct Times: Decodable { let p50Seconds, minimumSeconds: Double? }
-        let algorithm, codec, mailbox, tensor: String?
+        let algorithm, codec, mailbox, tensor, distance: String?
         let workers: Int?
         let bytes: Int
         let seconds, encodeSeconds, decodeSeconds: Times?
@@ -55,7 +55,7 @@ struct BenchTimes: Decodable, Sendable {
             // Released versions ran codecs on one worker, and did not say so.
             let subject = BenchSubject(
                 algorithm: algorithm, mailbox: mailbox, codec: codec, operation: operation, tensor: tensor,
-                workers: operation != nil && workers == 1 ? nil : workers, bytes: bytes)
+                workers: operation != nil && workers == 1 ? nil : workers, distance: distance, bytes: bytes)
             return Timing(
                 subject: subject, seconds: seconds, minimumSeconds: Self.usable(times?.minimumSeconds),
                 roundSeconds: (roundSeconds ?? []).filter(Self.isUsable),
@@ -99,6 +99,7 @@ package struct BenchSubject: Codable, Hashable, Sendable {
     let operation: String?
     let tensor: String?
     let workers: Int?
+    let distance: String?
     package let bytes: Int
 
     /// Everything but the size, such as `ring-allreduce, N = 4`.
@@ -107,6 +108,6 @@ package struct BenchSubject: Codable, Hashable, Sendable {
     /// The name without the tensor.
     var series: String {
         [operation, algorithm, mailbox, codec].compactMap(\.self).joined(separator: " ")
-            + (workers.map { ", N = \($0)" } ?? "")
+            + (workers.map { ", N = \($0)" } ?? "") + (distance.map { ", " + $0 } ?? "")
     }
 }

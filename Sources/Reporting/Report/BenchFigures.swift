@@ -46,13 +46,21 @@ extension ReportFigures {
         for sweep in sweeps where !files.contains(sweep.file) { files.append(sweep.file) }
         var names: [String] = []
         for sweep in sweeps where !names.contains(sweep.name) { names.append(sweep.name) }
+        let operations = sweeps.map { $0.rows[0].operation }.distinct
+        let distances = sweeps.compactMap { $0.rows[0].distance }.distinct
         var curves: [Figure.Curve] = []
         for (index, sweep) in sweeps.enumerated() {
             // Of two runs, the same sweep has the same colour, and the first run is dotted.
             let series = files.count == 2 ? names.firstIndex(of: sweep.name) ?? index : index
             let (file, color) = (files.count > 1 ? " (\(sweep.file))" : "", Figure.Curve.color(ofSeries: series))
-            curves.append(Figure.Curve(sweep.name + file, sweep.points(value), color: color))
-            if files.count == 2 && sweep.file == files[0] { curves[curves.count - 1].dash = 2 }
+            var look = CurveLook(color: color, dash: files.count == 2 && sweep.file == files[0] ? 2 : 0)
+            // An operation has one colour at all distances, and a distance has one dash pattern.
+            if files.count == 1, operations.count > 1, let distance = sweep.rows[0].distance {
+                look = CurveLook(
+                    color: Figure.Curve.color(ofSeries: operations.firstIndex(of: sweep.rows[0].operation) ?? 0),
+                    dash: distances.firstIndex(of: distance) ?? 0)
+            }
+            curves.append(look.curve(sweep.name + file, sweep.points(value)))
             let limits = sweep.points(limit)
             guard !limits.isEmpty, isPrediction || index == 0 || sweeps[index - 1].file != sweep.file else { continue }
             // The memcpy of one of several records has the colour of that record's first curve.
@@ -99,11 +107,14 @@ private struct BenchSweep {
 }
 
 extension StoredRecord.BenchRow {
-    fileprivate var name: String {
+    /// The name without the distance.
+    fileprivate var operation: String {
         let count = algorithm == nil && workers == 1 ? nil : workers
         return [algorithm, mailbox, codec].compactMap(\.self).joined(separator: " ")
             + (count.map { ", N = \($0)" } ?? "")
     }
+
+    fileprivate var name: String { operation + (distance.map { ", " + $0 } ?? "") }
 
     /// The bus bandwidth at the median time. It is computed anew, because older records have it at the mean time.
     fileprivate var medianBusBytesPerSecond: Double? {

@@ -16,6 +16,8 @@ public struct StoredRecord: Decodable, Sendable {
         let codec: String?
         let mailbox: String?
         let workers: Int?
+        /// Nil unless the benchmark compared distances.
+        let distance: String?
         let bytes: Double
         let seconds: Times?
         let algorithmBytesPerSecond: Double?

@@ -22,7 +22,7 @@ package struct SurveyFacts: Codable, Sendable {
     package static let algorithms = [hogwild, asgd]
     static let (hogwild, asgd) = ("hogwild", "asgd")
     /// From this share of the cores' time on, other programs change the figures more than chance does.
-    private static let largeLoad = 0.1
+    package static let largeLoad = 0.1
 
     /// The largest number of workers.
     let workers: Int

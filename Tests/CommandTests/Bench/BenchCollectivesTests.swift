@@ -36,7 +36,7 @@ struct BenchCollectivesTests {
     }
 
     private func plan(_ options: [String: String]) throws -> CollectivePlan {
-        try CollectivePlan(GivenOptions(options, for: .benchCollectives), rounds: 5, keptEvents: 0)
+        try CollectivePlan([GivenOptions(options, for: .benchCollectives)], rounds: 5, keptEvents: 0)
     }
 
     @Test func `hierarchical and pairs take the times of their formulas at each worker count`() throws {

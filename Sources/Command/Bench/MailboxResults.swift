@@ -1,0 +1,82 @@
+// Formats the results of `relaxed bench mailboxes` as a table and as JSON. The main thread uses it.
+
+import Benchmarks
+import Platform
+import Reporting
+
+/// The batches of one row in one round.
+struct MailboxRound {
+    let messages: Int
+    let seconds: [Double]
+    let wrong: Int
+    let copyBytesPerSecond: Double
+}
+
+/// One way to pass messages, at one size and placement.
+struct MailboxRow: PlacedBenchRow {
+    let mailbox: MailboxContest
+    let bytes: Int
+    /// The number of messages or round trips in a batch.
+    let messages: Int
+    /// The time of a message or a round trip, averaged over a batch; one sample per batch.
+    let seconds: Samples
+    /// The median of each round.
+    let roundSeconds: [Double]
+    let wrong: Int?
+    let copyBytesPerSecond: Double
+    var compared: Placement?
+
+    init(_ mailbox: MailboxContest, bytes: Int, _ rounds: [MailboxRound], isChecked: Bool) {
+        (self.mailbox, self.bytes, messages) = (mailbox, bytes, rounds[0].messages)
+        seconds = Samples(rounds.flatMap(\.seconds))
+        roundSeconds = rounds.map { Samples($0.seconds).p50Seconds }
+        wrong = isChecked ? rounds.reduce(0) { $0 + $1.wrong } : nil
+        copyBytesPerSecond = rounds.map(\.copyBytesPerSecond).sorted()[rounds.count / 2]
+    }
+
+    private var messagesPerSecond: Double { 1 / seconds.meanSeconds }
+    private var bytesPerSecond: Double { Double(bytes) / seconds.meanSeconds }
+
+    var json: JSONObject {
+        [
+            "mailbox": mailbox.name, "bytes": bytes, "messages": messages, "seconds": seconds, "wrong": wrong,
+            "copyBytesPerSecond": copyBytesPerSecond, "messagesPerSecond": messagesPerSecond,
+            "bytesPerSecond": bytesPerSecond, "roundSeconds": roundSeconds.count > 1 ? roundSeconds : nil,
+            "distance": distance, "cpus": compared?.cpuList,
+        ]
+    }
+
+    /// Nil unless distances are compared.
+    var entry: DistanceOutline.Entry? {
+        distance.map { .init(name: mailbox.name, bytes: bytes, distance: $0, seconds: seconds.p50Seconds) }
+    }
+
+    /// Lines on other programs that disturbed the measurement, and on damaged messages. `load` is the share of the
+    /// workers' time that other programs took.
+    static func warnings(_ rows: [Self], load: Double) -> [String] {
+        var notes: [String] = []
+        if load >= SurveyFacts.largeLoad {
+            notes.append(
+                "the machine is busy: other programs took \(Quantity.percent(load)) of the cores' time. "
+                    + "Repeat the measurement when it is idle")
+        }
+        let wrong = rows.reduce(0) { $0 + ($1.wrong ?? 0) }
+        if wrong > 0 { notes.append("\(Quantity.grouped(wrong)) messages arrived damaged") }
+        return notes
+    }
+
+    /// The table of `--details`.
+    static func fields(_ contests: [MailboxContest]) -> [TableField<Self>] {
+        [
+            .text("mailbox", width: contests.map(\.name.count).max() ?? 0) { $0.mailbox.name },
+            .number("size", unit: "B") { "\($0.bytes)" }, .number("count", width: 6) { "\($0.messages)" },
+            .number("time", unit: "us") { Samples.microseconds($0.seconds.meanSeconds) },
+            .number("messages/s") { Quantity.count($0.messagesPerSecond) },
+            .number("rate", unit: "GB/s") { Quantity.number($0.bytesPerSecond / 1e9, digits: 3) }, wrongField,
+            .number("min", width: 7) { Samples.microseconds($0.seconds.minimumSeconds) },
+            .number("p50", width: 7) { Samples.microseconds($0.seconds.p50Seconds) },
+            .number("p99", width: 7) { Samples.microseconds($0.seconds.p99Seconds) },
+            .number("memcpy", unit: "GB/s") { Quantity.number($0.copyBytesPerSecond / 1e9, digits: 3) },
+        ]
+    }
+}

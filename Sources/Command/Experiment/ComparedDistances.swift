@@ -1,0 +1,83 @@
+// Turns `--placement distances` into a sweep over the distances of a machine. Any thread may use these plain values.
+
+import CommandOptions
+import Platform
+import Reporting
+
+/// The distances that a command compares, and the number of workers that all of them get.
+struct ComparedDistances {
+    /// The value of `--placement` that asks for the comparison.
+    static let name = "distances"
+    static let verbs: Set<Verb> = [.train, .staleness, .benchCollectives, .benchMailboxes]
+
+    /// From near to far, at least one.
+    let distances: [CPUDistance]
+    /// N, or the largest one of `--workers`.
+    let workers: Int
+    private(set) var notes: [String] = []
+
+    private static let place = "\(Options.run.placement) \(name)"
+
+    /// The distances at which `asked` workers fit. By default, N is the most that fit at all distances. Throws if there
+    /// is no distance.
+    init(workers asked: Int?, for verb: Verb, on machine: Topology) throws(InputError) {
+        let present = CPUDistance.allCases.filter { $0.capacity(on: machine) > 0 }
+        guard let most = present.map({ $0.capacity(on: machine) }).max(), asked != 1 else {
+            throw InputError(at: Self.place, "needs at least two workers, and two usable CPUs")
+        }
+        let fitting = present.map { PlacementRule.distance($0).defaultWorkerCount(on: machine) }.min() ?? 2
+        let workers = asked ?? Self.defaultWorkers(for: verb, fitting: fitting)
+        guard workers <= most else {
+            throw InputError(
+                at: "\(Options.run.workers)", found: "\(workers)",
+                expected: "at most \(most) with \(Self.place), so that no workers take turns")
+        }
+        self.workers = workers
+        distances = present.filter { $0.capacity(on: machine) >= workers }
+        let omitted = present.filter { $0.capacity(on: machine) < workers }
+        if !omitted.isEmpty {
+            notes.append("left out, because \(workers) workers do not fit: " + omitted.map(\.rawValue).listed("and"))
+        } else if present.count == 1 {
+            notes.append("the usable CPUs have only one distance, \(present[0].rawValue)")
+        }
+    }
+
+    private static func defaultWorkers(for verb: Verb, fitting: Int) -> Int {
+        switch verb {
+        case .benchMailboxes: 2
+        // A parameter server needs a core of its own, and some collectives take extra steps unless N is a power of two.
+        case .benchCollectives: Array(sequence(first: 2) { 2 * $0 }.prefix { $0 < fitting }).last ?? 2
+        default: fitting
+        }
+    }
+
+    /// Takes `--placement distances` out of `texts`, the options by name, and puts N there. Nil without that option.
+    static func take(from texts: inout [String: String], for verb: Verb, beside axes: [SweepAxis]) throws(InputError)
+        -> ComparedDistances?
+    {
+        let (placement, workers) = (Options.run.placement.facts, Options.run.workers.facts)
+        guard verbs.contains(verb), texts[placement.name] == name else { return nil }
+        if let clock = texts[Options.clock.clock.facts.name], ["virtual", "mpi"].contains(clock) {
+            throw InputError(at: place, "cannot be combined with \(Options.clock.clock) \(clock)")
+        }
+        if axes.contains(where: { $0.option?.name == placement.name }) {
+            throw InputError(at: place, "cannot be combined with \(Options.run.sweep) \(placement.name)")
+        }
+        var lists = texts.filter { workers.allNames.contains($0.key) }
+        if let axis = axes.first(where: { $0.option?.name == workers.name }) {
+            lists = [workers.name: axis.values.joined(separator: ",")]
+        }
+        let asked = try GivenOptions(lists, for: verb).workerCounts()?.max()
+        let compared = try ComparedDistances(workers: asked, for: verb, on: .ofThisMachine())
+        texts[placement.name] = nil
+        if asked == nil && workers.verbs.contains(verb) { texts[workers.name] = "\(compared.workers)" }
+        return compared
+    }
+
+    var axis: SweepAxis { SweepAxis(key: "\(Options.run.placement)", values: distances.map(\.rawValue)) }
+
+    /// The refusal of `--placement distances` where only one placement can be used.
+    static var refusal: InputError {
+        InputError(at: place, "is an option of train, staleness, bench collectives and bench mailboxes as a whole")
+    }
+}
