@@ -118,6 +118,11 @@ public final class ToolSection: OptionSection {
         "New names for the curves of --figure, in the order of its key and separated by semicolons. An empty one changes nothing.",
         [.report], OptionTraits(soughtAs: ["labels", "names"]), example: "ours;theirs")
 
+    public let size = text(
+        "size", "length",
+        "The width of --figure on paper, such as 3.3in or 8.4cm, or both sides, such as 3.3inx4in. Text then has 7.5 points.",
+        [.report], OptionTraits(soughtAs: ["width", "height", "figsize", "font-size"]), example: "3.3in")
+
     // For `relaxed survey`.
     public let budget = time(
         "budget", "The time to plan for, such as 1min. The parts are shortened to fit. Default: 5min.", [.survey],
@@ -183,7 +188,7 @@ public final class ToolSection: OptionSection {
         ]
         return ofPatterns.map { OptionRule($0, excludes: events.facts) }
             + [summary.excludes(Options.files.svg), summary.excludes(Options.files.trace), user.needs(top)]
-            + [measureLatency.excludes(machineRoot), legend.needs(figure)]
+            + [measureLatency.excludes(machineRoot), legend.needs(figure), size.needs(figure)]
             + [encodeFile, decodeFile].flatMap { [$0.excludes(encode), $0.needs(Options.output.out)] }
             + [decodeFile.excludes(encodeFile), decodeFile.excludes(Options.run.seed)]
             + [parameters.excludes(Options.clock.asParameters)]

@@ -41,6 +41,11 @@ struct FigureFile {
         try write(format.map { try Gnuplot.draw(figure, as: $0, theme: theme) } ?? Array(figure.csv.utf8))
     }
 
+    /// Writes a drawing of this size.
+    func write(_ figure: Figure, theme: FigureTheme, size: FigureSize) throws {
+        try write(Gnuplot.draw(figure, as: format ?? .svg, theme: theme, size: size))
+    }
+
     func write(
         _ timeline: Timeline, title: String, axisEnd: Double = 0, isRing: Bool = false, rank name: (Int) -> String
     ) throws {

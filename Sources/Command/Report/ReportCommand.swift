@@ -48,6 +48,10 @@ struct ReportCommand: VerbCommand {
         if given.legend != nil, file?.format == nil || figure?.hasPrefix("timeline") == true {
             throw InputError(at: "\(Options.tools.legend)", "needs a drawing with curves, not a CSV file or a timeline")
         }
+        let size = try given.size.map { try FigureSize(parsing: $0, at: "\(Options.tools.size)") }
+        if size != nil, file?.format == nil || figure?.hasPrefix("timeline") == true {
+            throw InputError(at: "\(Options.tools.size)", "cannot be combined with a CSV file or a timeline")
+        }
         if given.targetLoss != nil, let figure,
             file?.format == nil || !figure.hasPrefix("loss-") || figure.contains("-by-")
         {
@@ -71,12 +75,17 @@ struct ReportCommand: VerbCommand {
             try file.write(timeline, title: given.pageTitle ?? path, isRing: isRing) { "\($0)" }
         } else if let figure, let file {
             var drawn = try figures.figure(named: figure, at: "\(Options.tools.figure)")
+            if size != nil { drawn = drawn.withSharedLabels }
             if let names = given.legend?.split(separator: ";", omittingEmptySubsequences: false) {
                 drawn = try drawn.renamed(names.map(String.init), at: "\(Options.tools.legend)")
             }
             let headings = [given.pageTitle, drawn.heading].compactMap(\.self)
             drawn.heading = headings.isEmpty ? nil : headings.joined(separator: ": ")
-            try file.write(drawn, theme: theme ?? .light)
+            if let size {
+                try file.write(drawn, theme: theme ?? .light, size: size)
+            } else {
+                try file.write(drawn, theme: theme ?? .light)
+            }
         } else if named != nil || isLaTeX {
             guard
                 let table = isLaTeX

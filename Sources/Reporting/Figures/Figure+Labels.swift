@@ -23,6 +23,9 @@ extension Figure {
         return (short, shared.joined(separator: Self.separator))
     }
 
+    /// The figure whose labels say nothing about a single panel, so that one key serves all panels.
+    package var withSharedLabels: Figure { withCurves { $0.label = $0.sharedLabel ?? $0.label } }
+
     /// The figure with `names` for its curves, in the order of its key. An empty name keeps a curve's label.
     ///
     /// Throws at `place` if there are more names than curves.

@@ -84,6 +84,8 @@ public struct Figure: Sendable {
         var shade = 0
         /// Whether a user has chosen the label.
         var isRenamed = false
+        /// Its label in a key that serves all panels; nil for `label`.
+        var sharedLabel: String?
         /// The text next to each point; empty for none.
         var pointNames: [String] = []
         /// From this x on, a point's name stands at its left, because at its right it would leave the plot.
@@ -152,6 +154,8 @@ public struct Figure: Sendable {
     var heatMap: HeatMap?
     /// Whether each panel has its own ranges and key.
     var hasSeparatePanels = false
+    /// Whether separate panels still have one horizontal range.
+    var sharesHorizontalRange = false
     /// The number of panels in a row of a file; nil to choose it by their number.
     var panelColumns: Int?
 

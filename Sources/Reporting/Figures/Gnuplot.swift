@@ -25,9 +25,7 @@ public enum Gnuplot {
     ///
     /// Throws `InputError` if gnuplot is not installed, and `FileWriteError` if it fails, for example because the disk is full.
     public static func draw(_ whole: Figure, as format: Format, theme: FigureTheme) throws -> [UInt8] {
-        var (figure, shared) = whole.framed.withShortLabels
-        // A file has no caption.
-        if let shared { figure.heading = figure.heading.map { "\($0) (\(shared))" } ?? shared }
+        let figure = whole.withoutCaption
         let palette = FigurePalette.of(theme)
         let (width, height) = figure.size
         let terminal =
@@ -38,14 +36,41 @@ public enum Gnuplot {
             case .png:
                 "pngcairo size \(2 * width),\(2 * height) font 'sans-serif,20' linewidth 2 pointscale 2 background '\(palette.paper)'"
             }
-        let drawing = try run("set terminal \(terminal)\n" + figure.script(palette, width: width), as: format)
+        return try file(figure.script(palette, width: width), terminal: terminal, title: figure.title, as: format)
+    }
+
+    /// Draws a figure of this size, with text of 7.5 points. A PNG has 300 pixels per inch.
+    ///
+    /// Throws as `draw(_:as:theme:)` does, and `InputError` if the figure does not fit.
+    package static func draw(_ whole: Figure, as format: Format, theme: FigureTheme, size: FigureSize) throws -> [UInt8]
+    {
+        let layout = try PaperLayout(whole.withoutCaption, size: size)
+        let palette = FigurePalette.of(theme)
+        let (width, height) = (size.width, size.height ?? layout.height / Sheet.pixelsPerInch)
+        // Cairo's text has 4/3 of the given size, times `fontscale`.
+        let terminal =
+            switch format {
+            case .svg: "svg size \(Int(layout.width)),\(Int(layout.height)) font 'sans-serif,12' linewidth 0.8"
+            case .pdf: "pdfcairo size \(width),\(height) font 'sans-serif,7.5' fontscale 0.75 pointscale 0.7"
+            case .png:
+                "pngcairo size \((300 * width).rounded()),\((300 * height).rounded()) font 'sans-serif,7.5' "
+                    + "fontscale 3.125 linewidth 2.1 pointscale 2.1"
+            }
+        let drawing = try file(
+            layout.script(palette), terminal: terminal + " background '\(palette.paper)'", title: whole.title,
+            as: format)
         if format != .svg { return drawing }
-        let title = "<title>\(HTML.escaped(figure.title))</title>"
-        return Array(
-            String(decoding: drawing, as: UTF8.self).replacing(
-                "<title>Gnuplot</title>", with: title, maxReplacements: 1
-            )
-            .utf8)
+        let inches = "width=\"\(Quantity.shortest(width))in\" height=\"\(Quantity.shortest(height))in\""
+        let text = String(decoding: drawing, as: UTF8.self)
+        return Array(text.replacing(/width="\d+" height="\d+"/, with: inches, maxReplacements: 1).utf8)
+    }
+
+    private static func file(_ script: String, terminal: String, title: String, as format: Format) throws -> [UInt8] {
+        let drawing = try run("set terminal \(terminal)\n" + script, as: format)
+        if format != .svg { return drawing }
+        let element = "<title>\(HTML.escaped(title))</title>"
+        let text = String(decoding: drawing, as: UTF8.self)
+        return Array(text.replacing("<title>Gnuplot</title>", with: element, maxReplacements: 1).utf8)
     }
 
     /// Draws a figure for an HTML page, in the page's colours, with the key below.
@@ -78,6 +103,13 @@ public enum Gnuplot {
 }
 
 extension Figure {
+    /// The figure as a file has it. Its heading says what the labels of all curves share.
+    fileprivate var withoutCaption: Figure {
+        var (figure, shared) = framed.withShortLabels
+        if let shared { figure.heading = figure.heading.map { "\($0) (\(shared))" } ?? shared }
+        return figure
+    }
+
     /// The size in pixels. An inch has 96 pixels.
     fileprivate var size: (width: Double, height: Double) {
         let (rows, columns) = panelLayout
@@ -121,10 +153,37 @@ extension Figure {
     fileprivate func script(
         _ colors: FigurePalette, width: Double, isOnPage: Bool = false, only panel: String? = nil
     ) -> String {
-        let diverged = curves.filter { !$0.divergedAt.isEmpty }
+        var script = axisScript(colors, width: width) + (isOnPage ? "unset key\n" : "")
+        let title = heading.flatMap {
+            isOnPage ? nil : "title \(Gnuplot.text($0)) noenhanced textcolor rgb '\(colors.ink)'"
+        }
+        if !panels.isEmpty { return script + panelScript(colors, title: title ?? "", only: panel) }
+        if let title { script += "set \(title)\n" }
+        return script + plotScript(colors, width: width)
+    }
+
+    /// The unit of each axis, and its label with that unit.
+    var units: (x: (size: Double, label: String), y: (size: Double, label: String)) {
         let points = curves.flatMap(\.points)
         let heights = points.map { min(max($0.y, y.least ?? -.infinity), y.most ?? .infinity) }
-        let units = (x: x.unit(for: points.map(\.x)), y: y.unit(for: heights))
+        return (x.unit(for: points.map(\.x)), y.unit(for: heights))
+    }
+
+    var axisLabels: (x: String, y: String) {
+        let units = units
+        return (units.x.label + (curves.contains { !$0.divergedAt.isEmpty } ? " (×: diverged)" : ""), units.y.label)
+    }
+
+    /// The room below the plot for names on the horizontal axis that are too long to stand side by side; otherwise 0.
+    func heightOfSlantedTics(width: Double) -> Double {
+        let longest = 7.5 * Double((x.ticNames.map(\.count).max() ?? 0) + 1)
+        let isCrowded = Double(min(x.ticNames.count, Axis.mostTics)) * longest > width - (heatMap == nil ? 110 : 170)
+        return isCrowded && !x.ticNames.isEmpty ? 0.65 * longest : 0
+    }
+
+    /// The commands that set up the frame, the axes and the key of a plot that is `width` pixels wide.
+    func axisScript(_ colors: FigurePalette, width: Double) -> String {
+        let (points, units, labels) = (curves.flatMap(\.points), units, axisLabels)
         let ink = "textcolor rgb '\(colors.ink)'"
         // With the default `pointintervalbox`, white discs hide short error bars. Below 0.01 the SVG is invalid.
         var script = """
@@ -133,8 +192,8 @@ extension Figure {
             set grid linecolor rgb '\(colors.grid)' linetype 1 linewidth 0.5
             set tics nomirror \(ink)
             set key outside \(hasLongKey ? "right vertical" : "above horizontal") Left reverse noenhanced \(ink) samplen 2.5
-            set xlabel \(Gnuplot.text(units.x.label + (diverged.isEmpty ? "" : " (×: diverged)"))) noenhanced \(ink)
-            set ylabel \(Gnuplot.text(units.y.label)) noenhanced \(ink)
+            set xlabel \(Gnuplot.text(labels.x)) noenhanced \(ink)
+            set ylabel \(Gnuplot.text(labels.y)) noenhanced \(ink)
             set datafile separator ' '
             set pointintervalbox 0.01
 
@@ -161,22 +220,23 @@ extension Figure {
         }
         if let most = y.most { script += "set yrange [:\(most / units.y.size)]\n" }
         script += y.verticalTics(unit: units.y.size)
-        if isOnPage { script += "unset key\n" }
         if x.tics.isEmpty, panels.isEmpty {
             script += x.shortTics(for: points.filter(isDrawn).map { $0.x / units.x.size }, isNarrow: width < 500)
         }
-        let longest = Double(x.ticNames.map(\.count).max() ?? 0)
-        if Double(min(x.ticNames.count, Axis.mostTics)) * 7.5 * (longest + 1) > width - (heatMap == nil ? 110 : 170) {
-            script += "set xtics rotate by 45 right\n"
-        }
-        let title = heading.flatMap { isOnPage ? nil : "title \(Gnuplot.text($0)) noenhanced \(ink)" }
-        if let title, panels.isEmpty { script += "set \(title)\n" }
-        if case .matrix(let rows) = content {
-            return script + (heatMap?.script(of: rows, colors, width: width) ?? Self.script(of: rows, colors))
-        }
+        if heightOfSlantedTics(width: width) > 0 { script += "set xtics rotate by 45 right\n" }
+        if case .matrix = content, heatMap == nil { script += "set size square\n" }
         // Leaves room at both ends for the caps of error bars.
         if curves.contains(where: \.hasErrorBars) { script += "set offsets graph 0.01, graph 0.02, 0, 0\n" }
-        if !panels.isEmpty { return script + panelScript(colors, title: title ?? "", only: panel) }
+        return script
+    }
+
+    /// The commands that plot a figure without panels, after `axisScript`.
+    func plotScript(_ colors: FigurePalette, width: Double) -> String {
+        if case .matrix(let rows) = content {
+            return heatMap?.script(of: rows, colors, width: width) ?? Self.script(of: rows, colors)
+        }
+        let (diverged, units) = (curves.filter { !$0.divergedAt.isEmpty }, units)
+        var script = ""
         // The range includes values at which all runs diverged.
         if !x.ticNames.isEmpty, let first = x.tics.first, let last = x.tics.last, first < last {
             script += "set offsets 0, 0, 0, 0\n"
@@ -189,10 +249,11 @@ extension Figure {
                 script +=
                     "set label at first \(place / units.x.size), graph \(0.98 - Self.crossHeight * Double(index % 8)) front "
                 script +=
-                    "point pointtype 2 linewidth 2 linecolor rgb '\(colors.curves[curve.color % colors.curves.count])'\n"
+                    "point pointtype 2 linewidth 2 linecolor rgb '\(curve.color(in: colors))'\n"
             }
         }
         if case .curves(_, let marks) = content {
+            let ink = "textcolor rgb '\(colors.ink)'"
             for (index, mark) in marks.enumerated() {
                 let x = mark.x / units.x.size
                 script += """
@@ -219,10 +280,7 @@ extension Figure {
             script += "set key at graph \(left), graph 1.05 left bottom vertical Left reverse samplen 1.5 \(ink)\n"
             script += "set tmargin \(Double(panelKeyLines) + 2.8)\nset lmargin 10\n"
         } else {
-            let points = curves.flatMap(\.points).filter(isDrawn)
-            let (right, bottom) = (max(1, points.map(\.x).max() ?? 1), points.map(\.y).min() ?? 1)
-            script += "set xrange [0:\(x.scale == .linear ? right : Axis.decade(above: right))]\n"
-            script += "set yrange [\(Axis.decade(above: bottom) / 10):\(max(1, points.map(\.y).max() ?? 1))]\n"
+            script += commonRanges
             // Above the panel, where it covers no curve. All panels leave the same room.
             let lines = Double(Set(curves.map(\.label)).count)
             if single == nil {
@@ -236,8 +294,8 @@ extension Figure {
             let own = curves.filter { $0.panel == panel }
             if hasSeparatePanels {
                 script +=
-                    "set label 1 \(Gnuplot.text(panel)) at graph -0.2, graph 1.05 offset 1,\(Double(own.count) + 0.7) "
-                script += "\(ink)\n" + ranges(ofBars: own)
+                    "unset label\nset label 1 \(Gnuplot.text(panel)) at graph -0.2, graph 1.05 offset 1,\(Double(own.count) + 0.7) "
+                script += "\(ink)\n" + ranges(ofBars: own, colors)
             } else {
                 let lift = single == nil ? Double(Set(curves.map(\.label)).count) - 0.3 : 0
                 script += "set title \(Gnuplot.text(panel)) offset 0,\(lift) \(ink)\n"
@@ -248,26 +306,16 @@ extension Figure {
         return script + (single == nil ? "unset multiplot\n" : "")
     }
 
-    /// The commands that fit both axes to histograms of whole numbers, and to the lines between them.
-    private func ranges(ofBars curves: [Curve]) -> String {
-        let bars = curves.flatMap { zip($0.points, $0.barWidths) }
-        let right = max(2.5, bars.map { $0.x + $1 / 2 }.max() ?? 0)
-        let top = curves.flatMap(\.points).map(\.y).filter(\.isFinite).max() ?? 1
-        let steps = (x: max(1, Axis.step(to: right)), y: Axis.step(to: top))
-        let last =
-            x.scale == .linear
-            ? Axis.end(above: right - 0.5, step: steps.x) + 0.5 : max(right, Axis.decade(above: right - 0.5))
-        let script = "set xrange [-0.5:\(last)]\n"
-        if y.scale == .logarithmic {
-            let decade = log10(bars.map(\.0.y).min() ?? 1).rounded(.up) - 1
-            return script + "set yrange [1e\(Int(decade)):1]\nset ytics \(decade < -5 ? 100 : 10)\n"
-        }
-        return script
-            + "set yrange [0:\(Axis.end(above: top, step: steps.y))]\nset xtics \(steps.x)\nset ytics \(steps.y)\n"
+    /// The commands that give all panels the same ranges.
+    var commonRanges: String {
+        let points = curves.flatMap(\.points).filter(isDrawn)
+        let (right, bottom) = (max(1, points.map(\.x).max() ?? 1), points.map(\.y).min() ?? 1)
+        return "set xrange [0:\(x.scale == .linear ? right : Axis.decade(above: right))]\n"
+            + "set yrange [\(Axis.decade(above: bottom) / 10):\(max(1, points.map(\.y).max() ?? 1))]\n"
     }
 
     /// The commands that plot some curves. Their coordinates are divided by `units`.
-    private func script(
+    func script(
         of curves: [Curve], _ colors: FigurePalette, units: (x: Double, y: Double) = (1, 1),
         withoutNames named: Set<String> = []
     ) -> String {
@@ -284,13 +332,11 @@ extension Figure {
                 script += "\(point.x / units.x) \(heights.joined(separator: " "))\n"
             }
             script += "EOD\n"
-            let ownColor = colors.curves[curve.color % colors.curves.count]
-            // gnuplot takes the first byte of a colour for its transparency.
-            let color = "linecolor rgb '\(["#", "#66", "#a6"][curve.shade])\(ownColor.dropFirst())'"
+            let color = "linecolor rgb '\(curve.shadedColor(in: colors))'"
             for (point, name) in zip(curve.points, curve.pointNames) where isDrawn(point) && !name.isEmpty {
                 script += "set label \(Gnuplot.text(name)) at first \(point.x / units.x), first \(point.y / units.y) "
                 script += point.x < edge ? "offset 0.7,0.4" : "right offset -0.7,0.4"
-                script += " noenhanced front textcolor rgb '\(ownColor)'\n"
+                script += " noenhanced front textcolor rgb '\(curve.color(in: colors))'\n"
             }
             if let target {
                 for place in curve.reachedAt {
@@ -313,7 +359,7 @@ extension Figure {
             }
             if !curve.barWidths.isEmpty {
                 script += "$o\(index) << EOD\n" + curve.outline.map { "\($0.x) \($0.y)\n" }.joined() + "EOD\n"
-                plots.append("$o\(index) with lines linewidth 0.8 \(color) notitle")
+                plots.append("$o\(index) with lines linewidth 0.8 \(dash) \(color) notitle")
             }
             let style =
                 switch curve.style {
@@ -337,7 +383,7 @@ extension Figure {
     }
 
     /// The curves with an entry in the key. Curves of several panels that have the same name share an entry.
-    private var keyCurves: [Curve] {
+    var keyCurves: [Curve] {
         curves.filter { $0.points.contains(where: isDrawn) }.reduce(into: []) { shown, curve in
             if !shown.contains(where: { $0.label == curve.label }) { shown.append(curve) }
         }
@@ -380,7 +426,6 @@ extension Figure {
             unset key
             unset grid
             set palette defined (0 '\(colors.heat[0])', 0.5 '\(colors.heat[1])', 1 '\(colors.heat[2])')
-            set size square
             set xtics 0,\(step),\(rows.count)
             set ytics 0,\(step),\(rows.count)
             set format cb '\(most < 1e6 ? "%g" : "%.1s%c")'
@@ -405,7 +450,7 @@ extension Figure.Curve {
 
     /// The shape of its points, as gnuplot's number and as a path of SVG: a disc, a triangle, a square, a diamond or a
     /// triangle that points down.
-    fileprivate var marker: (gnuplot: Int, path: String) {
+    var marker: (gnuplot: Int, path: String) {
         let shapes = [
             (7, "M10 5a4 4 0 1 0 8 0a4 4 0 1 0 -8 0"), (9, "M9 9h10l-5 -9z"), (5, "M10 1h8v8h-8z"),
             (13, "M9 5l5 5l5 -5l-5 -5z"), (11, "M9 1h10l-5 9z"),
@@ -415,18 +460,10 @@ extension Figure.Curve {
         return shapes[(isDashless ? dash + color / FigurePalette.placeholder.curves.count : round) % shapes.count]
     }
 
-    /// The corners of the line around the bars. It shows each histogram where two overlap.
-    fileprivate var outline: [(x: Double, y: Double)] {
-        // Below every axis, but allowed on a logarithmic one.
-        let ground = 1e-100
-        var corners: [(x: Double, y: Double)] = []
-        for (point, width) in zip(points, barWidths) {
-            let (left, right) = (point.x - width / 2, point.x + width / 2)
-            if corners.last?.x == left { corners.removeLast() } else { corners.append((left, ground)) }
-            corners += [(left, point.y), (right, point.y), (right, ground)]
-        }
-        return corners
-    }
+    func color(in colors: FigurePalette) -> String { colors.curves[color % colors.curves.count] }
+
+    /// The colour with its shade. gnuplot takes the first byte of a colour for its transparency.
+    func shadedColor(in colors: FigurePalette) -> String { ["#", "#66", "#a6"][shade] + color(in: colors).dropFirst() }
 
     /// Whether these points have errors to draw. They need a separate plot.
     fileprivate func hasBand(_ points: [Figure.Point]) -> Bool {

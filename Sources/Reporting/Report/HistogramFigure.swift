@@ -31,6 +31,7 @@ extension ReportFigures {
         let panels = entries.map(\.panel).distinct
         let shown = panels.prefix(Self.mostPanels)
         let hasLongTail = entries.contains { TauBins.hasLongTail($0.run.staleness.all) }
+        let hues = series.map { $0.groups[0].hue }
         var curves: [Figure.Curve] = []
         var table = "series,panel,seed,firstTau,lastTau,share,fittedShare,law\n"
         for (panel, own) in panels.map({ panel in (panel, entries.filter { $0.panel == panel }) }) {
@@ -48,16 +49,11 @@ extension ReportFigures {
                     table += (fit?.law ?? "").asField + "\n"
                 }
                 guard shown.contains(panel) else { continue }
-                let color = Figure.Curve.color(ofSeries: number % 7)
-                let remark = fit != nil && fit?.law == nil ? " (no law fits)" : ""
-                var bars = Figure.Curve(name + remark, bins.points(shares).filter { $0.y > 0 }, color: color)
-                bars.barWidths = zip(bins.ranges, shares).filter { $1 > 0 }.map { range, _ in Double(range.count) }
-                bars.panel = heading
-                curves.append(bars)
-                guard let fitted, let law = fit?.law else { continue }
-                var line = Figure.Curve(law + run.staleness.remarkOnLaw, bins.points(fitted), color: color)
-                line.panel = heading
-                curves.append(line)
+                // Two histograms in one panel may have one hue.
+                let look = CurveLook(hue: hues[number], place: series.count == 2 && hues[0] == hues[1] ? 2 * number : 0)
+                var drawn = bins.curves(of: name, shares, fitted: fitted, run.staleness, look)
+                for index in drawn.indices { drawn[index].panel = heading }
+                curves += drawn
             }
         }
         let hasWideBins = curves.contains { $0.barWidths.contains { $0 > 1 } }
@@ -70,6 +66,10 @@ extension ReportFigures {
                 hasWideBins ? "share of updates per tau" : "share of updates", hasLongTail ? .logarithmic : .linear),
             .curves(curves))
         (figure.table, figure.hasSeparatePanels) = (table, true)
+        // With one range, the eye can compare the panels, unless that would squeeze some of them.
+        let ends = curves.grouped(by: \.panel).compactMap { $0.flatMap(\.points).map { $0.x + 1 }.max() }
+        figure.sharesHorizontalRange =
+            Set(groups.map(\.workers)).count == 1 && (ends.max() ?? 0) <= 4 * (ends.min() ?? 0)
         figure.panelColumns = settings.count > 1 && settings[0].values.count <= 5 ? settings[0].values.count : nil
         if shown.count < panels.count { figure.heading = "The first \(shown.count) of \(panels.count) panels" }
         return figure
@@ -114,9 +114,24 @@ struct TauBins {
         }
     }
 
-    /// A point in the middle of each bin.
-    func points(_ shares: [Double]) -> [Figure.Point] {
-        zip(ranges, shares).map { Figure.Point(Double($0.lowerBound + $0.upperBound) / 2, $1) }
+    /// The bars of the series `name`, and the line of the fitted law, whose shares are `fitted`.
+    fileprivate func curves(
+        of name: String, _ shares: [Double], fitted: [Double]?, _ staleness: StalenessSummary, _ look: CurveLook
+    ) -> [Figure.Curve] {
+        let law = staleness.fit.map { fit in fit.law.map { $0 + staleness.remarkOnLaw } ?? "no law fits" }
+        var line = look.curve(law ?? "", points(fitted ?? []))
+        line.sharedLabel = name + ", fitted"
+        // A constant delay is a bar, and has no line.
+        let hasLine = line.points.count > 1
+        var bars = look.curve(name + (hasLine ? "" : law.map { " (\($0))" } ?? ""), points(shares))
+        bars.barWidths = zip(ranges, shares).filter { $1 > 0 }.map { range, _ in Double(range.count) }
+        bars.sharedLabel = name
+        return hasLine ? [bars, line] : [bars]
+    }
+
+    /// A point in the middle of each bin that has a share.
+    private func points(_ shares: [Double]) -> [Figure.Point] {
+        zip(ranges, shares).filter { $1 > 0 }.map { Figure.Point(Double($0.lowerBound + $0.upperBound) / 2, $1) }
     }
 
     /// The limit keeps sums of bounds from overflowing, whatever a file contains.

@@ -50,13 +50,13 @@ struct RunGroup {
     let algorithm: String
     let name: SeriesName
     /// The places of its runs among those of all records.
-    private(set) var places: [Int] = []
+    let places: [Int]
     /// How the curve of all groups with this `algorithm` looks.
-    private var seriesLine: CurveLook
+    private var seriesLine = CurveLook(color: 0)
     /// How its own curves look. No other group has the same.
     private var line = CurveLook(color: 0)
-    /// The colour of its algorithm, whatever its settings; nil if colours have to tell other things apart.
-    private(set) var hue: Int?
+    /// The colour of its algorithm, whatever its settings.
+    private(set) var hue = 0
     private(set) var summary: RunSummary
 
     var workers: Int { summary.workers }
@@ -89,55 +89,54 @@ struct RunGroup {
         }
         let repeated = Set(bySeed.values.filter { Set($0.map { files[$0] }).count > 1 }.map { series[$0[0]] })
         var members: [[Int]] = []
-        var (algorithms, counts, pools) = ([String: Int](), [Int: Int](), [Pool: Int]())
+        var pools: [Pool: Int] = [:]
         var seeds: [Pool: Set<UInt64>] = [:]
         for (number, run) in runs.enumerated() {
             if repeated.contains(series[number]) { names[number].file = files[number] }
-            let (algorithm, workers) = (names[number].text(without: [Setting.workers.name]), run.settings.workers)
+            let algorithm = names[number].text(without: [Setting.workers.name])
             let known = Series(run, settings[number])
             var pool = Pool(series: known ?? Series(formerly: run, named: algorithm), file: names[number].file)
             while known != nil && !seeds[pool, default: []].insert(run.settings.seed).inserted { pool.repetition += 1 }
-            let index = place(of: pool, in: &pools)
+            let index = pools[pool] ?? pools.count
+            pools[pool] = index
             if index == members.count { members.append([]) }
             members[index].append(number)
-            _ = (place(of: algorithm, in: &algorithms), place(of: workers, in: &counts))
         }
         var groups = members.map { numbers in
-            let algorithm = names[numbers[0]].text(without: [Setting.workers.name])
+            let name = names[numbers[0]]
             return RunGroup(
-                algorithm: algorithm, name: names[numbers[0]],
-                seriesColor: Figure.Curve.color(ofSeries: algorithms[algorithm] ?? 0), runs: numbers.map { runs[$0] })
+                algorithm: name.text(without: [Setting.workers.name]), name: name, places: numbers,
+                runs: numbers.map { runs[$0] })
         }
-        // There are 7 colours and 5 dash patterns. If they suffice, one shows the algorithm and the other N.
-        for (index, group) in groups.enumerated() {
-            let (series, count) = (algorithms[group.algorithm] ?? 0, counts[group.workers] ?? 0)
-            groups[index].places = members[index]
-            groups[index].line =
-                switch (algorithms.count, counts.count) {
-                case (2...7, ...5): CurveLook(color: series, dash: count)
-                case (...5, ...7): CurveLook(color: count, dash: series)
-                default: CurveLook(color: Figure.Curve.color(ofSeries: index))
-                }
-        }
-        // With several algorithms, each has one hue, and its curves differ in shade and dash.
-        let bases = groups.map { $0.runs[0].settings.algorithmName }
-        let families = bases.distinct.map { base in groups.indices.filter { bases[$0] == base } }
-        guard (2...7).contains(families.count), families.allSatisfy({ $0.count <= CurveLook.mostOfOneHue }) else {
-            return groups
-        }
-        for (hue, members) in families.enumerated() {
-            let variants = members.map { groups[$0].algorithm }.distinct
-            for (place, index) in members.enumerated() {
-                let variant = variants.firstIndex(of: groups[index].algorithm) ?? 0
-                groups[index].hue = hue
-                groups[index].seriesLine = CurveLook(hue: hue, place: variant)
+        setLooks(of: &groups)
+        return groups
+    }
+
+    /// Each algorithm has one hue, and its curves differ in shade and dash, unless there are too many.
+    private static func setLooks(of groups: inout [RunGroup]) {
+        let hues = AlgorithmColors.hues(of: groups.map { $0.runs[0].settings.algorithmName })
+        let series = Array(groups.indices).grouped { groups[$0].algorithm }
+        let seriesHues = series.map { hues[$0[0]] }
+        let (seriesLines, lines) = (CurveLook.all(hues: seriesHues), CurveLook.all(hues: hues))
+        let counts = groups.map(\.workers).distinct
+        let keepsHues = CurveLook.fit(hues)
+        for (number, members) in series.enumerated() {
+            let variants = series.indices.filter { seriesHues[$0] == seriesHues[number] }
+            for index in members {
+                let count = counts.firstIndex(of: groups[index].workers) ?? 0
+                groups[index].hue = hues[index]
+                groups[index].seriesLine = seriesLines[number]
+                // There are 7 colours, 5 dash patterns and 3 shades. If they suffice, one of them shows N.
                 groups[index].line =
-                    variants.count <= 3 && (2...5).contains(counts.count)
-                    ? CurveLook(color: hue, dash: counts[groups[index].workers] ?? 0, shade: variant)
-                    : CurveLook(hue: hue, place: place)
+                    switch (keepsHues, series.count, counts.count) {
+                    case (true, _, 2...5) where variants.count <= 3:
+                        CurveLook(color: hues[index], dash: count, shade: variants.firstIndex(of: number) ?? 0)
+                    case (false, 2...7, ...5): CurveLook(color: number, dash: count)
+                    case (false, ...5, ...7): CurveLook(color: count, dash: number)
+                    default: lines[index]
+                    }
             }
         }
-        return groups
     }
 
     /// Runs of a host whose first steps differ are no seeds of one series, so their witnesses join their identities.
@@ -151,16 +150,9 @@ struct RunGroup {
         return separated
     }
 
-    private init(algorithm: String, name: SeriesName, seriesColor: Int, runs: [RunRecord]) {
-        (self.algorithm, self.name, seriesLine) = (algorithm, name, CurveLook(color: seriesColor))
+    private init(algorithm: String, name: SeriesName, places: [Int], runs: [RunRecord]) {
+        (self.algorithm, self.name, self.places) = (algorithm, name, places)
         summary = RunSummary(ofAll: runs)
-    }
-
-    /// The number of `value` in order of first appearance. A new value is added to `places`.
-    private static func place<Value: Hashable>(of value: Value, in places: inout [Value: Int]) -> Int {
-        let place = places[value] ?? places.count
-        places[value] = place
-        return place
     }
 
     /// The group with those of its runs that `isIncluded` accepts; nil if there are none.

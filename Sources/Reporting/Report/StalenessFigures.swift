@@ -134,11 +134,12 @@ extension ReportFigures {
     /// The distribution function of tau for each server, from the first run of each group that has several servers.
     var stalenessPerServer: Figure {
         let servers = groups.flatMap { group in
-            (group.runs[0].staleness.perServer ?? []).enumerated().map { ("\(group.label), server \($0)", $1) }
+            (group.runs[0].staleness.perServer ?? []).enumerated().map {
+                (name: "\(group.label), server \($0)", tau: $1, hue: group.hue)
+            }
         }
-        let curves = servers.enumerated().map { index, server in
-            Figure.Curve(
-                server.0, Self.distribution([server.1]), style: .steps, color: Figure.Curve.color(ofSeries: index))
+        let curves = zip(servers, CurveLook.all(hues: servers.map(\.hue))).map { server, look in
+            look.curve(server.name, Self.distribution([server.tau]), style: .steps)
         }
         return Figure(
             "staleness-per-server", title: "Staleness at each server",

@@ -90,8 +90,8 @@ extension ReportFigures {
         let label = result.name == "updates-per-second" ? result.label + batchSizes : result.label
         var table = "series,\(setting.name.asField),mean,standardError,runs,diverged\n"
         let series = finished.filter { setting.index(of: $0) != nil }.series(without: [setting.name])
-        let hues = series.map { $0.groups[0].hue }
-        let curves = series.enumerated().map { number, series in
+        let looks = CurveLook.all(hues: series.map { $0.groups[0].hue })
+        let curves = zip(series, looks).map { series, look in
             let placed = series.groups.compactMap { group in setting.index(of: group).map { (index: $0, group: group) }
             }
             .sorted { $0.index < $1.index }
@@ -101,10 +101,7 @@ extension ReportFigures {
             let points = placed.compactMap { index, group in
                 result.estimate(of: group).map { Figure.Point(positions[index], $0.mean, error: $0.standardError) }
             }
-            let look = series.groups[0].hue.map {
-                CurveLook(hue: $0, place: hues[..<number].count { [hue = $0] in $0 == hue })
-            }
-            var curve = (look ?? CurveLook(color: Figure.Curve.color(ofSeries: number))).curve(series.name, points)
+            var curve = look.curve(series.name, points)
             curve.hasErrorBars = true
             curve.divergedAt = placed.filter { $0.group.summary.divergedRuns > 0 }.map { positions[$0.index] }
             return curve

@@ -8,18 +8,18 @@ extension ReportFigures {
     var tuning: Figure {
         let tuned = groups.compactMap { group in group.runs[0].tuning.map { (group: group, search: $0) } }
         let showsWorkers = Set(tuned.map(\.group.workers)).count > 1
-        let curves = tuned.enumerated().flatMap { index, contestant in
-            let (group, search) = contestant
-            return search.trials.map(\.schedule).distinct.enumerated().map { dash, schedule in
-                let trials = search.trials.filter { $0.schedule == schedule }
-                let form = schedule.map { $0 == "auto" ? ", constant" : ", " + $0.replacing("auto*", with: "") } ?? ""
-                var curve = CurveLook(color: Figure.Curve.color(ofSeries: index), dash: dash).curve(
-                    group.name.text(without: [Setting.stepSize.name, Setting.workers.name])
-                        + (showsWorkers ? ", N = \(group.workers)" : "") + form,
-                    trials.compactMap { trial in trial.objective.map { Figure.Point(trial.stepSize, $0) } })
-                curve.divergedAt = trials.filter { $0.objective == nil }.map(\.stepSize)
-                return curve
-            }
+        let searches = tuned.flatMap { group, search in
+            search.trials.grouped(by: \.schedule).map { (group: group, trials: $0) }
+        }
+        let curves = zip(searches, CurveLook.all(hues: searches.map(\.group.hue))).map { search, look in
+            let (group, trials) = search
+            let form = trials[0].schedule.map { $0 == "auto" ? ", constant" : ", " + $0.replacing("auto*", with: "") }
+            var curve = look.curve(
+                group.name.text(without: [Setting.stepSize.name, Setting.workers.name])
+                    + (showsWorkers ? ", N = \(group.workers)" : "") + (form ?? ""),
+                trials.compactMap { trial in trial.objective.map { Figure.Point(trial.stepSize, $0) } })
+            curve.divergedAt = trials.filter { $0.objective == nil }.map(\.stepSize)
+            return curve
         }
         let loss = tuned.map(\.search.lossName).distinct.joined(separator: " or ")
         var (x, y) = (Figure.Axis("step size", .logarithmic), Figure.Axis("final " + loss))

@@ -1,0 +1,71 @@
+// Fits the axes of a panel to its histograms. Any thread may use it.
+
+import Glibc
+
+extension Figure {
+    /// The commands that fit both axes to histograms of whole numbers, and to the lines between them. At most `marks`
+    /// labels follow the first on a linear axis.
+    func ranges(ofBars own: [Curve], _ colors: FigurePalette, marks: (x: Int, y: Int) = (6, 6)) -> String {
+        let right = max(2.5, (sharesHorizontalRange ? curves : own).map(\.rightEnd).max() ?? 0)
+        let step = max(1, Axis.step(to: right, marks: marks.x))
+        let last =
+            x.scale == .linear
+            ? Axis.end(above: right - 0.5, step: step) + 0.5 : max(right, Axis.decade(above: right - 0.5))
+        var script = "set xrange [-0.5:\(last)]\n"
+        if y.scale == .logarithmic {
+            let least = own.filter(\.isHistogram).flatMap(\.points).map(\.y).min() ?? 1
+            let decades = 1 - Int(log10(least).rounded(.up))
+            let gap = max(1, (decades + marks.y - 1) / marks.y)
+            let labels = stride(from: 0, through: -decades, by: -gap).map { "1e\($0)" }.joined(separator: ", ")
+            return script + "set yrange [1e\(-decades):1]\nset ytics (\(labels))\n"
+        }
+        let top = Self.top(ofBars: own)
+        let gap = Axis.step(to: top, marks: marks.y)
+        let end = Axis.end(above: top, step: gap)
+        script += "set yrange [0:\(end)]\nset xtics \(step)\nset ytics \(gap)\n"
+        for curve in own where curve.isHistogram {
+            // A bar that leaves the panel has its height next to it.
+            guard let peak = curve.points.max(by: { $0.y < $1.y }), peak.y > end else { continue }
+            let side =
+                peak.x < 0.6 * last
+                ? "\(peak.x + 0.5), graph 1 offset 0.3" : "\(peak.x - 0.5), graph 1 right offset -0.3"
+            script += "set label '↑\(Quantity.number(peak.y, digits: 2))' at first \(side),-0.5 front "
+            script += "textcolor rgb '\(curve.color(in: colors))'\n"
+        }
+        return script
+    }
+
+    /// The height up to which a panel shows its histograms. A nearly constant delay would flatten the distribution beside
+    /// it, so its bar may leave the panel.
+    static func top(ofBars own: [Curve]) -> Double {
+        let histograms = own.filter(\.isHistogram)
+        guard let broad = histograms.filter({ !$0.isSpike }).map(\.peak).max(),
+            histograms.contains(where: { $0.peak > 2 * broad })
+        else { return own.flatMap(\.points).map(\.y).filter(\.isFinite).max() ?? 1 }
+        // This leaves room for the height of the bar, and for a fitted line.
+        return 1.25 * broad
+    }
+}
+
+extension Figure.Curve {
+    var isHistogram: Bool { !barWidths.isEmpty }
+
+    fileprivate var peak: Double { points.map(\.y).max() ?? 0 }
+    fileprivate var rightEnd: Double { zip(points, barWidths).map { $0.x + $1 / 2 }.max() ?? 0 }
+
+    /// Whether one bar has at least half of all updates.
+    fileprivate var isSpike: Bool { zip(points, barWidths).contains { $0.y * $1 >= 0.5 } }
+
+    /// The corners of the line around the bars. It shows each histogram where two overlap.
+    var outline: [(x: Double, y: Double)] {
+        // Below every axis, but allowed on a logarithmic one.
+        let ground = 1e-100
+        var corners: [(x: Double, y: Double)] = []
+        for (point, width) in zip(points, barWidths) {
+            let (left, right) = (point.x - width / 2, point.x + width / 2)
+            if corners.last?.x == left { corners.removeLast() } else { corners.append((left, ground)) }
+            corners += [(left, point.y), (right, point.y), (right, ground)]
+        }
+        return corners
+    }
+}

@@ -1,0 +1,67 @@
+// Divides the room of a figure on paper among its panels. Any thread may use these plain values.
+
+/// Equal cells in rows and columns. A figure without panels has one cell. Lengths are in pixels of a `Sheet`.
+struct PanelGrid {
+    let width: Double
+    let columns: Int
+    /// The lines of each panel's title.
+    let titles: [[String]]
+    /// The height of a plot with its tics.
+    private(set) var plotHeight: Double
+    private let leastPlotHeight: Double
+
+    private static let leastCellWidth = 165.0
+
+    /// Without a `height`, the plots are wider than high. With one, the columns are those that give the best shape.
+    init(_ figure: Figure, width: Double, height: Double?) {
+        let count = max(1, figure.panels.count)
+        let most = max(1, min(count, Int(width / Self.leastCellWidth)))
+        guard let height else {
+            self.init(figure, width: width, columns: Self.columns(of: figure, atMost: most))
+            return
+        }
+        let grids = (1...most).map { columns in
+            var grid = PanelGrid(figure, width: width, columns: columns)
+            grid.plotHeight = height / Double(grid.rows) - grid.titleHeight
+            return grid
+        }
+        let fitting = grids.filter { $0.height >= $0.leastHeight }
+        // The best plot is the largest one, if only a part with the shape 2 : 1 counts.
+        let best = fitting.max { min($0.cellWidth, 2 * $0.plotHeight) < min($1.cellWidth, 2 * $1.plotHeight) }
+        self = best ?? grids.min { $0.leastHeight < $1.leastHeight } ?? grids[0]
+    }
+
+    private init(_ figure: Figure, width: Double, columns: Int) {
+        let cell = width / Double(columns)
+        self.width = width
+        self.columns = columns
+        if figure.panels.isEmpty {
+            titles = [[]]
+            leastPlotHeight = 140 + figure.heightOfSlantedTics(width: cell)
+            plotHeight = max(leastPlotHeight, min(0.62 * cell, 300) + figure.heightOfSlantedTics(width: cell))
+            // A matrix is about square.
+            if case .matrix = figure.content { plotHeight = max(plotHeight, min(0.75 * cell, 500)) }
+        } else {
+            titles = figure.panels.map { Sheet.lines(of: $0, within: cell - 4) }
+            leastPlotHeight = 80
+            plotHeight = figure.panels.count == 1 ? min(0.62 * cell, 300) : min(max(0.3 * cell, 110), 200)
+        }
+    }
+
+    /// The figure's own columns if they fit. Otherwise as few rows as possible, and these as even as possible.
+    private static func columns(of figure: Figure, atMost most: Int) -> Int {
+        let count = max(1, figure.panels.count)
+        if let own = figure.panelColumns, own <= most { return own }
+        // Three panels in two columns would leave a quarter of the figure empty.
+        if count == 3 && most == 2 { return 1 }
+        let rows = (count + most - 1) / most
+        return (count + rows - 1) / rows
+    }
+
+    var rows: Int { (titles.count + columns - 1) / columns }
+    var titleHeight: Double { Sheet.lineHeight * Double(titles.map(\.count).max() ?? 0) }
+    var cellWidth: Double { width / Double(columns) }
+    var cellHeight: Double { titleHeight + plotHeight }
+    var height: Double { Double(rows) * cellHeight }
+    var leastHeight: Double { Double(rows) * (titleHeight + leastPlotHeight) }
+}

@@ -1,0 +1,70 @@
+// Arranges and draws the key of a figure for paper. Any thread may use these plain values.
+
+/// A key with as many columns as fit. gnuplot's own key cannot break long names, and does not say how high it is.
+struct PaperKey {
+    private let curves: [Figure.Curve]
+    /// The lines of each curve's name.
+    private let names: [[String]]
+    private let columnWidths: [Double]
+
+    /// The room for the sample of a curve, and that between columns.
+    private static let sampleWidth = 29.0
+    private static let gap = 8.0
+
+    init(_ curves: [Figure.Curve], width: Double) {
+        self.curves = curves
+        names = curves.map { Sheet.lines(of: $0.label, within: width - Self.sampleWidth) }
+        let needed = curves.map { Self.sampleWidth + Sheet.width(of: $0.label) + Self.gap }
+        let choices = stride(from: curves.count, to: 1, by: -1).lazy.map { columns in
+            (0..<columns).map { stride(from: $0, to: needed.count, by: columns).map { needed[$0] }.max() ?? 0 }
+        }
+        columnWidths = choices.first { $0.reduce(0, +) - Self.gap <= width } ?? [width]
+    }
+
+    /// The indices of the curves in each row.
+    private var rows: [Range<Int>] {
+        stride(from: 0, to: curves.count, by: columnWidths.count).map {
+            $0..<min($0 + columnWidths.count, curves.count)
+        }
+    }
+
+    private func height(of row: Range<Int>) -> Double {
+        Sheet.lineHeight * Double(max(1, names[row].map(\.count).max() ?? 1))
+    }
+
+    var height: Double { rows.map(height(of:)).reduce(0, +) }
+
+    /// The commands that draw the key from `top` on, in the middle of the sheet.
+    func script(on sheet: Sheet, top: Double) -> String {
+        let total = columnWidths.count > 1 ? columnWidths.reduce(0, +) - Self.gap : Self.sampleWidth + widestLine
+        var script = ""
+        var y = top
+        for row in rows {
+            var x = (sheet.width - total) / 2
+            for (index, width) in zip(row, columnWidths) {
+                script += Self.sample(of: curves[index], on: sheet, x: x, y: y + Sheet.lineHeight / 2)
+                script += sheet.text(names[index], x: x + Self.sampleWidth, top: y, "left")
+                x += width
+            }
+            y += height(of: row)
+        }
+        return script
+    }
+
+    private var widestLine: Double { names.joined().map(Sheet.width(of:)).max() ?? 0 }
+
+    private static func sample(of curve: Figure.Curve, on sheet: Sheet, x: Double, y: Double) -> String {
+        let color = "rgb '\(curve.shadedColor(in: sheet.colors))'"
+        let (end, dash) = (x + sampleWidth - 5, "dashtype \(curve.dashes + 1)")
+        if curve.isHistogram {
+            return "set object rectangle from \(sheet.place(x + 6, y + 4)) to \(sheet.place(end, y - 4)) "
+                + "fillcolor \(color) fillstyle transparent solid 0.22 border \(color) linewidth 0.8 \(dash)\n"
+        }
+        let line =
+            "set arrow from \(sheet.place(x, y)) to \(sheet.place(end, y)) nohead linewidth 1.8 \(dash) linecolor \(color)\n"
+        let shape =
+            "set label at \(sheet.place((x + end) / 2, y)) point pointtype \(curve.marker.gnuplot) pointsize 0.8 "
+            + "linecolor \(color)\n"
+        return curve.hasMarkers || curve.style == .points ? shape : curve.round > 0 ? line + shape : line
+    }
+}

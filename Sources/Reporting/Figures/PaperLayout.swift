@@ -1,0 +1,115 @@
+// Arranges a figure within a given size on paper. Any thread may use these plain values.
+
+import Glibc
+import Platform
+
+/// From the top: the heading, one key, the plots, and the label of the horizontal axis. Text always has 7.5 points, so a
+/// smaller figure has fewer tics and fewer panels in a row, and its names take more lines.
+struct PaperLayout {
+    private let figure: Figure
+    private let heading: [String]
+    private let key: PaperKey
+    private let xLabel: [String]
+    private let yLabel: [String]
+    let grid: PanelGrid
+    /// In pixels of a `Sheet`.
+    let width: Double
+    let height: Double
+
+    private static let margin = 3.0
+
+    /// Throws if the figure does not fit into the height of `size`.
+    init(_ figure: Figure, size: FigureSize) throws(InputError) {
+        let width = (size.width * Sheet.pixelsPerInch).rounded()
+        let inner = width - 2 * Self.margin
+        self.figure = figure
+        self.width = width
+        heading = Sheet.lines(of: figure.heading ?? "", within: inner)
+        key = PaperKey(figure.keyCurves, width: inner)
+        xLabel = Sheet.lines(of: figure.axisLabels.x, within: inner - 2 * Sheet.lineHeight)
+        let others = 2 * Self.margin + key.height + Sheet.lineHeight * Double(heading.count + xLabel.count)
+
+        // The label of the vertical axis takes its room from the plots, and their height decides on its lines.
+        let room = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - others }
+        let first = PanelGrid(figure, width: width - Sheet.lineHeight, height: room)
+        yLabel = Sheet.lines(of: figure.axisLabels.y, within: max(first.height, first.leastHeight))
+        grid = PanelGrid(figure, width: width - Sheet.lineHeight * Double(yLabel.count), height: room)
+        height = (others + grid.height).rounded()
+        if let given = size.height, grid.height < grid.leastHeight {
+            let least = ((others + grid.leastHeight) / Sheet.pixelsPerInch * 10).rounded(.up) / 10
+            throw InputError(
+                at: size.place, found: "a height of \(Quantity.shortest(given, digits: 3))in",
+                expected: "at least \(least)in for \(figure.name) at this width, or only a width")
+        }
+    }
+
+    /// The gnuplot commands that draw the figure, without the terminal.
+    func script(_ colors: FigurePalette) -> String {
+        let sheet = Sheet(width: width, height: height, colors: colors)
+        let keyTop = Self.margin + Sheet.lineHeight * Double(heading.count)
+        let (left, top) = (width - grid.width, keyTop + key.height)
+        var script = "set encoding utf8\nset multiplot\n"
+        script += sheet.text(heading, x: width / 2, top: Self.margin, "center") + key.script(on: sheet, top: keyTop)
+        script += sheet.text(xLabel, x: left + grid.width / 2, top: top + grid.height, "center")
+        script += sheet.uprightText(yLabel, y: top + grid.height / 2)
+        for (index, title) in grid.titles.enumerated() {
+            let x = left + Double(index % grid.columns) * grid.cellWidth
+            let y = top + Double(index / grid.columns) * grid.cellHeight
+            script += sheet.text(title, x: x + grid.cellWidth / 2, top: y + Self.margin, "center")
+            script += figure.axisScript(colors, width: grid.cellWidth) + "unset key\nunset xlabel\nunset ylabel\n"
+            script += sheet.box(left: x, top: y + grid.titleHeight, width: grid.cellWidth, height: grid.plotHeight)
+            script += (figure.panels.isEmpty ? whole(colors) : panel(figure.panels[index], colors)) + "reset\n"
+        }
+        return script + "unset multiplot\n"
+    }
+
+    /// The most labels after the first on each axis of a plot.
+    private var marks: (x: Int, y: Int) {
+        (min(8, max(3, Int(grid.cellWidth / 48) - 1)), min(6, max(3, Int(grid.plotHeight / 28))))
+    }
+
+    private func whole(_ colors: FigurePalette) -> String {
+        let values = figure.curves.flatMap(\.points).filter(figure.isDrawn).map { $0.x / figure.units.x.size }
+        return "set tmargin 0.8\nset xtics offset 0,0.2\n" + figure.x.sparseTics(for: values, marks: marks.x)
+            + figure.plotScript(colors, width: grid.cellWidth + 2 * Sheet.lineHeight)
+    }
+
+    /// Fixed margins keep the frames of the panels in line.
+    private func panel(_ title: String, _ colors: FigurePalette) -> String {
+        let own = figure.curves.filter { $0.panel == title }
+        let ranges = figure.hasSeparatePanels ? figure.ranges(ofBars: own, colors, marks: marks) : figure.commonRanges
+        let values = (figure.hasSeparatePanels ? own : figure.curves).flatMap(\.points).map(\.x)
+        return """
+            set lmargin \(figure.y.scale == .linear ? 5 : 6.5)
+            set rmargin 1.7
+            set tmargin 0.5
+            set bmargin 1.3
+            set tics scale 0.5,0
+            set xtics offset 0,0.35
+            set ytics offset 0.5,0
+
+            """ + ranges + (figure.x.scale == .linear ? "" : figure.x.sparseTics(for: values, marks: marks.x + 1))
+                + figure.script(of: own, colors)
+    }
+}
+
+extension Figure.Axis {
+    /// The command for about `marks` labels on a horizontal axis with these values; empty if the axis has its own.
+    fileprivate func sparseTics(for values: [Double], marks: Int) -> String {
+        guard tics.isEmpty, let low = values.min(), let high = values.max(), (1e-100...1e100).contains(high) else {
+            return ""
+        }
+        if scale == .linear {
+            let span = high - min(low, least ?? low)
+            return (1e-12...1e18).contains(span) ? "set xtics \(Self.step(to: span, marks: marks))\n" : ""
+        }
+        let first = scale == .logarithmic ? Int(floor(log10(max(low, 1e-100)))) : 0
+        let last = max(first, Int(ceil(log10(high))))
+        // A few decades have room for the labels that the axis has anyway.
+        if 2 * (last - first) < marks { return "" }
+        let powers = stride(from: first, through: last, by: (last - first - 1) / marks + 1).map { "1e\($0)" }
+        // On a scale that begins at 0, the labels 0 and 1 are close together.
+        let labels = scale == .logarithmic ? powers : ["0"] + powers.dropFirst(last - first > marks ? 1 : 0)
+        return "set xtics (\(labels.joined(separator: ", ")))\n"
+    }
+}

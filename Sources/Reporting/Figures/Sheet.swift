@@ -1,0 +1,75 @@
+// Puts text and plots at given places of a gnuplot drawing. Any thread may use these plain values.
+
+internal import Platform
+import Writers
+
+/// A drawing for paper. Lengths are in pixels from its top left corner, and text is 12 pixels high, as on a page.
+struct Sheet {
+    /// Text of 12 pixels has 7.5 points.
+    static let pixelsPerInch = 115.2
+    static let lineHeight = 15.0
+
+    let width: Double
+    let height: Double
+    let colors: FigurePalette
+
+    /// A place, as gnuplot writes it.
+    func place(_ x: Double, _ y: Double) -> String { "screen \(x / width), screen \(1 - y / height)" }
+
+    /// The commands that write `lines` one below the other, from `top` on. `alignment` is `left` or `center`.
+    func text(_ lines: [String], x: Double, top: Double, _ alignment: String) -> String {
+        lines.enumerated().map { index, line in
+            label(line, at: place(x, top + (Double(index) + 0.5) * Self.lineHeight) + " " + alignment)
+        }.joined()
+    }
+
+    /// The commands that write `lines` upwards at the left edge, centred at `y`.
+    func uprightText(_ lines: [String], y: Double) -> String {
+        lines.enumerated().map { index, line in
+            label(line, at: place((Double(index) + 0.55) * Self.lineHeight, y) + " center rotate by 90")
+        }.joined()
+    }
+
+    /// The commands that confine the next plot, with its tics, to a box.
+    func box(left: Double, top: Double, width: Double, height: Double) -> String {
+        "set origin \(left / self.width), \(1 - (top + height) / self.height)\n"
+            + "set size \(width / self.width), \(height / self.height)\n"
+    }
+
+    private func label(_ text: String, at place: String) -> String {
+        "set label \(Gnuplot.text(text)) at \(place) noenhanced textcolor rgb '\(colors.ink)'\n"
+    }
+
+    /// An estimate, because only gnuplot knows the font. It suits DejaVu Sans, which is wider than most.
+    static func width(of text: String) -> Double {
+        text.printable.reduce(0) { sum, character in
+            let width: Double =
+                if "iljftr .,:;()-".contains(character) { 4.4 } else if "mwMW%=".contains(character) {
+                    11.4
+                } else if character.isUppercase { 8.8 } else { character.isASCII ? 7.5 : 12 }
+            return sum + width
+        }
+    }
+
+    /// The lines of `text`, none wider than `width`. They end after a space, comma or colon if that is possible.
+    static func lines(of text: String, within width: Double) -> [String] {
+        var lines: [String] = []
+        var rest = text[...]
+        while !rest.isEmpty {
+            var taken = 0.0
+            var line = rest.prefix { character in
+                let isFirst = taken == 0
+                taken += Self.width(of: String(character))
+                return isFirst || taken <= width
+            }
+            if line.endIndex < rest.endIndex, rest[line.endIndex] != " ",
+                let last = line.lastIndex(where: " ,:".contains)
+            {
+                line = line[...last]
+            }
+            lines.append(String(line).trimmedAtEnd)
+            rest = rest[line.endIndex...].drop { $0 == " " }
+        }
+        return lines
+    }
+}
