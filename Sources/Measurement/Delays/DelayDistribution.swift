@@ -2,11 +2,13 @@
 
 internal import Glibc
 
-/// A constant, geometric, Poisson or negative binomial distribution of tau, as `delayed-sgd:law=` takes it.
+/// A constant, geometric, Poisson, binomial or negative binomial distribution of tau, as `delayed-sgd:law=` takes it.
 package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
     enum Family: String, Sendable {
-        case constant, geometric, poisson
+        case constant, geometric, poisson, binomial
         case negativeBinomial = "negative-binomial"
+
+        var parameterCount: Int { self == .binomial || self == .negativeBinomial ? 2 : 1 }
     }
 
     /// The largest delay that any law may have.
@@ -17,12 +19,12 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
     private static let negligible = 1e-16
 
     let family: Family
-    /// The numbers in the law's text: TAU, RATIO, MEAN, or MEAN and SHAPE.
+    /// The numbers in the law's text: TAU, RATIO, MEAN, MEAN and TRIALS, or MEAN and SHAPE.
     let parameters: [Double]
 
     /// Nil if a parameter is out of range, or if delays above `longest` are possible.
     init?(_ family: Family, _ parameters: [Double]) {
-        guard parameters.count == (family == .negativeBinomial ? 2 : 1),
+        guard parameters.count == family.parameterCount,
             (0...Double(Self.longest)).contains(parameters[0])
         else { return nil }
         (self.family, self.parameters) = (family, parameters)
@@ -31,12 +33,15 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
             case .constant: parameters[0] == parameters[0].rounded()
             case .geometric: parameters[0] <= 0.9999
             case .poisson: true
+            case .binomial:
+                parameters[1] == parameters[1].rounded() && parameters[1] >= max(1, parameters[0])
+                    && parameters[1] < Double(Self.longest)
             case .negativeBinomial: Self.shapes.contains(parameters[1])
             }
         guard isValid, family == .constant || probability(of: Self.longest) < Self.negligible else { return nil }
     }
 
-    /// Reads `constant:TAU`, `geometric:RATIO`, `poisson:MEAN` or `negative-binomial:MEAN:SHAPE`; nil for other texts.
+    /// Reads the name of a family and its parameters, such as `binomial:7.5:31`; nil for other texts.
     package init?(parsing law: String) {
         let words = law.split(separator: ":", omittingEmptySubsequences: false)
         let numbers = words.dropFirst().compactMap { Double($0) }
@@ -71,6 +76,12 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
         case .constant: return k == first ? 1 : 0
         case .geometric: return (1 - first) * pow(first, k)
         case .poisson: return exp(k * log(first) - first - Self.logGamma(k + 1))
+        case .binomial:
+            let trials = parameters[1]
+            if k > trials { return 0 }
+            if first == trials { return k == trials ? 1 : 0 }
+            let ways = Self.logGamma(trials + 1) - Self.logGamma(k + 1) - Self.logGamma(trials - k + 1)
+            return exp(ways + k * log(first / trials) + (trials - k) * log1p(-first / trials))
         case .negativeBinomial:
             let shape = parameters[1]
             let ways = Self.logGamma(k + shape) - Self.logGamma(shape) - Self.logGamma(k + 1)

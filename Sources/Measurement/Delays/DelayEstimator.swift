@@ -9,7 +9,7 @@ internal import Glibc
 /// so a few interrupted updates do not move the result.
 struct DelayEstimator {
     typealias Family = DelayDistribution.Family
-    /// A mean, and a shape that only the negative binomial distribution uses.
+    /// A mean, and the trials of a binomial or the shape of a negative binomial distribution.
     typealias Point = SIMD2<Double>
 
     /// A bar of the histogram: the share of the updates that had one of `width` values around `middle`.
@@ -38,16 +38,21 @@ struct DelayEstimator {
         (median, spread) = (quantile(0.5), quantile(0.75) - quantile(0.25))
     }
 
-    /// The estimate, from a compass search that multiplies and divides mean and shape by ever smaller factors.
+    /// The estimate, from a compass search that multiplies and divides both parameters by ever smaller factors.
     func point(_ family: Family) -> Point {
-        let starts = [1, 0.99, 0.9, 0.5].map(moments).map { (point: $0, value: divergence(family, $0)) }
+        let starts = [1, 0.99, 0.9, 0.5].map { start(family, ofLowest: $0) }.map {
+            (point: $0, value: divergence(family, $0))
+        }
         var (best, factor) = (starts.min { $0.value < $1.value } ?? starts[0], 1.5)
         for _ in 0..<200 where factor > 1 + 1e-5 {
             let moves = [Point(factor, 1), Point(1 / factor, 1), Point(1, factor), Point(1, 1 / factor)]
             let before = best.value
-            for move in moves.prefix(family == .negativeBinomial ? 4 : 2) {
-                let value = divergence(family, best.point * move)
-                if value < best.value { best = (best.point * move, value) }
+            for move in moves.prefix(2 * family.parameterCount) {
+                var point = best.point * move
+                // Trials are whole, so the smallest move is one trial.
+                if family == .binomial { point.y.round(move.y > 1 ? .up : .down) }
+                let value = divergence(family, point)
+                if value < best.value { best = (point, value) }
             }
             if best.value == before { factor = pow(factor, 0.25) }
         }
@@ -58,8 +63,8 @@ struct DelayEstimator {
     /// The sandwich formula also holds if the law is only close to the truth. Nil if the divergence has no minimum there.
     func relativeErrors(of law: DelayDistribution, samples: Double) -> Point? {
         let (family, hasShape, h) = (law.family, law.family == .negativeBinomial, 0.003)
-        let centre = Point(law.mean, hasShape ? law.parameters[1] : 1)
-        func moved(_ a: Double, _ b: Double) -> Point { centre * Point(exp(a * h), exp(b * h)) }
+        let centre = Point(law.mean, law.parameters.dropFirst().first ?? 1)
+        func moved(_ a: Double, _ b: Double) -> Point { centre * Point(exp(a * h), hasShape ? exp(b * h) : 1) }
         func value(_ a: Double, _ b: Double) -> Double { divergence(family, moved(a, b)) / (h * h) }
         let xx = value(1, 0) - 2 * value(0, 0) + value(-1, 0)
         let yy = hasShape ? value(0, 1) - 2 * value(0, 0) + value(0, -1) : 1
@@ -80,7 +85,7 @@ struct DelayEstimator {
 
     private static func law(_ family: Family, _ point: Point) -> DelayDistribution? {
         let first = family == .geometric ? point.x / (1 + point.x) : point.x
-        return DelayDistribution(family, family == .negativeBinomial ? [first, point.y] : [first])
+        return DelayDistribution(family, family.parameterCount == 2 ? [first, point.y] : [first])
     }
 
     /// Infinite if the parameters are out of range.
@@ -99,17 +104,22 @@ struct DelayEstimator {
         return sum
     }
 
-    /// The mean and the negative binomial shape of the lowest `share` of the delays.
-    private func moments(ofLowest share: Double) -> Point {
+    /// The parameters that give the mean and the variance of the lowest `share` of the delays.
+    private func start(_ family: Family, ofLowest share: Double) -> Point {
         var (left, sum, squares) = (share, 0.0, 0.0)
         for cell in cells where left > 0 {
             let (weight, tau) = (min(left, cell.share) / share, Double(cell.middle))
             (left, sum, squares) = (left - cell.share, sum + weight * tau, squares + weight * tau * tau)
         }
         let excess = squares - sum * sum - sum
-        // The search cannot leave a mean of 0, or a shape so large that it has no effect.
-        let shape = min(excess > 0 ? sum * sum / excess : .infinity, 100 * (1 + sum))
+        // The search cannot leave a mean of 0, or a second parameter so large that it has no effect.
+        let (mean, most) = (max(sum, 1e-3), 100 * (1 + sum))
+        if family == .binomial {
+            let trials = min(excess < 0 ? sum * sum / -excess : most, most, Double(DelayDistribution.longest - 1))
+            return Point(mean, max(trials.rounded(), mean.rounded(.up)))
+        }
+        let shape = min(excess > 0 ? sum * sum / excess : most, most)
         let shapes = DelayDistribution.shapes
-        return Point(max(sum, 1e-3), min(max(shape, shapes.lowerBound), shapes.upperBound))
+        return Point(mean, min(max(shape, shapes.lowerBound), shapes.upperBound))
     }
 }

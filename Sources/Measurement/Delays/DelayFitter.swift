@@ -16,10 +16,10 @@ extension StalenessSummary {
 
         /// A parameter of a law.
         public struct Estimate: Codable, Sendable, Equatable {
-            /// `mean`, `shape` or `ratio`.
+            /// `mean`, `shape`, `trials` or `ratio`.
             public let parameter: String
             public let value: Double
-            /// The standard error if the updates are independent; nil if the histogram does not determine it.
+            /// The standard error if the updates are independent; nil for `trials`, and if the histogram does not determine it.
             public let standardError: Double?
         }
 
@@ -71,7 +71,9 @@ struct DelayFitter {
     var fit: StalenessSummary.Fit {
         var best: Candidate = (DelayDistribution(.constant, [mode]), 1)
         if best.law != nil { best.distance = 1 - (cells.map(\.share).max() ?? 0) }
-        for families in [[Family.geometric, .poisson], [.negativeBinomial]] where best.distance > margin {
+        // A binomial whose mean is nearly its trials would only be another name for a constant.
+        let flexible: [Family] = best.distance < Self.tolerance ? [.negativeBinomial] : [.binomial, .negativeBinomial]
+        for families in [[.geometric, .poisson], flexible] where best.distance > margin {
             best = preferring(best, to: closest(families.map { candidate($0, estimator.point($0)) }))
         }
         // Rounding must not let a distance of exactly `tolerance` pass.
@@ -83,6 +85,12 @@ struct DelayFitter {
 
     private func estimates(of law: DelayDistribution) -> [StalenessSummary.Fit.Estimate] {
         let errors = estimator.relativeErrors(of: law, samples: samples)
+        if law.family == .binomial {
+            return [
+                .init(parameter: "mean", value: law.mean, standardError: errors.map { law.mean * $0.x }),
+                .init(parameter: "trials", value: law.parameters[1], standardError: nil),
+            ]
+        }
         let names = law.family == .geometric ? ["ratio"] : ["mean", "shape"]
         return law.parameters.enumerated().map { k, value in
             // The ratio is mean / (1 + mean).
@@ -104,7 +112,7 @@ struct DelayFitter {
         candidates.min { $0.distance < $1.distance } ?? (nil, 1)
     }
 
-    /// The law with a mean and a shape, rounded as it is printed, and its distance.
+    /// The law with the parameters of `point`, rounded as it is printed, and its distance.
     private func candidate(_ family: Family, _ point: SIMD2<Double>) -> Candidate {
         func rounded(_ value: Double, scale: Double) -> Double {
             let unit = pow(10, min(12, max(0, 3 - floor(log10(scale)))))
@@ -115,6 +123,7 @@ struct DelayFitter {
             family == .geometric ? rounded(ratio, scale: min(ratio, 1 - ratio)) : rounded(point.x, scale: point.x)
         ]
         if family == .negativeBinomial { parameters.append(rounded(point.y, scale: point.y)) }
+        if family == .binomial { parameters.append(point.y) }
         guard let law = DelayDistribution(family, parameters) else { return (nil, 1) }
         // Half the sum of |share - P| over all values equals 1 minus the overlap, which empty cells add nothing to.
         let overlap = cells.reduce(0) { $0 + min($1.share, Double($1.width) * law.probability(of: $1.middle)) }

@@ -79,7 +79,9 @@ extension TrainingTables {
             return "fitted law: none fits (\(distance) for the best)"
         }
         var figures = (fit.estimates ?? []).map {
-            "\($0.parameter) \(Quantity.mean($0.value, standardError: $0.standardError ?? 0))"
+            $0.parameter == "trials"
+                ? "\(Quantity.plain($0.value)) trials"
+                : "\($0.parameter) \(Quantity.mean($0.value, standardError: $0.standardError ?? 0))"
         }
         if fit.estimates?.first?.parameter != "mean" { figures.append("mean \(Quantity.plain(law.mean, digits: 4))") }
         return "fitted law: \(law) (\((figures + [distance]).joined(separator: ", ")))"

@@ -18,8 +18,8 @@ struct DelayLaw: Sendable {
 
     /// The texts that `init(parsing:run:at:)` accepts.
     static let forms =
-        "constant:TAU, uniform:LEAST-MOST, geometric:RATIO, poisson:MEAN, negative-binomial:MEAN:SHAPE, "
-        + "cyclic:PERIOD or trace:FILE"
+        "constant:TAU, uniform:LEAST-MOST, geometric:RATIO, poisson:MEAN, binomial:MEAN:TRIALS, "
+        + "negative-binomial:MEAN:SHAPE, cyclic:PERIOD or trace:FILE"
     /// The largest delay that any law may have.
     static let longest = DelayDistribution.longest
 
@@ -74,6 +74,12 @@ struct DelayLaw: Sendable {
                 throw refusal("\(form), and no chance of a delay of \(Self.longest)")
             }
             kind = .table(DelayTable(law))
+        case "binomial":
+            guard let law = DelayDistribution(parsing: text) else {
+                throw refusal(
+                    "binomial:MEAN:TRIALS with whole TRIALS from 1 to below \(Self.longest), and MEAN from 0 to TRIALS")
+            }
+            kind = .table(DelayTable(law))
         case "trace":
             switch try DelayTrace(reading: value, run: run) {
             case .sequence(let delays): kind = .trace(delays)
@@ -82,7 +88,9 @@ struct DelayLaw: Sendable {
                 recordedRun = run
             }
         default:
-            let names = ["constant", "uniform", "geometric", "poisson", "negative-binomial", "cyclic", "trace"]
+            let names = [
+                "constant", "uniform", "geometric", "poisson", "binomial", "negative-binomial", "cyclic", "trace",
+            ]
             let nearest = names.nearest(to: words[0])
             throw refusal("law to be \(Self.forms)" + (nearest.map { "; did you mean \($0)?" } ?? ""))
         }
