@@ -68,7 +68,9 @@ final class RankPlan: Sendable {
 
             isAtEverySegment: isVirtual || evaluates == .window && federation == nil,
             canBeMissed: !isVirtual || options.replay != nil)
-        recording = RankRecording(run, exchange, steps, windows: chunks.count, isFederated: federation != nil)
+        recording = RankRecording(
+            run, exchange, steps, windows: chunks.count, isFederated: federation != nil,
+            hasMutex: gradientServer?.layout.hasFairLock == false)
         workerFloats = if case .derivatives = gradientServer?.store { 0 } else { d }
         startSpread = try run.startSpread()
         preparesAtStart = !Algorithm.builtIn.contains { $0 == type(of: algorithm) }

@@ -11,6 +11,7 @@ struct RankRecording: Sendable {
     let isOn: Bool
     /// False on modelled clocks: there a rank waits in the middle of its computations, and other threads record its updates.
     let seesInterruptions: Bool
+    let interruptions: InterruptedUpdates.Rule
     /// Whether they time some waits for the lock of a window.
     let samplesLockWaits: Bool
     /// Whether the times of reads and updates come from the switch model.
@@ -37,13 +38,17 @@ struct RankRecording: Sendable {
     /// their own would take 160 MB.
     let unused: StalenessRecorder?
 
-    init(_ run: RunPlan, _ exchange: ExchangeShape, _ steps: StepCounts, windows: Int, isFederated: Bool) {
+    init(
+        _ run: RunPlan, _ exchange: ExchangeShape, _ steps: StepCounts, windows: Int, isFederated: Bool, hasMutex: Bool
+    ) {
         unused = isFederated && windows == 0 ? StalenessRecorder() : nil
         let (options, clock) = (run.options, run.options.clock)
         let (facts, holdsBack) = (options.algorithm.facts, (exchange.servers?.pipelined ?? 1) > 1)
         isOn = options.staleness != .off
         seesInterruptions = run.workers > 1 && isOn && !clock.kind.isModel
         samplesLockWaits = seesInterruptions && !clock.sendsMessages
+        interruptions = InterruptedUpdates.Rule(
+            workers: UInt64(run.workers), coversWaits: samplesLockWaits, countsSleep: samplesLockWaits && !hasMutex)
         hasModelledTimes = clock.kind.isModel
         (returnsLog, returnsOrder) = (options.keepsUpdateLog, options.recordsOrder)
         keepsLog = returnsLog || returnsOrder

@@ -20,8 +20,8 @@ final class UpdateRecorder: @unchecked Sendable {
     private(set) var lags: [Int: NeighbourLag] = [:]
     /// Under the native clock: how long a sample of the updates waited for the lock.
     private(set) var lockWaits = LockWaits()
-    /// Updates during whose computation the operating system took this rank off its core.
-    private(set) var interrupted = InterruptedUpdates()
+    /// Updates that became stale while this rank had no core.
+    private(set) var interrupted: InterruptedUpdates
     /// The number of dropped gradients. Excludes gradients that were still waiting for an update when the run ended.
     private(set) var dropped: UInt64 = 0
     /// The latest update to which this rank has contributed one of several gradients, and how many it has contributed.
@@ -47,6 +47,7 @@ final class UpdateRecorder: @unchecked Sendable {
     /// `windows` is the number of windows of the model.
     init(rank: Int, isServer: Bool, windows: Int, _ recording: RankRecording) throws(InputError) {
         self.rank = rank
+        interrupted = InterruptedUpdates(recording.interruptions)
         discardsSteps = recording.discardsSteps && !isServer
         (isOn, seesInterruptions, keepsLog) = (recording.isOn, recording.seesInterruptions, recording.keepsLog)
         // The workers' samples are staggered, so that short runs have some.
