@@ -48,6 +48,8 @@ public struct PreparedRun: Sendable {
     /// How the number of workers was chosen; nil unless a trial or an estimate has chosen it.
     package private(set) var workerChoice: RunRecord.WorkerChoice?
     package var origin = Origin()
+    /// Whether a `StalenessStudy` follows the run.
+    package var isStudied = false
     /// What other processes find a run by. `number` counts the runs of the variant with N workers.
     package typealias Place = (variant: Int, workers: Int, number: Int)
     package var place: Place?
@@ -174,6 +176,7 @@ public struct PreparedRun: Sendable {
         trial.problem = tuner?.heldOut ?? problem
         (trial.options, trial.tuner) = (options.watchingAllTheWay(on: trial.problem), nil)
         trial.options.stepSize = stepSize
+        trial.isStudied = false
         return trial
     }
 
@@ -259,6 +262,11 @@ public struct PreparedRun: Sendable {
         }
         if let again = try fallback(after: result, team: team) {
             return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
+        }
+        if isStudied {
+            let ranks = try rankPlacement.map { try WorkerTeam(placement: $0) }
+            let study = try StalenessStudy(problem, workers: workers, options, team: team, ranks: ranks, stop: stop)
+            study.explain(&result.record)
         }
         result.record = completed(result.record)
         return result

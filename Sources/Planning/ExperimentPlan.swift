@@ -156,8 +156,16 @@ package struct ExperimentPlan {
             )
         }
         let all = counts.compactMap { byCount[$0] }
+        let first = series.count
         for (number, algorithm) in loaded.algorithms.enumerated() {
             series += all.prefix(algorithm.facts.isSerial ? 1 : all.count).map { (loaded, $0[number]) }
+        }
+        for index in first..<series.count {
+            for seed in series[index].runs.indices {
+                let run = series[index].runs[seed]
+                series[index].runs[seed].isStudied =
+                    run.options.needsStaleness && (run.workers == most || run.options.algorithm.facts.isSerial)
+            }
         }
         notes += all.flatMap { $0[0][0].placement.notices } + loaded.notes(on: byCount[most, default: []].map { $0[0] })
         guard request.clock == .native else { return notes }

@@ -17,6 +17,8 @@ struct InPlaceSetup {
     /// The model that was kept last, at first the initial one.
     let kept: SharedParameters
     let evaluator: any ProblemEvaluator
+    /// In a control whose workers share nothing: the model of each worker. Otherwise empty.
+    let privateModels: [SharedParameters]
 
     init(
         _ plan: RunPlan, _ problem: any InPlaceProblem, _ stepSize: StepSize, team: WorkerTeam, stop: StopRequest
@@ -28,10 +30,16 @@ struct InPlaceSetup {
         self.stop = stop
         model = try SharedParameters(count: problem.parameterCount)
         kept = try SharedParameters(count: problem.parameterCount)
+        privateModels = try (0..<(plan.options.hasPrivateModels ? team.count : 0)).map { _ throws(InputError) in
+            try SharedParameters(count: problem.parameterCount)
+        }
         model.interleave(overNodes: team.placement.replicaNodes)
         evaluator = try problem.makeEvaluator(team: team)
         if plan.options.gradientNorm != .never { try evaluator.layOutNorm(parameterCount: problem.parameterCount) }
     }
+
+    /// The model that a worker trains.
+    func model(of rank: Int) -> SharedParameters { privateModels.isEmpty ? model : privateModels[rank] }
 
     /// x_0; empty for zeros.
     static func start(_ plan: RunPlan) throws(InputError) -> [Float] {
@@ -75,6 +83,10 @@ final class InPlaceRunner: Runner {
 
     func fill() throws(InputError) {
         for (j, x) in try InPlaceSetup.start(run.plan).enumerated() { run.model[j] = x }
+        if !run.privateModels.isEmpty {
+            // Each worker touches its own pages, so they are on its memory node.
+            run.team.run { [models = run.privateModels, start = run.model] rank in models[rank].copy(from: start) }
+        }
         try trainer.fill()
     }
 

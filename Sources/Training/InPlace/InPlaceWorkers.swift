@@ -46,6 +46,8 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
         self.recording = options.staleness
         batchSize = options.rowsPerUpdate
         let count = options.algorithm.facts.isSerial ? 1 : run.team.count
+        let comparesSteps = algorithm != nil && options.gradientProbe != nil
+        let makeLossStep = comparesSteps ? try problem.makeSteps(spreadsPenalty: false) : nil
         var workers: [SharedWorker] = []
         for rank in 0..<count {
             let schedule = try RowSchedule(
@@ -54,7 +56,7 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
             workers.append(
                 try SharedWorker(
                     rank: rank, workers: count, seed: options.seed, schedule: schedule, batchSize: batchSize,
-                    outputs: problem.outputCount))
+                    outputs: problem.outputCount, makeLossStep: makeLossStep))
         }
         if !options.isTrial {
             problem.place(
@@ -68,7 +70,7 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
         startLine = StartLine(workers: count, on: run.team.placement)
         activities = TeamActivities(workers, run.plan)
         step = if let algorithm { try problem.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
-        if let step { for worker in workers { worker.step = step(worker, run.model) } }
+        if let step { for worker in workers { worker.step = step(worker, run.model(of: worker.rank)) } }
     }
 
     /// Assigns each worker's rows to that worker's memory node.

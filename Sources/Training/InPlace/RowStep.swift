@@ -61,4 +61,15 @@ extension RowStep {
     case dense(DenseStep)
     case rating(RatingRowStep)
     case weighted(WeightedStep)
+
+    /// The step for occasional use. A loop on it would not be specialised.
+    var rowStep: any RowStep {
+        switch self {
+        case .linear(let step): return unsafe step as any RowStep
+        case .softmax(let step): return step
+        case .dense(let step): return step
+        case .rating(let step): return step
+        case .weighted(let step): return step
+        }
+    }
 }

@@ -58,6 +58,10 @@ final class SharedWorker: @unchecked Sendable {
     /// The rows of the current minibatch, and the floats that a step stores for each.
     let batchRows: PageBuffer<Int>
     let batchDerivatives: PageBuffer<Float>
+    /// If the run measures the gradient error: the same floats for the model of the write. Otherwise empty.
+    let derivativesAtWrite: PageBuffer<Float>
+    /// Makes steps that leave out the penalty; nil unless the run measures the gradient error.
+    let makeLossStep: StepMaker?
     /// Rows of a minibatch that is not complete yet. It continues after a check of the clock, and in the next segment.
     var waitingRows = 0
     /// Whether the current blocks are the last of the epoch, whose last minibatch may be smaller.
@@ -66,7 +70,8 @@ final class SharedWorker: @unchecked Sendable {
     let dither: PageBuffer<UInt64>
 
     init(
-        rank: Int, workers: Int, seed: UInt64, schedule: RowSchedule, batchSize: Int, outputs: Int
+        rank: Int, workers: Int, seed: UInt64, schedule: RowSchedule, batchSize: Int, outputs: Int,
+        makeLossStep: StepMaker? = nil
     ) throws(InputError) {
         self.rank = rank
         self.workers = workers
@@ -81,10 +86,15 @@ final class SharedWorker: @unchecked Sendable {
         merged = UpdateMerge.Result(workers: workers)
         batchRows = try PageBuffer(count: batchSize)
         batchDerivatives = try PageBuffer(count: batchSize * outputs)
+        derivativesAtWrite = try PageBuffer(count: makeLossStep == nil ? 0 : batchSize * outputs)
+        self.makeLossStep = makeLossStep
     }
 
     /// Whether no other thread touches the parameters that it updates.
     var isAlone: Bool { workers == 1 || copy?.isAlone == true }
+
+    /// Whether its steps are applied later than they are read, or to other parameters.
+    var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
 
     /// The step size per row of its next update.
     func rowStep(_ stepSize: EpochStepSize) -> Double {

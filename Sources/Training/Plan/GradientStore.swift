@@ -21,9 +21,11 @@ extension RunPlan {
         return servers.isPlain ? sparseRows.map(GradientStore.coordinates) ?? .vectors : .vectors
     }
 
-    /// The problem, if each gradient in `store` is that of one rating.
+    /// The problem, if each gradient in `store` is that of one rating, and no probe needs the numbers of the rows.
     func singleRatings(in store: GradientStore) -> RatingsProblem? {
-        guard case .coordinates(let problem) = store, options.batchSize == 1 else { return nil }
+        guard case .coordinates(let problem) = store, options.batchSize == 1, options.gradientProbe == nil else {
+            return nil
+        }
         return problem as? RatingsProblem
     }
 

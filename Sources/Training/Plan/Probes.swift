@@ -62,9 +62,11 @@ extension RunPlan {
     }
 
     /// How often probes halve the first segment on a real clock. Pauses would change the tau of several workers. But one
-    /// worker has none, and a time limit may end the runs that are compared with it early.
+    /// worker has none, and it may reach the loss at which runs are compared within its first segment.
     var halvingsOfFirstSegment: Int {
-        probing == .forSpeedUp && workers == 1 && options.maxSeconds != nil && !options.clock.sendsMessages ? 5 : 0
+        guard probing == .forSpeedUp, workers == 1, !options.clock.sendsMessages else { return 0 }
+        // A host's evaluations may be slow, so it gets probes only if a time limit may end the other runs early.
+        return options.maxSeconds != nil || options.mostComparedWorkers > 1 && !capabilities.isHosted ? 5 : 0
     }
 
     /// The steps after which a run of `total` steps has probes. In virtual time they do not depend on the usual evaluations.

@@ -27,6 +27,27 @@ struct ResolvedPlan {
     /// Whether an update is a whole round of a server and its clients.
     var updatesAreRounds: Bool { if case .ranks(let plan) = workers { plan.hasRounds } else { false } }
 
+    private var algorithm: any TrainingAlgorithm {
+        switch workers {
+        case .inPlace(let algorithm, _): algorithm
+        case .ranks(let plan), .replay(let plan, _): plan.algorithm
+        }
+    }
+
+    /// Whether more passes can be made. They would call a host's code, or need other processes.
+    private var mayBeStudied: Bool {
+        !run.capabilities.isHosted && run.options.clock.processes == nil && run.options.replay == nil
+    }
+
+    /// Whether a pass can measure the gradient error.
+    var comparesGradients: Bool { mayBeStudied && (algorithm as? any GradientComparing)?.comparesGradients == true }
+
+    /// The algorithm, if controls can show where its workers spend their time. A slow worker would hide that.
+    var sharingOneModel: (any SharingOneModel)? {
+        mayBeStudied && run.workers > 1 && run.options.clock.straggler == .none
+            ? algorithm as? any SharingOneModel : nil
+    }
+
     /// What a host is told before the run.
     var beginning: HostCall {
         let (options, facts) = (run.options, run.options.algorithm.facts)

@@ -34,6 +34,10 @@ internal import Platform
         if hasIntercept { entries.append(FeatureEntry(feature: UInt32(data.featureCount), value: 1)) }
     }
 
+    func name(of feature: Int) -> String? {
+        feature == data.featureCount ? nil : "feature \(data.countsFromZero ? feature : feature + 1)"
+    }
+
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }
 
     /// New indices for the nonzeros. Values and labels stay those of the data.

@@ -14,17 +14,21 @@ protocol PendingGradients {
     func compute(_ slot: Int, at x: Vector, _ zeros: Vector) -> Bool
     /// x -= stepSize times the slot's gradient.
     func descend(_ x: Vector, _ stepSize: Float, _ slot: Int)
+    /// Gives the probe the slot's gradient, and that of the same rows at `x`.
+    func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe)
 }
 
 /// The gradient of one row is a multiple of the row, so a slot stores only that factor. The results have the same bits
 /// as with whole vectors.
 @safe final class LinearRowGradients: PendingGradients {
+    private let problem: LinearProblem
     private let step: LinearStep
     private let model: UnsafeMutablePointer<Float>
     private let slots: PageBuffer<(row: Int, derivative: Float)>
 
     /// All later calls must pass the same `x`.
     init(_ problem: LinearProblem, x: Vector, slots: Int) throws(InputError) {
+        self.problem = problem
         unsafe model = x.floats.baseAddress!
         unsafe step = problem.step(on: atomics(model))
         self.slots = try PageBuffer(count: slots)
@@ -50,5 +54,12 @@ protocol PendingGradients {
             unsafe x[Int(rows.indices[k])].addProduct(-stepSize, derivative * rows.values[k])
         }
         if unsafe step.interceptIndex >= 0 { unsafe x[step.interceptIndex].addProduct(-stepSize, derivative) }
+    }
+
+    func compareGradients(_ slot: Int, at _: Vector, _ probe: GradientProbe) {
+        let (row, derivative) = unsafe slots.pointer[slot]
+        unsafe [row].withUnsafeBufferPointer {
+            unsafe probe.compare($0, derivatives: [derivative], of: problem, write: model)
+        }
     }
 }

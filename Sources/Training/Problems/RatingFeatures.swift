@@ -22,6 +22,10 @@ struct RatingFeatures: SparseFeatures {
         entries.append(FeatureEntry(feature: UInt32(shape.users) + rating.item, value: 1))
     }
 
+    func name(of feature: Int) -> String? {
+        feature < shape.users ? "user \(data.users[feature])" : "item \(data.items[feature - shape.users])"
+    }
+
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }
 
     /// The ratings for a factorisation with more items. The copy of a user is among these items, too: both share their tables.

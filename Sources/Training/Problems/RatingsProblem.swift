@@ -167,7 +167,7 @@ extension RatingsProblem: InPlaceProblem {
         for worker: SharedWorker
     ) {
         unsafe self.init(
-            shape, ratings, count: count, on: model, keepsRows: worker.batchSize > 1,
+            shape, ratings, count: count, on: model, keepsRows: worker.defersSteps,
             inBlocks: worker.schedule.blockLength > 1)
     }
 

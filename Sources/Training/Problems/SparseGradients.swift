@@ -70,6 +70,11 @@ protocol SparseRowProblem: InPlaceProblem {
         return (0..<found).reduce(0) { unsafe $0 + own[$1].count }
     }
 
+    /// The rows of minibatch `slot`.
+    func rows(of slot: Int) -> UnsafeBufferPointer<Int> {
+        unsafe UnsafeBufferPointer(start: chosen.pointer + slot &* batch, count: batch)
+    }
+
     /// Calls `body` for each parameter of minibatch `slot`, with its place in the gradient. A parameter that several
     /// rows share is visited once per row.
     @inline(__always) private func forEachParameter(
@@ -93,7 +98,7 @@ protocol SparseRowProblem: InPlaceProblem {
     /// Computes the gradient of minibatch `slot` at `x`. Returns false if it is not finite; it is then 0. `zeros` is a
     /// vector of zeros, and is one again afterwards.
     func compute(_ slot: Int = 0, at x: Vector, _ zeros: Vector) -> Bool {
-        let rows = unsafe UnsafeBufferPointer(start: chosen.pointer + slot &* batch, count: batch)
+        let rows = unsafe rows(of: slot)
         let (sums, weight) = unsafe (zeros.floats.baseAddress!, weight)
         let isFinite = unsafe problem.addGradient(of: rows, at: x.floats.baseAddress!, to: sums, outputs.pointer)
         unsafe forEachParameter(slot) { j, value in
@@ -110,6 +115,13 @@ protocol SparseRowProblem: InPlaceProblem {
         let target = unsafe x.floats.baseAddress!
         unsafe forEachParameter(slot) { j, value in
             unsafe target[j] = target[j].addingProduct(-stepSize, value.pointee)
+        }
+    }
+
+    func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe) {
+        unsafe probe.compare(rows(of: slot)) { atRead, atWrite in
+            unsafe forEachParameter(slot) { j, value in unsafe atRead.floats[j] += value.pointee / weight }
+            unsafe probe.addGradient(of: rows(of: slot), at: x.floats.baseAddress!, to: atWrite)
         }
     }
 }

@@ -13,6 +13,8 @@ protocol SparseFeatures: Sendable {
 
     /// Appends the features of a row.
     func append(row: Int, to entries: inout [FeatureEntry])
+    /// What a user calls a feature, such as `feature 12` or `item 7`; nil for the intercept.
+    func name(of feature: Int) -> String?
     /// Lays out a copy of the rows for a model with the tables `wide`, which have more features.
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows
 }

@@ -5,7 +5,7 @@ internal import Platform
 
 /// An algorithm whose workers push gradients to a server, which applies them. With one server, the updates have a single
 /// order, which can be recorded and replayed.
-protocol GradientServerAlgorithm: ServerAlgorithm, StepDescribing {
+protocol GradientServerAlgorithm: ServerAlgorithm, StepDescribing, GradientComparing {
     /// How the step size depends on the staleness. Default: not at all.
     var delayed: DelayedStep { get }
     /// How the model is split over servers. Default: not at all.
@@ -28,6 +28,8 @@ extension GradientServerAlgorithm {
     var delayed: DelayedStep { .constant }
     var layout: ModelServers { ModelServers() }
     var needsReadModel: Bool { false }
+    /// A model in several windows has no single version at which a gradient is written.
+    var comparesGradients: Bool { layout.isPlain }
     func collectedGradients(in serverState: Vector) -> Int { 0 }
 
     /// A step size that falls with the staleness counts like a smaller staleness.

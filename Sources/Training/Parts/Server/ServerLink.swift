@@ -22,6 +22,8 @@ class ServerLink {
     final let readsAhead: Bool
     /// The condition that reads wait for, if any. Once it holds for a read, later updates must not make it false.
     final var mayRead: ((WindowState) -> Bool)?
+    /// Nil unless the run measures the gradient error.
+    final let gradientProbe: GradientProbe?
     /// Nil if whole vectors are sent.
     private let rows: SparseGradients?
     /// D(t).
@@ -47,6 +49,7 @@ class ServerLink {
         readsAhead = algorithm.plan.hasLockedWindows && worker.schedule.replay == nil
         // With dropped gradients, a read can be newer than the worker's last update.
         readsBehindUpdates = readsAhead && algorithm.layout.isPlain && !algorithm.exchange.mayDrop
+        gradientProbe = algorithm.plan.options.gradientProbe
         rows = gradients.rows
         count = worker.gradient.count
     }
@@ -95,6 +98,7 @@ class ServerLink {
             worker.endWait(wait)
             let isTaken = t - read < bound
             if isTaken {
+                if gradientProbe != nil { compareGradients(at: x, t: t) }
                 if group > 1 { part = algorithm.collectedGradients(in: server.serverState) }
                 descend(x, along: worker.gradient, worker.stepSize(ofUpdate: t), tau: t - read)
             }
@@ -109,6 +113,15 @@ class ServerLink {
         record(part: part, of: t, isUpdate, below: bound)
         (slot, count, hasChosen, hasRead) = (nextSlot, nextCount, readsAhead, readsNow)
         read = isUpdate ? t + 1 : t
+    }
+
+    /// If update `t` is sampled, gives the probe its gradient and the one at `x`. The caller holds the window's lock.
+    @inline(never) func compareGradients(at x: Vector, t: UInt64) {
+        guard let gradientProbe, gradientProbe.isSampled(t) else { return }
+        let chosen = rows.map { unsafe Array($0.rows(of: slot)) } ?? worker.sampler.chosen
+        unsafe chosen.withUnsafeBufferPointer {
+            unsafe gradientProbe.compare($0, read: worker.x.floats.baseAddress!, write: x.floats.baseAddress!)
+        }
     }
 
     /// Records a gradient that has reached the server at version `t`.
@@ -296,9 +309,10 @@ final class SparseLink: ServerLink {
         let (read, hasCondition) = (read, mayRead != nil)
         var readsNow = true
         let wait = worker.beginWait(for: server)
-        let (t, isUpdate) = try server.post(byteCount: 4 * steps.nextCount(0)) { _, t in
+        let (t, isUpdate) = try server.post(byteCount: 4 * steps.nextCount(0)) { x, t in
             worker.endWait(wait)
             let isTaken = t - read < bound
+            if gradientProbe != nil && isTaken { compareGradients(at: x, t: t) }
             let size = delayed.size(worker.stepSize(ofUpdate: t), tau: t - read)
             if hasCondition { readsNow = pushMayRead }
             if steps.isSingleRow && isTaken && readsNow {
@@ -311,6 +325,10 @@ final class SparseLink: ServerLink {
         }
         record(read: read, t, isUpdate)
         (self.read, hasRead) = (isUpdate ? t + 1 : t, readsNow)
+    }
+
+    override func compareGradients(at x: Vector, t: UInt64) {
+        if let gradientProbe, gradientProbe.isSampled(t) { steps.compareGradients(at: x, gradientProbe) }
     }
 
     /// Pushes the oldest gradient in flight once the pipeline is full.

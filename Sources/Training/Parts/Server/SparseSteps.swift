@@ -217,6 +217,13 @@ internal import Synchronization
         }
     }
 
+    /// Gives the probe the gradient of the minibatch in flight, and the one at `x`. Only for a model in one chunk.
+    func compareGradients(at x: Vector, _ probe: GradientProbe) {
+        let first = (next + 1) % slots * count
+        let rows = unsafe UnsafeBufferPointer(start: rows.pointer + first, count: count)
+        unsafe probe.compare(rows, derivatives: derivatives.pointer + first, of: problem, write: x.floats.baseAddress!)
+    }
+
     /// In one chunk: x -= stepSize times the mean gradient of the oldest minibatch in flight, row by row, each with its
     /// share of the penalty. If the pipeline is not full, `minibatch` says how many minibatches were applied before.
     func descend(_ stepSize: Float, _ chunk: Int, minibatch: Int? = nil) {

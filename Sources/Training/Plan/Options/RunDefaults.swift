@@ -83,6 +83,10 @@ package struct RunDefaults: Sendable {
                     ? work : Double(summary.train.nonzeros) / Double(problem.rowCount) * work,
                 startsAtZero: options.startParameters == nil && problem.startsAtZero)
             options.epochsPerEvaluation = budget.epochsPerEvaluation
+            if options.probing == .forSpeedUp, options.mostComparedWorkers > 1, !problem.capabilities.isHosted {
+                // Five evaluations time the loss. Workers pause after each epoch anyway, so these do not change tau.
+                options.epochsPerEvaluation = min(budget.epochsPerEvaluation, max(1, options.epochs / 5))
+            }
             options.trainLoss = budget.trainLoss
             options.samplesTrainingRows =
                 budget.samplesTrainingRows && !(options.probing == .forSpeedUp && options.clock.kind.isVirtual)

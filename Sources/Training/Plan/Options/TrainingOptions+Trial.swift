@@ -1,4 +1,4 @@
-// Turns the options of a run into those of a trial, whose whole curve is judged. Any thread may use it.
+// Turns the options of a run into those of a trial, a pilot or a control. Any thread may use it.
 
 internal import Datasets
 internal import Messaging
@@ -31,6 +31,27 @@ extension TrainingOptions {
         }
         if trial.pausesDelayClients { (trial.evaluationsPerEpoch, trial.stepsPerEvaluation) = (0, nil) }
         return trial
+    }
+
+    /// The same training without stop rules, logs and traces. It pauses after each epoch.
+    var withoutOutputs: TrainingOptions {
+        var pass = self
+        pass.targetLoss = nil
+        pass.targetAccuracy = nil
+        pass.patience = nil
+        pass.limitsEvaluation = false
+        pass.evaluationsPerEpoch = 1
+        pass.epochsPerEvaluation = 1
+        pass.stepsPerEvaluation = nil
+        pass.probing = .off
+        pass.gradientNorm = .never
+        pass.recordingCost = .never
+        pass.keepsUpdateLog = false
+        pass.recordsOrder = false
+        pass.keepsComputeTrace = false
+        pass.keptEvents = 0
+        pass.isOnlyRun = false
+        return pass
     }
 
     /// The same steps for a pilot on a sample of the rows: in at most `mostEpochs`, without measurements, and with a

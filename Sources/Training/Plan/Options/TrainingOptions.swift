@@ -124,6 +124,10 @@ public struct TrainingOptions: Sendable {
     package var mostComparedWorkers = 1
     /// Whether the run only measures the speed of its steps. It then leaves the rows where they are, and makes no other passes over them.
     var isTrial = false
+    /// Gets the gradients of sampled updates, in the pass of `StalenessStudy` that measures the gradient error.
+    var gradientProbe: GradientProbe?
+    /// Whether each worker of `hogwild` trains a model of its own that is never merged: the control of `StalenessStudy`.
+    var hasPrivateModels = false
     /// With `staleness == .exact`, whether to also apply the default method to the same updates, for comparison.
     @_spi(Bench) public var comparesStalenessMethods = false
     public var recordingCost = RecordingCost.never

@@ -29,6 +29,11 @@ struct GradientHogwild: SharedAlgorithm, StepDescribing {
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try GradientHogwildTrainer(run) }
 }
 
+extension GradientHogwild: GradientComparing, SharingOneModel {
+    /// Only linear models and ratings have copies.
+    func remedies(for run: RunPlan) -> [Algorithm] { [] }
+}
+
 extension Hogwild {
     static var withoutRowSteps: (any SharedAlgorithm.Type)? { GradientHogwild.self }
 }

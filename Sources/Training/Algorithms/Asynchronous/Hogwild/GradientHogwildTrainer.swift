@@ -87,12 +87,17 @@ private final class GradientLoop {
     private let hosted: HostedGradients?
     private let x: PageBuffer<Float>
     private let gradient: PageBuffer<Float>
+    private let gradientProbe: GradientProbe?
+    /// The model right before the write of a sampled update; empty without `gradientProbe`.
+    private let xAtWrite: PageBuffer<Float>
     /// The blocks of the worker's order that it has not begun, and the remaining rows of the current block.
     private var (blocks, rows) = (0..<0, 0..<0)
 
     init(_ worker: SharedWorker, _ run: InPlaceSetup) throws(InputError) {
         self.worker = worker
-        model = run.model
+        model = run.model(of: worker.rank)
+        gradientProbe = run.plan.options.gradientProbe
+        xAtWrite = try PageBuffer(count: gradientProbe == nil ? 0 : run.model.count)
         source = try run.plan.makeGradients(batchSize: worker.batchSize)
         hosted = source.hosted
         x = try PageBuffer(count: run.model.count)
@@ -113,7 +118,15 @@ private final class GradientLoop {
         let (wasInterrupted, write) = (interruption.map { $0.bits == 0 }, clock.now())
         // t would need a shared counter. The worker's own count times the number of workers approximates it.
         let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
+        let isSampled = gradientProbe?.updatesUntilSample(after: worker.updates, rank: worker.rank) == 0
+        if isSampled {
+            unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: xAtWrite.pointer, count: x.count)
+        }
         if isFinite { descend(gamma * Float(count) / worker.fullBatch) } else { worker.sawNonFinite = true }
+        if isSampled {
+            let rows = unsafe UnsafeBufferPointer(start: worker.batchRows.pointer, count: count)
+            unsafe gradientProbe?.compare(rows, read: x.pointer, write: xAtWrite.pointer)
+        }
         worker.updates += 1
         return Update(rows: count, readEnd: readEnd, write: write, wasInterrupted: wasInterrupted)
     }

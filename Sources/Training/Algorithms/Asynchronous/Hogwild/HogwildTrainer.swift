@@ -88,21 +88,14 @@ final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
                 ticks: tallies.map(\.ticks))
         }
         if let chosen { result.figures.insert(chosen.figure, at: 0) }
-        if tallies.isEmpty && workers.count > 1 { result.figures.append(AlgorithmFigure("contention", contention)) }
+        if tallies.isEmpty && workers.count > 1 && !run.plan.options.isTrial {
+            result.figures += RunRecord.CacheLines(of: run.problem).figures
+        }
         let most = max(2, FrequentPeriod.mostWorkers(rows: run.problem.rowCount))
         if !tallies.isEmpty && run.problem.hasSparseSteps && workers.count > most {
             let text: FigureText =
                 "on so few rows, more than \(most) workers can learn less than one; try a lower \(Setting.workers.description)"
             result.figures.append(AlgorithmFigure("mostUsefulWorkers", most, text: text, isRemark: true))
         }
-    }
-
-    /// Why more workers on the shared model can be slower than one, and the layout that avoids it.
-    private var contention: String {
-        guard run.problem.sparseFeatures != nil else {
-            return "every row writes all weights; try hogwild:layout=per-core"
-        }
-        let cause = run.problem.summary.intercept ? "every row writes the intercept" : "rows write the same cache lines"
-        return "\(cause); try hogwild:layout=frequent"
     }
 }

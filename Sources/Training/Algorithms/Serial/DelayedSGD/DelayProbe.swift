@@ -146,6 +146,10 @@ struct ProbedGradients: PendingGradients {
     func choose(_ sampler: RowSampler, _ slot: Int) -> Int { rows.choose(sampler, slot) }
     func compute(_ slot: Int, at x: Vector, _ zeros: Vector) -> Bool { rows.compute(slot, at: x, zeros) }
 
+    func compareGradients(_ slot: Int, at x: Vector, _ probe: GradientProbe) {
+        rows.compareGradients(slot, at: x, probe)
+    }
+
     func descend(_ x: Vector, _ stepSize: Float, _ slot: Int) {
         probe.note(x, stepSize: stepSize)
         rows.descend(x, stepSize, slot)

@@ -10,7 +10,7 @@ public import Platform
 ///
 /// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past model, too.
 @_documentation(visibility: internal)
-public struct DelayedSGD: StatefulAlgorithm, StepDescribing {
+public struct DelayedSGD: StatefulAlgorithm, StepDescribing, GradientComparing {
     public static let facts = AlgorithmFacts(
         name: "delayed-sgd", summary: "one worker applies gradients with prescribed delays",
         section: "4.2, eq. 4.1", theorem: .asynchrony,
@@ -18,7 +18,7 @@ public struct DelayedSGD: StatefulAlgorithm, StepDescribing {
             SettingFacts(
                 "law", default: "constant:8",
                 "delay tau_t: `constant:TAU`, `uniform:LEAST-MOST`, `geometric:RATIO`, `poisson:MEAN`, "
-                    + "`negative-binomial:MEAN:SHAPE`, `cyclic:PERIOD` or `trace:FILE`"),
+                    + "`binomial:MEAN:TRIALS`, `negative-binomial:MEAN:SHAPE`, `cyclic:PERIOD` or `trace:FILE`"),
             SettingFacts(
                 "run", default: "all", "which run of the record in `trace:FILE` to take: its line in the table, from 1"),
             SettingFacts(
@@ -34,6 +34,7 @@ public struct DelayedSGD: StatefulAlgorithm, StepDescribing {
     private let probes: Int
     private let store: GradientStore
     private let plan: RunPlan
+    private let gradientProbe: GradientProbe?
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
         let chosen = try settings.integer("run", default: 0, in: 1...Int(Int32.max), orWord: "all", meaning: 0)
@@ -52,6 +53,7 @@ public struct DelayedSGD: StatefulAlgorithm, StepDescribing {
         }
         store = run.storeOfDelayedGradients
         plan = run
+        gradientProbe = run.options.gradientProbe
     }
 
     /// Nothing is sent. The exchange is marked asynchronous so that unrecorded staleness is not reported as 0.
@@ -128,6 +130,12 @@ public struct DelayedSGD: StatefulAlgorithm, StepDescribing {
             try worker.computeGradient()
             if read < t { worker.x.copy(from: models[place(t)]) }
             probe?.note(worker.x, stepSize: step.size)
+            if let gradientProbe, gradientProbe.isSampled(t) {
+                unsafe worker.sampler.chosen.withUnsafeBufferPointer {
+                    unsafe gradientProbe.compare(
+                        $0, read: models[place(read)].floats.baseAddress!, write: worker.x.floats.baseAddress!)
+                }
+            }
             worker.descend(step.size)
             worker.recordUpdate(read: read, t: t, readSeconds: seconds[place(read)])
         }
@@ -161,6 +169,9 @@ public struct DelayedSGD: StatefulAlgorithm, StepDescribing {
                 pending[now].firstReader = pending[reader].nextReader
             }
             worker.note(finite: pending[now].isFinite)
+            if let gradientProbe, gradientProbe.isSampled(step.t) {
+                rows.compareGradients(now, at: worker.x, gradientProbe)
+            }
             rows.descend(worker.x, step.size, now)
             let delay = pending[now].delay
             worker.recordUpdate(

@@ -1,0 +1,62 @@
+// Defines how a record describes the cache lines that its rows have in common. Any thread may use these plain values.
+
+extension RunRecord {
+    /// The cache lines of the model that steps along rows write.
+    package struct CacheLines: Codable, Sendable, Equatable {
+        /// A cache line that several rows write.
+        package struct Line: Codable, Sendable, Equatable {
+            /// Its most frequent feature, such as `feature 12`; nil for the intercept.
+            package let feature: String?
+            package let shareOfRows: Double
+
+            package init(feature: String?, shareOfRows: Double) {
+                self.feature = feature
+                self.shareOfRows = shareOfRows
+            }
+        }
+
+        /// The mean number of lines that a row writes.
+        package let perRow: Double
+        /// The mean number of lines that two different rows both write.
+        package let inCommon: Double
+        /// The number of rows that were counted; nil for dense rows, which all write the whole model.
+        package let sampledRows: Int?
+        /// The lines that the most rows write, in descending order. A feature is named once.
+        package let hottest: [Line]
+
+        package init(perRow: Double, inCommon: Double, sampledRows: Int?, hottest: [Line]) {
+            self.perRow = perRow
+            self.inCommon = inCommon
+            self.sampledRows = sampledRows
+            self.hottest = hottest
+        }
+
+        /// The lines that at least one row in 20 writes.
+        package var hot: [Line] { hottest.filter { $0.shareOfRows >= 0.05 } }
+
+        /// These counts as a clause, such as `two rows have 1.2 cache lines in common; the hottest has the intercept (100% of rows)`.
+        package var text: String {
+            if sampledRows == nil {
+                return perRow == 1
+                    ? "every row writes the one cache line of the model"
+                    : "every row writes all \(Int(perRow)) cache lines of the model"
+            }
+            let scale = inCommon < 0.1 ? 1_000.0 : 10
+            let common = "two rows have \((inCommon * scale).rounded() / scale) cache lines in common"
+            let names = hot.prefix(2).enumerated().map { place, line in
+                let percent = Int((100 * line.shareOfRows).rounded())
+                return "\(line.feature ?? "the intercept") (\(percent)%\(place == 0 ? " of rows" : ""))"
+            }
+            if names.isEmpty { return common }
+            return "\(common); the hottest \(names.count == 1 ? "has" : "have") \(names.joined(separator: " and "))"
+        }
+
+        /// The entries of the record.
+        package var figures: [AlgorithmFigure] {
+            [AlgorithmFigure("cacheLines", self), AlgorithmFigure("contention", text)]
+        }
+    }
+
+    /// Nil unless several workers of `hogwild` have made steps along rows on one shared model.
+    package var cacheLines: CacheLines? { figures["cacheLines"] }
+}

@@ -1,0 +1,53 @@
+// Defines how a record says where the workers on one shared model spent their time. Any thread may use these plain values.
+
+extension RunRecord {
+    /// The seconds that a worker takes for an update, in three controls and in the run.
+    package struct Controls: Codable, Sendable, Equatable {
+        /// An algorithm that shares less, and its speed in a trial with the same workers.
+        package struct Remedy: Codable, Sendable, Equatable {
+            package let algorithm: String
+            package let updatesPerSecond: Double
+
+            package init(algorithm: String, updatesPerSecond: Double) {
+                self.algorithm = algorithm
+                self.updatesPerSecond = updatesPerSecond
+            }
+        }
+
+        /// With one worker.
+        package let aloneSeconds: Double
+        /// With N workers that each have a private model.
+        package let privateSeconds: Double
+        /// The same while they measure tau.
+        package let measuringSeconds: Double
+        /// In the run, whose N workers measure tau on one shared model.
+        package let sharedSeconds: Double
+        /// Nil if sharing costs little, or if the model has no layout with copies.
+        package var remedy: Remedy?
+
+        package init(aloneSeconds: Double, privateSeconds: Double, measuringSeconds: Double, sharedSeconds: Double) {
+            self.aloneSeconds = aloneSeconds
+            self.privateSeconds = privateSeconds
+            self.measuringSeconds = measuringSeconds
+            self.sharedSeconds = sharedSeconds
+        }
+
+        /// The parts of the run's time, which add up to 1. Each is what a control adds to the one before it. A control
+        /// that is faster than an earlier one, or slower than the run, adds nothing.
+        package var shares: (computing: Double, parallel: Double, measuring: Double, sharing: Double) {
+            let alone = min(1, aloneSeconds / sharedSeconds)
+            let parallel = min(1, max(alone, privateSeconds / sharedSeconds))
+            let measuring = min(1, max(parallel, measuringSeconds / sharedSeconds))
+            return (alone, parallel - alone, measuring - parallel, 1 - measuring)
+        }
+
+        /// Whether sharing takes a quarter of the time or more. Short controls cannot tell less from noise.
+        package var isSharingCostly: Bool { shares.sharing >= 0.25 }
+    }
+
+    /// Nil unless `relaxed staleness` has timed them, which it does for `hogwild` with the largest N.
+    package var controls: Controls? {
+        get { figures["controls"] }
+        set { figures["controls"] = newValue }
+    }
+}

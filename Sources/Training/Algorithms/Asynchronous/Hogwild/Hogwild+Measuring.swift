@@ -1,0 +1,175 @@
+// Holds the loops in which hogwild measures tau, lost updates and the gradient error. Every worker runs them.
+
+internal import Kernels
+internal import Measurement
+internal import Platform
+
+// MARK: Staleness
+
+/// Trains, and observes updates when the worker's probe says so.
+func runMeasuringStaleness(
+    _ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor, _ stepSize: EpochStepSize,
+    _ probe: UpdateProbe
+) {
+    let clock = StampClock.best
+    let interruption = InterruptionMark()
+    var hasRows = true
+    while hasRows {
+        let untilLook = probe.updatesUntilLook(completed: worker.updates)
+        switch probe.mode {
+        case .watching where !step.isPlain:
+            hasRows = updateWatching(worker, step, &cursor, stepSize, atMost: untilLook, interruption)
+        case .away, .watching:
+            hasRows = updateInPlace(worker, step, &cursor, stepSize, atMost: untilLook, interruption: interruption)
+        case .stamping:
+            hasRows = updateStamping(worker, step, &cursor, stepSize, probe, clock, interruption)
+            continue
+        }
+        probe.look(
+            at: clock.aboutNow(), completed: worker.updates,
+            interrupted: interruption == nil ? nil : worker.interruptionBits == 0)
+        worker.interruptionBits = .max
+    }
+}
+
+/// As `updateInPlace`, but also checks each update for other workers' updates that it overwrites.
+@inline(never) private func updateWatching(
+    _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
+    atMost most: Int, _ interruption: InterruptionMark?
+) -> Bool {
+    for _ in 0..<most {
+        interruption?.set()
+        let count = takeBatch(worker, step, &rows)
+        if count == 0 { return false }
+        if let interruption { worker.interruptionBits &= interruption.bits }
+        let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
+        applyWatching(worker, step, count: count, stepSize: gamma)
+        worker.updates &+= 1
+    }
+    return true
+}
+
+/// Makes updates and records their times while the stamping window is open; returns false when no row is left.
+@inline(never) private func updateStamping(
+    _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
+    _ probe: UpdateProbe, _ clock: StampClock, _ interruption: InterruptionMark?
+) -> Bool {
+    var cursor = rows
+    var updates = worker.updates
+    var window = probe.window()
+    let workers = UInt64(worker.workers)
+    let isSingleRow = worker.batchSize == 1
+    let outputs = unsafe worker.batchDerivatives.pointer
+    var hasRows = true
+    var isFinite = true
+    let absenceTicks = probe.absenceTicks
+    // Marks are set and read before the clock is read, so that the marks and the times agree. An interrupt that arrives
+    // while the processor waits for the clock is only taken after the clock has been read.
+    interruption?.set()
+    var begin = clock.now()
+    while window.isOpen(at: begin) {
+        let gamma = stepSize.value(updates &* workers)
+        let (readEnd, write): (UInt64, UInt64)
+        var interruptionBits: UInt64?
+        if step.isPlain || isSingleRow && worker.updatesUntilWatched != 1 {
+            guard let row = cursor.next(step) else {
+                hasRows = false
+                break
+            }
+            unsafe step.predict(row, into: outputs)
+            readEnd = unsafe clock.now(after: outputs[0])
+            let isUsable = unsafe step.differentiate(row, outputs)
+            interruptionBits = interruption?.bits
+            write = unsafe clock.now(after: outputs[0])
+            unsafe step.apply(row, outputs, stepSize: gamma)
+            isFinite = isFinite && isUsable
+        } else {
+            let count = takeBatch(worker, step, &cursor)
+            if count == 0 {
+                hasRows = false
+                break
+            }
+            // With minibatches, computing the last row's derivative counts as part of the read.
+            interruptionBits = interruption?.bits
+            readEnd = clock.now()
+            write = readEnd
+            if worker.updatesUntilWatched == 1 {
+                applyWatching(worker, step, count: count, stepSize: gamma)
+            } else {
+                applyBatch(worker, step, count: count, stepSize: gamma)
+            }
+        }
+        worker.countDownToWatched()
+        interruption?.set()
+        let end = clock.now()
+        window.record(begin: begin, readEnd: readEnd, write: write, completed: updates)
+        updates &+= 1
+        if end &- begin > absenceTicks {
+            let interrupted = interruptionBits.map { $0 == 0 }
+            probe.noteAbsence(in: &window, until: end, completed: updates, interrupted: interrupted)
+        }
+        begin = end
+    }
+    rows = cursor
+    worker.updates = updates
+    if !isFinite { worker.sawNonFinite = true }
+    probe.leave(window, at: begin, completed: updates)
+    return hasRows
+}
+
+/// As `applyBatch`, but also checks one random coordinate of one random row for other workers' updates that it overwrites.
+private func applyWatching(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
+    var random = RandomStream(
+        seed: worker.seed, for: .stalenessSample, rank: UInt32(worker.rank), step: worker.sampledCoordinates)
+    let watched = Int(random.next(upperBound: UInt64(count)))
+    let share = stepSize / worker.fullBatch
+    for i in 0..<count {
+        let row = unsafe worker.batchRows.pointer[i]
+        let derivatives = unsafe worker.derivatives(i, step)
+        let coordinates = i == watched ? step.watchableCount(row) : 0
+        if coordinates > 0 {
+            let coordinate = Int(random.next(upperBound: UInt64(coordinates)))
+            let overwritten = unsafe step.applyWatching(row, derivatives, stepSize: share, coordinate: coordinate)
+            worker.sampledCoordinates &+= 1
+            if let overwritten {
+                worker.lostCoordinates &+= 1
+                worker.overwritten += Double(overwritten)
+            }
+        } else {
+            unsafe step.apply(row, derivatives, stepSize: share)
+        }
+    }
+}
+
+// MARK: The gradient error
+
+/// Trains, and reads the model a second time in sampled updates. That read takes place when the write otherwise would,
+/// so it sees what the write would have seen.
+@inline(never) func runComparingGradients(
+    _ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor, _ stepSize: EpochStepSize,
+    _ probe: GradientProbe
+) {
+    let (rows, atWrite) = unsafe (worker.batchRows.pointer, worker.derivativesAtWrite.pointer)
+    var untilSample: Int { probe.updatesUntilSample(after: worker.updates, rank: worker.rank) }
+    while updateInPlace(worker, step, &cursor, stepSize, atMost: untilSample) {
+        let count = takeBatch(worker, step, &cursor)
+        if count == 0 { return }
+        for i in 0..<count { _ = unsafe step.read(rows[i], into: atWrite + i * step.outputCount) }
+        applyBatch(worker, step, count: count, stepSize: stepSize.value(worker.updates &* UInt64(worker.workers)))
+        worker.updates &+= 1
+        compareDerivatives(of: worker, count: count, probe)
+    }
+}
+
+/// Gives the probe both gradients of the worker's minibatch. A step of size -1 on zeros turns derivatives into a gradient.
+private func compareDerivatives(of worker: SharedWorker, count: Int, _ probe: GradientProbe) {
+    let rows = unsafe UnsafeBufferPointer(start: worker.batchRows.pointer, count: count)
+    func add(_ derivatives: UnsafePointer<Float>, to gradient: SharedParameters) {
+        let step = worker.makeLossStep!(worker, gradient).rowStep
+        for i in 0..<count { unsafe step.apply(rows[i], derivatives + i * worker.outputs, stepSize: -1 / Float(count)) }
+    }
+    unsafe probe.compare(rows) { atRead, atWrite in
+        unsafe add(worker.batchDerivatives.pointer, to: atRead)
+        unsafe add(worker.derivativesAtWrite.pointer, to: atWrite)
+    }
+}

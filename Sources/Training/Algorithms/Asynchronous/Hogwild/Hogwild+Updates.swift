@@ -1,0 +1,69 @@
+// Makes hogwild's updates on minibatches, on copies of the model, and between measurements. Every worker runs it.
+
+internal import Kernels
+internal import Platform
+
+/// Makes up to `most` updates; returns false when no row is left. `marks`, if given, are set for the cache lines that change. `interruption`, if
+/// given, detects whether the operating system took the worker off its core between a read and a write.
+@inline(never) func updateInPlace(
+    _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
+    atMost most: Int, marks: LineMarks? = nil, interruption: InterruptionMark? = nil
+) -> Bool {
+    // Local copies, which can stay in registers.
+    var cursor = rows
+    var updates = worker.updates
+    var interruptionBits = UInt64.max
+    defer {
+        rows = cursor
+        worker.updates = updates
+        worker.interruptionBits &= interruptionBits
+    }
+    let workers = UInt64(worker.workers)
+    let isSingleRow = step.isPlain || worker.batchSize == 1
+    let derivatives = unsafe worker.batchDerivatives.pointer
+    let curvature = worker.meter?.sums
+    var isFinite = true
+    defer { if !isFinite { worker.sawNonFinite = true } }
+    for _ in 0..<most {
+        // t would need a shared counter. The worker's own count times the number of workers approximates it.
+        let gamma = stepSize.value(updates &* workers)
+        interruption?.set()
+        if isSingleRow {
+            guard let row = cursor.next(step) else { return false }
+            let isUsable = unsafe step.read(row, into: derivatives)
+            if let interruption { interruptionBits &= interruption.bits }
+            unsafe step.apply(row, derivatives, stepSize: gamma)
+            if let marks = unsafe marks { unsafe step.mark(row, in: marks) }
+            unsafe curvature?.add(derivatives, of: step)
+            isFinite = isFinite && isUsable
+        } else {
+            let count = takeBatch(worker, step, &cursor)
+            if count == 0 { return false }
+            if let interruption { interruptionBits &= interruption.bits }
+            applyBatch(worker, step, count: count, stepSize: gamma)
+            if let marks = unsafe marks {
+                for i in 0..<count { unsafe step.mark(worker.batchRows.pointer[i], in: marks) }
+            }
+            if let curvature { for i in 0..<count { unsafe curvature.add(worker.derivatives(i, step), of: step) } }
+        }
+        updates &+= 1
+    }
+    return true
+}
+
+/// Trains on a copy, and merges it from time to time.
+func runOnCopy(
+    _ worker: SharedWorker, _ copy: any WorkerCopy, _ step: some RowStep, _ cursor: inout RowCursor,
+    _ stepSize: EpochStepSize
+) {
+    let marks = unsafe copy.lineMarks
+    var hasRows = true
+    while hasRows {
+        let before = worker.updates
+        hasRows = unsafe updateInPlace(worker, step, &cursor, stepSize, atMost: copy.updatesUntilMerge, marks: marks)
+        copy.count(Int(worker.updates &- before))
+        if copy.updatesUntilMerge <= 0 {
+            copy.merge(updates: worker.updates, stepSize: worker.rowStep(stepSize))
+        }
+    }
+}

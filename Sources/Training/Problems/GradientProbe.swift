@@ -1,0 +1,139 @@
+// Compares the gradients of sampled updates with those at the model of their write. All workers share one instance.
+
+internal import Kernels
+internal import Measurement
+internal import Objectives
+internal import Platform
+internal import Synchronization
+
+/// An algorithm whose loops give sampled updates to `TrainingOptions.gradientProbe`.
+protocol GradientComparing {
+    /// Whether they do so with this algorithm's settings. Default: true.
+    var comparesGradients: Bool { get }
+}
+
+extension GradientComparing {
+    var comparesGradients: Bool { true }
+}
+
+/// Adds up norm(g_write - g_read)^2 and norm(g_write)^2 over sampled updates.
+///
+/// It has one pair of gradient vectors, so its memory does not grow with N. On sparse rows, a sample touches only the
+/// coordinates of its rows.
+@safe final class GradientProbe: @unchecked Sendable {
+    // Sendable: only the thread that has set `isBusy` uses the buffers and the sums.
+
+    private static let (fewestSamples, mostSamples) = (64, 8_192)
+    /// The samples of a dense model together have at most this many coordinates.
+    private static let mostCoordinates = 1 << 28
+
+    /// One update in this many is sampled.
+    private let period: Int
+    private let workers: Int
+    private let sparse: (any SparseRowProblem)?
+    /// Computes whole gradients; nil on sparse rows.
+    private let dense: (any MinibatchGradients)?
+    /// Both are zeros between two samples.
+    private let (atRead, atWrite): (SharedParameters, SharedParameters)
+    private let runs: PageBuffer<ParameterRun>
+    private let outputs: PageBuffer<Float>
+    private let isBusy = Atomic(false)
+    private var samples = 0
+    private var squaredErrors = 0.0
+    private var squaredNorms = 0.0
+
+    /// A probe for the first epoch of `run`.
+    init(for run: RunPlan) throws(InputError) {
+        let (d, batchSize) = (run.problem.parameterCount, run.options.rowsPerUpdate)
+        sparse = run.capabilities.sparseRows
+        dense = sparse == nil ? try run.makeGradients(batchSize: batchSize) : nil
+        workers = run.workers
+        let most = sparse == nil ? min(Self.mostSamples, Self.mostCoordinates / d) : Self.mostSamples
+        period = Self.period(updates: run.problem.rowCount / batchSize, workers: workers, mostSamples: most)
+        atRead = try SharedParameters(count: d)
+        atWrite = try SharedParameters(count: d)
+        runs = try PageBuffer(count: sparse?.largestRow.runs ?? 0)
+        outputs = try PageBuffer(count: sparse?.outputCount ?? 0)
+    }
+
+    /// Workers take their samples one at a time. So N workers sample one update in 2 N at most, or they would queue.
+    /// Only a short epoch is sampled more densely.
+    private static func period(updates: Int, workers: Int, mostSamples: Int) -> Int {
+        let affordable = (updates - 1) / max(fewestSamples, mostSamples) + 1
+        return workers == 1 ? max(1, affordable) : max(4, affordable, min(2 * workers, updates / fewestSamples))
+    }
+
+    /// Whether update `t` of a model is sampled. Multiples of the golden ratio are spread evenly, and do not keep step
+    /// with workers that take turns.
+    func isSampled(_ t: UInt64) -> Bool { t &* 0x9E37_79B9_7F4A_7C15 <= .max / UInt64(period) }
+
+    /// For workers that know only their own `updates`: how many more come before a sampled one.
+    func updatesUntilSample(after updates: UInt64, rank: Int) -> Int {
+        period - 1 - (Int(updates) + rank * period / workers) % period
+    }
+
+    /// Nil if no update was sampled, if all gradients were 0, or if one was not finite. Read it after the workers have ended.
+    var gradientError: RunRecord.GradientError? {
+        let value = (squaredErrors / squaredNorms).squareRoot()
+        return value.isFinite && squaredNorms.isFinite ? RunRecord.GradientError(value: value, samples: samples) : nil
+    }
+
+    // MARK: Samples
+
+    /// Adds a sample. `fill` adds both mean gradients of `rows` to vectors of zeros.
+    ///
+    /// The sample is dropped if another worker is adding one: a worker that waited here would be missing from the race.
+    func compare(
+        _ rows: UnsafeBufferPointer<Int>, _ fill: (_ atRead: SharedParameters, _ atWrite: SharedParameters) -> Void
+    ) {
+        // Acquires what the previous sample wrote: pairs with the release below.
+        if isBusy.exchange(true, ordering: .acquiring) { return }
+        defer { isBusy.store(false, ordering: .releasing) }
+        fill(atRead, atWrite)
+        samples += 1
+        guard let sparse else { return addAndClear(ParameterRun(first: 0, count: atRead.count)) }
+        for i in 0..<rows.count {
+            // A coordinate that several rows have is 0 after the first, so it counts once.
+            for k in unsafe 0..<sparse.findParameters(of: rows[i], runs.pointer) { unsafe addAndClear(runs.pointer[k]) }
+        }
+    }
+
+    /// Adds a sample from the model that was read and the model of the write.
+    func compare(_ rows: UnsafeBufferPointer<Int>, read: UnsafePointer<Float>, write: UnsafePointer<Float>) {
+        unsafe compare(rows) { atRead, atWrite in
+            unsafe addGradient(of: rows, at: read, to: atRead)
+            unsafe addGradient(of: rows, at: write, to: atWrite)
+        }
+    }
+
+    /// Adds a sample from the derivative of each row's loss at the model that was read, and the model of the write.
+    func compare(
+        _ rows: UnsafeBufferPointer<Int>, derivatives: UnsafePointer<Float>, of problem: LinearProblem,
+        write: UnsafePointer<Float>
+    ) {
+        unsafe compare(rows) { atRead, atWrite in
+            let step = unsafe problem.step(on: atRead.pointer)
+            for i in 0..<rows.count {
+                unsafe step.apply(rows[i], derivative: derivatives[i], stepSize: -1 / Float(rows.count))
+            }
+            unsafe addGradient(of: rows, at: write, to: atWrite)
+        }
+    }
+
+    /// Adds the mean gradient of `rows` at `x` to a vector of zeros. Only the closure `fill` may call it.
+    func addGradient(of rows: UnsafeBufferPointer<Int>, at x: UnsafePointer<Float>, to gradient: SharedParameters) {
+        _ = unsafe sparse?.addGradient(of: rows, at: x, to: gradient.floats, outputs.pointer)
+        var target = unsafe MutableSpan(_unsafeStart: gradient.floats, count: gradient.count)
+        _ = unsafe dense?.gradient(
+            at: Span(_unsafeStart: x, count: gradient.count), chosen: Span(_unsafeElements: rows), into: &target)
+    }
+
+    private func addAndClear(_ run: ParameterRun) {
+        let (read, write) = unsafe (atRead.floats + run.first, atWrite.floats + run.first)
+        unsafe addScaled(into: read, write, scale: -1, count: run.count)
+        squaredErrors += unsafe sumOfSquares(read, count: run.count)
+        squaredNorms += unsafe sumOfSquares(write, count: run.count)
+        unsafe read.update(repeating: 0, count: run.count)
+        unsafe write.update(repeating: 0, count: run.count)
+    }
+}

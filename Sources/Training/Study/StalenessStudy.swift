@@ -1,0 +1,151 @@
+// Explains a finished run with short extra passes: the gradient error, and controls for its speed. The coordinator's
+// thread uses it.
+
+package import Measurement
+internal import Messaging
+package import Platform
+
+/// An algorithm whose workers race on one model, and each train their own if `TrainingOptions.hasPrivateModels` is set.
+protocol SharingOneModel {
+    /// The algorithms that share less and could take its place, the most promising first.
+    func remedies(for run: RunPlan) -> [Algorithm]
+}
+
+/// The passes that follow a run of `relaxed staleness` with the most workers. Each starts from the run's first model,
+/// evaluates nothing, and leaves the run's own results as they are.
+package struct StalenessStudy {
+    /// A control ends after this many epochs, or after this share of the run's time.
+    private static let (controlEpochs, controlShare) = (3, 0.1)
+    /// A shorter control would mostly time the start of its threads.
+    private static let shortestSeconds = 0.002
+
+    /// The run as it was made.
+    private let plan: ResolvedPlan
+    private let problem: any MinibatchProblem
+    private let options: TrainingOptions
+    private let team: WorkerTeam
+    private let ranks: WorkerTeam?
+    private let stop: StopRequest
+
+    /// The arguments are those of `TrainingRun`.
+    package init(
+        _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, team: WorkerTeam, ranks: WorkerTeam?,
+        stop: StopRequest
+    ) throws(InputError) {
+        plan = try ResolvedPlan.resolve(problem, workers: workers, options)
+        self.problem = problem
+        self.options = options
+        self.team = team
+        self.ranks = ranks
+        self.stop = stop
+    }
+
+    /// Adds the results to the run's record. A result is absent if its pass does not fit into memory, or if a stop is
+    /// requested before its end.
+    package func explain(_ record: inout RunRecord) {
+        guard plan.comparesGradients, record.staleness.counts == .staleness, !stop.isRequested,
+            let run = try? runToRepeat(record)
+        else { return }
+        record.gradientError = try? gradientError(of: run)
+        // If workers take turns on their cores, the time says nothing about sharing.
+        guard let algorithm = plan.sharingOneModel, team.placement.oversubscription <= 1,
+            record.status != .diverged, record.updatesPerSecond > 0,
+            var controls = try? controls(of: run, record)
+        else { return }
+        for remedy in algorithm.remedies(for: run) where controls.isSharingCostly && controls.remedy == nil {
+            controls.remedy = try? trial(of: remedy, run, record)
+        }
+        record.controls = controls
+    }
+
+    /// The run without its outputs and stop rules, and with its rows moved once for all passes.
+    private func runToRepeat(_ record: RunRecord) throws(InputError) -> RunPlan {
+        var options = options.withoutOutputs
+        options.clock.computeSeconds = options.clock.computeSeconds ?? record.exchange?.computeSeconds
+        let run = RunPlan(problem: problem, workers: plan.run.workers, options: options)
+        // A variant of the order can wrap the problem, and each pass does that itself.
+        return options.orderVariant == nil ? try run.movingRows(team: team) : run
+    }
+
+    /// The options of `run` with the step size that the run has had. `auto` would depend on N and on the order of the rows.
+    private func sameSteps(as run: RunPlan) -> TrainingOptions {
+        var options = run.options
+        options.stepSize = plan.step.size
+        options.epochsOfStepSize = nil
+        return options
+    }
+
+    // MARK: The gradient error
+
+    private func gradientError(of run: RunPlan) throws -> RunRecord.GradientError? {
+        let rows = try RunPlan.checked(run.problem, workers: run.workers, run.options)
+        let probe = try rows.fitting { () throws(InputError) in try GradientProbe(for: rows) }.made
+        var options = sameSteps(as: run)
+        options.gradientProbe = probe
+        options.staleness = .off
+        _ = try pass(run.with(options), on: team, epochs: 1)
+        return probe.gradientError
+    }
+
+    // MARK: The speed
+
+    /// Times three controls. Each differs from the next in one respect, and the last differs from the run only in that
+    /// its workers share no model.
+    private func controls(of run: RunPlan, _ record: RunRecord) throws -> RunRecord.Controls {
+        var recording = sameSteps(as: run)
+        recording.isTrial = true
+        recording.hasPrivateModels = true
+        recording.maxSeconds = max(Self.shortestSeconds, Self.controlShare * record.seconds)
+        var plain = recording
+        plain.staleness = .off
+
+        func secondsPerUpdate(_ options: TrainingOptions, on team: WorkerTeam) throws -> Double {
+            let control = RunPlan(problem: run.problem, workers: team.count, options: options)
+            return try Double(team.count) / pass(control, on: team, epochs: Self.controlEpochs).updatesPerSecond
+        }
+        return RunRecord.Controls(
+            aloneSeconds: try secondsPerUpdate(plain, on: firstWorker()),
+            privateSeconds: try secondsPerUpdate(plain, on: team),
+            measuringSeconds: try secondsPerUpdate(recording, on: team),
+            sharedSeconds: Double(team.count) / record.updatesPerSecond)
+    }
+
+    /// A team of one thread on the CPU of the first worker.
+    private func firstWorker() throws(InputError) -> WorkerTeam {
+        guard let cpu = team.placement.workers[0].cpu else { return try WorkerTeam(placement: .unpinned(workers: 1)) }
+        return try WorkerTeam(placement: Placement(.explicit([cpu]), workers: 1, on: .ofThisMachine()))
+    }
+
+    /// The speed of `remedy` in the place of the run's algorithm; nil if its workers share one model after all.
+    ///
+    /// Copies take time to make, and merge less often as steps get shorter. So the trial has all epochs, unless these
+    /// take more than half of the run's time.
+    private func trial(of remedy: Algorithm, _ run: RunPlan, _ record: RunRecord) throws -> RunRecord.Controls.Remedy? {
+        var options = run.options
+        options.algorithm = remedy
+        options.isTrial = true
+        options.maxSeconds = max(Self.shortestSeconds, record.seconds / 2)
+        let trial = try pass(run.with(options), on: team, epochs: .max)
+        guard trial.hadCopies else { return nil }
+        return RunRecord.Controls.Remedy(algorithm: remedy.description, updatesPerSecond: trial.updatesPerSecond)
+    }
+
+    // MARK: Passes
+
+    /// Trains for the first `epochs` of `run`. Throws if a stop is requested, or if no update is made.
+    private func pass(_ run: RunPlan, on team: WorkerTeam, epochs: Int) throws -> (
+        updatesPerSecond: Double, hadCopies: Bool
+    ) {
+        let plan = try ResolvedPlan.resolve(run.problem, workers: run.workers, run.options, team: team)
+        let runner = try plan.layOut(team: team, ranks: ranks, stop: stop).runner
+        try runner.fill()
+        runner.keep()
+        var state = try TrainingState(options: run.options, hasHeldOutRows: false) { _, _ in ModelFigures(penalty: 0) }
+        for epoch in 0..<min(epochs, runner.segmentCount(perEpoch: 1, epochs: plan.run.options.epochs)) {
+            guard try runner.train(segment: epoch, of: 1, &state, { _ in }) == .goesOn else { break }
+        }
+        let result = try runner.finish(state, .interrupted)
+        if stop.isRequested || state.updates == 0 { throw CancellationError() }
+        return (Double(state.updates) / state.seconds, result.staleness.counts == .mergeDelay)
+    }
+}
