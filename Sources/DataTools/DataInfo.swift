@@ -56,12 +56,14 @@ package struct DataInfo {
                     "\(Quantity.grouped(positive)) rows positive, \(Quantity.grouped(rows - positive)) negative"
                 ))
         }
+        let sparsity = HogwildSparsity(dataset, profile)
         let shared = Quantity.number(profile.expectedSharedFeatures, digits: 3)
         lines += [
             ("in memory", Quantity.bytes(dataset.byteCount)),
             (loaded.isFromCache ? "loaded from cache" : "read", reading.line),
             ("collisions", "two random rows share \(shared) features on average"),
         ]
+        lines += sparsity.lines
 
         let counts = Array(sequence(first: 1) { $0 * 10 }.prefix { $0 < used })
         let first = dataset.countsFromZero ? 0 : 1
@@ -96,7 +98,7 @@ package struct DataInfo {
                 ["index": $0.index, "rows": $0.rows, "shareOfRows": $0.ofRows, "shareOfUpdates": $0.ofUpdates]
                     as JSONObject
             },
-            "expectedSharedFeatures": profile.expectedSharedFeatures,
+            "expectedSharedFeatures": profile.expectedSharedFeatures, "hogwildSparsity": sparsity,
         ]
         self.init(
             record.merging(labels.record).merging(reading.record), lines,
@@ -198,6 +200,7 @@ package struct DataInfo {
         let (perUser, perItem) = (spread(counts.users), spread(counts.items))
         let reading = Reading(bytes: loaded.textBytes, seconds: loaded.seconds, workers: workers, unit: " of text")
 
+        let sparsity = HogwildSparsity(dataset)
         let lines = [
             ("data", name),
             ("ratings", "\(Quantity.grouped(rows)), \(Quantity.percent(density)) of all pairs of user and item"),
@@ -229,10 +232,10 @@ package struct DataInfo {
             "topItems": best.map {
                 ["item": $0.name, "ratings": $0.ratings, "meanRating": $0.mean] as JSONObject
             },
-            "bytes": dataset.byteCount,
+            "bytes": dataset.byteCount, "hogwildSparsity": sparsity,
         ]
         self.init(
-            record.merging(reading.record), lines, indent: 12,
+            record.merging(reading.record), lines + sparsity.lines, indent: 15,
             [scaleTable?.rendered(), best.isEmpty ? nil : items.rendered()])
     }
 
