@@ -46,10 +46,11 @@ struct Survey {
         // Training comes first, so that unusable data are refused at once.
         parts = [
             Part(name: "training", share: 0.55, rounds: budget >= 20 ? 5 : 1) { seconds, round in
-                // A round has three runs for each count. It leaves as much time again for evaluations.
+                // A round has three runs for each count, and its controls take as long as two more. It leaves as much
+                // time again for evaluations.
                 ["staleness", "--algorithm", SurveyFacts.algorithms.joined(separator: ","), "--with-train"] + rows
                     + ["--workers", counts.map { "\($0)" }.joined(separator: ","), "--seed", "\(round + 1)"]
-                    + limit(seconds / Double(6 * counts.count)) + (data.map { ["--", $0] } ?? [])
+                    + limit(seconds / Double(6 * counts.count + 4)) + (data.map { ["--", $0] } ?? [])
             },
             Part(name: "latency", share: 0.05) { _, _ in ["machine", "--measure-latency"] + workers },
             Part(name: "collectives", share: 0.25) { seconds, _ in

@@ -8,7 +8,7 @@ public struct RunRecords: Encodable, Sendable {
     public let runs: [RunRecord]
     /// The means over the seeds, one entry per algorithm; nil if there is one seed.
     public let summary: [RunSummary]?
-    /// For each run, its line in the printed table, counted from 1; nil if the runs are in the order of the table.
+    /// For each run, its line in the table of all worker counts, counted from 1; nil if the runs are in the order of the table.
     private(set) var tableLines: [Int]?
     package var verdict: RunVerdict?
     private let isList: Bool
@@ -36,7 +36,11 @@ public struct RunRecords: Encodable, Sendable {
     }
 
     public func encode(to encoder: any Encoder) throws {
-        let list: JSONObject = ["runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict]
+        let findings = StalenessFindings(runs).sentences
+        let list: JSONObject = [
+            "runs": runs, "summary": summary, "tableLines": tableLines, "verdict": verdict,
+            "findings": findings.isEmpty ? nil : findings,
+        ]
         try isList ? list.encode(to: encoder) : runs[0].encode(to: encoder)
     }
 

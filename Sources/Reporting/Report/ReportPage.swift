@@ -23,7 +23,7 @@ extension ReportFigures {
         if survey != nil {
             return Self.document(title: title ?? surveyTitle, theme: theme, try surveyBody(targetLoss: targetLoss))
         }
-        var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList
+        var page = "<p>\(HTML.escaped(files))</p>\n" + verdict + verdictOnRuns + warningList + stalenessFindings
         page += ModelCheck.section(for: groups)
         var drawn = self
         drawn.targetLoss = targetLoss ?? (groups.count > 1 ? commonLoss : nil)
@@ -69,6 +69,13 @@ extension ReportFigures {
             let verdict = RunVerdict(groups.filter { !simulated.contains($0.label) }.map { ($0.label, $0.summary) })
         else { return "" }
         return "<p class=\"verdict\">\(HTML.escaped(verdict.text.asTitle)).</p>\n"
+    }
+
+    /// What the controls of `relaxed staleness` have found; empty for other records.
+    private var stalenessFindings: String {
+        let sentences = records.flatMap { StalenessFindings($0.runs).sentences }
+        if sentences.isEmpty { return "" }
+        return "<ul class=\"findings\">" + sentences.map { "<li>\(HTML.escaped($0))</li>" }.joined() + "</ul>\n"
     }
 
     /// The verb that wrote the first record with runs.

@@ -12,7 +12,13 @@ struct Finding {
 extension ReportFigures {
     /// The findings for which the record has figures.
     var findings: [Finding] {
-        [meanStaleness, bestWorkers, spreadOfStaleness, fastestAllReduce, payingCodecs, coreLatency].compactMap(\.self)
+        [meanStaleness, bestWorkers, spreadOfStaleness, causes, fastestAllReduce, payingCodecs, coreLatency].compactMap(
+            \.self)
+    }
+
+    private var causes: Finding? {
+        let sentences = StalenessFindings(groups.flatMap(\.runs)).sentences
+        return sentences.isEmpty ? nil : Finding(text: sentences.joined(separator: " "), figure: nil)
     }
 
     /// The runs of an algorithm with the most workers.

@@ -6,26 +6,33 @@ import Platform
 /// The warnings that the terminal, the record's summary and the page all show.
 enum RunWarnings {
     /// From this share of the mean on, tau describes the load of the machine more than the algorithm.
-    static let largeInterruptedShare = 0.25
+    private static let largeInterruptedShare = 0.25
+    /// In a shorter run, waking the workers alone can cause that share.
+    private static let shortestBusySeconds = 0.01
     static let busyMachine = "over a quarter of tau comes from interruptions: the machine was busy"
 
     /// The warnings on runs that differ only in their seeds.
     static func on(seeds runs: [RunRecord]) -> [String] {
         let diverged = runs.count { $0.status == .diverged }
         let takesTurns = runs.contains(where: \.workersTookTurns)
-        let interrupted = Estimate(any: runs.compactMap(\.staleness.interruptedShare))?.mean ?? 0
         let all: [String?] = [
             diverged == 0 ? nil : runs.count == 1 ? "it diverged" : "\(diverged) of \(runs.count) seeds diverged",
             poorEnd(runs),
             takesTurns ? "more workers than cores took turns: this is not the tau or loss of N cores" : nil,
             !takesTurns && runs.contains { $0.exchange?.figures["workersPerCPU"] ?? 0.0 > 1 }
                 ? "more workers than cores took turns: this is not the time of N cores" : nil,
-            takesTurns || interrupted < largeInterruptedShare
-                ? nil : busyMachine,
+            wasBusy(during: runs) ? busyMachine : nil,
             runs.contains { $0.status != .diverged && $0.isSampled($0.kept) }
                 ? "the loss is that of a sample of the rows" : nil,
         ]
         return all.compactMap(\.self) + doubts(on: runs)
+    }
+
+    /// Whether interruptions caused much of the tau of these seeds, although each worker had a core.
+    static func wasBusy(during runs: [RunRecord]) -> Bool {
+        if runs.contains(where: \.workersTookTurns) { return false }
+        let shares = runs.filter { $0.seconds >= shortestBusySeconds }.compactMap(\.staleness.interruptedShare)
+        return Estimate(any: shares)?.mean ?? 0 >= largeInterruptedShare
     }
 
     /// Why the seeds of a contestant may say nothing about its method.

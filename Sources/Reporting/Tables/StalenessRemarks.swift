@@ -9,7 +9,7 @@ package enum StalenessRemarks {
     package static let turnsMark = "*"
 
     package static func text(on records: [RunRecord]) -> String {
-        [turns(records), interruptions(records), ports(records), contention(records)].compactMap {
+        [turns(records), interruptions(records), ports(records)].compactMap {
             $0.map { $0 + "\n" }
         }.joined()
     }
@@ -24,21 +24,8 @@ package enum StalenessRemarks {
         return "\(turnsMark) more workers than cores took turns: this is not the tau or loss of N cores"
     }
 
-    /// In a short run, a single interruption says little about the machine.
     private static func interruptions(_ records: [RunRecord]) -> String? {
-        records.contains {
-            !$0.workersTookTurns && $0.updates >= 100_000
-                && $0.staleness.interruptedShare ?? 0 >= RunWarnings.largeInterruptedShare
-        } ? "in some runs, " + RunWarnings.busyMachine : nil
-    }
-
-    /// Says why workers with cores of their own were slower than one, if their algorithm knows a cause.
-    private static func contention(_ records: [RunRecord]) -> String? {
-        for record in records where !record.workersTookTurns && record.speedUp?.inUpdatesPerSecond ?? 1 < 1 {
-            guard let cause: String = record.figures["contention"] else { continue }
-            return "\(record.settings.algorithm) slows down: \(cause)"
-        }
-        return nil
+        records.contains { RunWarnings.wasBusy(during: [$0]) } ? "in some runs, " + RunWarnings.busyMachine : nil
     }
 
     /// A worker that waits for the server's port has not read the model yet, so its wait adds nothing to tau.

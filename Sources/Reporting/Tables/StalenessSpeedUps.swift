@@ -10,7 +10,7 @@ package struct StalenessSpeedUps {
 
     /// A run has reached one worker's final loss when it has made all but this share of that worker's progress. Runs
     /// that are equally good end slightly above or below each other, and half of them would never reach the exact loss.
-    private static let slack = 0.01
+    static let slack = 0.01
 
     /// A single worker with less than this share of the best one's progress does not lower the common goal.
     private static let leastProgress = 0.8
@@ -92,26 +92,31 @@ package struct StalenessSpeedUps {
         func isUnknown(_ crossing: Crossing) -> Bool {
             run.settings.workers > 1 && crossing.isBound && crossing.before.updates == 0 && crossing.after.loss < loss
         }
-        if isUnknown(own) && isUnknown(alone) { return speedUp }
-        let seconds = [own, alone].map { isUnknown($0) ? $0.after.seconds : $0.seconds(at: loss) }
+        var seconds = [own, alone].map { isUnknown($0) ? $0.after.seconds : $0.seconds(at: loss) }
+        // A lower bound needs the earliest time of one worker, which has made at least one update.
+        if isUnknown(own) && isUnknown(alone) { seconds[1] = 1 / single.updatesPerSecond }
         (speedUp.secondsToLoss, speedUp.inTimeToLoss) = (seconds[0], seconds[1] / seconds[0])
         speedUp.bound = isUnknown(own) ? ">" : isUnknown(alone) ? "<" : nil
         return speedUp
     }
 
     /// For each race a table with a column for each N, and the means over the seeds. Each begins with an empty line.
-    package var table: String {
+    package var table: String { table(showing: Set(runs.map(\.settings.workers))) }
+
+    /// The same with columns only for the worker counts `shown`. The fastest run is still that of all counts.
+    package func table(showing shown: Set<Int>) -> String {
         let compared = runs.filter { $0.speedUpOverFastest?.loss != nil }
-        let tables = Self.races(among: compared, ignoring: .seed).map { Self.table(of: $0.map { compared[$0] }) }
+        let tables = Self.races(among: compared, ignoring: .seed).map { Self.table(of: $0.map { compared[$0] }, shown) }
             .joined()
-        let hasMisses = compared.compactMap(\.speedUpOverFastest).contains {
-            $0.ownLoss != nil && $0.inTimeToLoss != nil
-        }
+        let hasMisses = compared.filter { shown.contains($0.settings.workers) }.compactMap(\.speedUpOverFastest)
+            .contains {
+                $0.ownLoss != nil && $0.inTimeToLoss != nil
+            }
         return tables + (hasMisses && !tables.isEmpty ? Self.missNote + "\n" : "")
     }
 
-    private static func table(of race: [RunRecord]) -> String {
-        let counts = Set(race.map(\.settings.workers)).sorted()
+    private static func table(of race: [RunRecord], _ shown: Set<Int>) -> String {
+        let counts = shown.intersection(race.map(\.settings.workers)).sorted()
         if counts == [1] { return "" }
         let marked = Set(race.filter(\.workersTookTurns).map(\.settings.workers))
         var table = TextTable(
@@ -120,12 +125,15 @@ package struct StalenessSpeedUps {
         let members = Dictionary(grouping: race, by: \.variantName)
         for name in race.map(\.variantName).distinct {
             let byCount = Dictionary(grouping: members[name] ?? [], by: \.settings.workers)
-            table.append([name] + counts.map { timeText((byCount[$0] ?? []).compactMap(\.speedUpOverFastest)) })
+            table.append([name] + counts.map { timeText(byCount[$0] ?? []) })
         }
         let all = race.compactMap(\.speedUpOverFastest)
         let loss = QualityFields.lossText(race[0].points[0])(Double.mean(of: all.compactMap(\.loss)))
         let winner = fastest(among: race).map { "; fastest: \($0.run.variantName), N = \($0.run.settings.workers)" }
-        let line = "in time to loss \(loss), over one worker of \(all.baselines)\(winner ?? "")"
+        let isBound = race.contains { shown.contains($0.settings.workers) && $0.speedUpOverFastest?.bound != nil }
+        let line =
+            "in time to loss \(loss), over one worker of \(all.baselines)\(winner ?? "")"
+            + (isBound ? "; < and > are bounds, because a run had that loss at its first evaluation" : "")
         return "\n" + table.rendered(width: Terminal.shortWidth) + line.wrapped() + "\n"
     }
 
@@ -136,17 +144,21 @@ package struct StalenessSpeedUps {
             $0.key < $1.key
         }
         var timed: [(run: RunRecord, speedUp: Double)] = []
+        // The series whose speed-up is only a lower bound.
+        var mayBeFaster: [RunRecord] = []
         for (_, seeds) in series where !seeds.contains(where: { $0.status == .diverged }) {
             let reached = seeds.compactMap(\.speedUpOverFastest).filter { $0.loss != nil && $0.ownLoss == nil }
             guard reached.count == seeds.count else { continue }
             if reached.contains(where: { $0.inTimeToLoss == nil }) { return nil }
             if reached.contains(where: { $0.bound == "<" }) { continue }
+            if reached.contains(where: { $0.bound == ">" }) { mayBeFaster.append(seeds[0]) }
             timed.append((seeds[0], Double.mean(of: reached.compactMap(\.inTimeToLoss))))
         }
         let top = timed.map(\.speedUp).max() ?? 0
-        return timed.filter { $0.speedUp >= top / 1.05 }.min {
+        let winner = timed.filter { $0.speedUp >= top / 1.05 }.min {
             ($0.run.settings.workers, $1.speedUp) < ($1.run.settings.workers, $0.speedUp)
         }
+        return mayBeFaster.allSatisfy { $0.identity == winner?.run.identity } ? winner : nil
     }
 
     private static func text(ofMean ratios: [Double]) -> String {
@@ -157,7 +169,9 @@ package struct StalenessSpeedUps {
     }
 
     /// Says how many seeds reached the loss, unless all did.
-    private static func timeText(_ seeds: [RunRecord.SpeedUp]) -> String {
+    private static func timeText(_ runs: [RunRecord]) -> String {
+        if !runs.isEmpty && runs.allSatisfy({ $0.status == .diverged }) { return "diverged" }
+        let seeds = runs.compactMap(\.speedUpOverFastest)
         let ratios = seeds.compactMap(\.inTimeToLoss)
         if ratios.isEmpty { return seeds.contains { $0.ownLoss != nil } ? "never" : "-" }
         return seeds.boundMark + text(ofMean: ratios) + seeds.missMark + Quantity.some(ratios.count, of: seeds.count)

@@ -1,4 +1,4 @@
-// Plots values against the number of workers on a terminal. Any thread may use it.
+// Plots values against the number of workers on a terminal. Only programs of earlier versions use it.
 
 import Writers
 
@@ -7,9 +7,6 @@ import Writers
 public struct TerminalPlot: Sendable {
     private let workers: [Int]
     private let curves: [(name: String, values: [Int: Double])]
-
-    /// The worker counts that exceeded the cores. They get a mark.
-    package var marked: Set<Int> = []
 
     private static let signs: [Character] = ["●", "▲", "■", "◆", "○", "△", "□", "◇"]
 
@@ -45,7 +42,7 @@ public struct TerminalPlot: Sendable {
             let label = row == 0 ? top : row == height - 1 ? "0" : ""
             lines.append(label.padded(to: margin - 2, .right) + " │" + String(cells))
         }
-        let labels = workers.map { " \($0)" + (marked.contains($0) ? StalenessRemarks.turnsMark : "") }
+        let labels = workers.map { " \($0)" }
         lines.append("N".padded(to: margin) + labels.map { $0.padded(to: slot) }.joined())
         return lines.map { $0.trimmedAtEnd + "\n" }.joined()
     }

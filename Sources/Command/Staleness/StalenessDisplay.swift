@@ -1,0 +1,121 @@
+// Prints the results of `relaxed staleness` while its runs are made. The main thread uses it.
+
+import CommandOptions
+import Measurement
+import Planning
+import Platform
+import Preparation
+import Reporting
+
+/// A table with a section for each algorithm and a line for each number of workers, then the distributions of
+/// tau and the findings.
+final class StalenessDisplay {
+    private static let screenLines = 40
+    private static let mostCounts = 4
+
+    private let running: RunningOutput?
+    private let isDetailed: Bool
+    private let rows: any TrainingRows
+    private let workers: [Int]
+    /// The worker counts that the tables show.
+    private let shown: Set<Int>
+    /// The number of runs in a line.
+    private let seeds: Int
+    /// Whether some worker counts exceed the cores.
+    private let marksTurns: Bool
+    private var table: StalenessTable?
+    private var algorithm = ""
+    /// With `--details`: the lines of the table, which follows the details of all runs.
+    private var heldBack = ""
+    /// The seeds that have not been shown yet.
+    private var pending: [RunRecord] = []
+
+    init(_ output: OutputPlan, _ loaded: LoadedVariant, workers: [Int], marksTurns: Bool) {
+        self.marksTurns = marksTurns
+        running = output.running()
+        isDetailed = output.isDetailed
+        (rows, seeds) = (loaded.rows, loaded.request.seeds.count)
+        self.workers = workers
+        shown = Set(isDetailed ? workers : Self.spread(over: workers))
+    }
+
+    /// The first and the last of `counts`, and some at equal distances between them.
+    static func spread(over counts: [Int]) -> [Int] {
+        if counts.count <= mostCounts { return counts }
+        let stride = Double(counts.count - 1) / Double(mostCounts - 1)
+        return (0..<mostCounts).map { counts[Int((Double($0) * stride).rounded())] }
+    }
+
+    /// Call this after each run. A line is shown when all its seeds have ended.
+    func show(_ record: RunRecord) {
+        if pending.last?.identity?.series != record.identity?.series { showPending() }
+        pending.append(record)
+        if pending.count == seeds { showPending() }
+    }
+
+    /// Shows the runs of one algorithm with one number of workers. There is one run for each seed.
+    private func showPending() {
+        let runs = pending
+        pending = []
+        guard let running, let first = runs.first else { return }
+        let name = first.variantName
+        if table == nil {
+            let made = StalenessTable(first: first, workers: workers, marksTurns: marksTurns)
+            table = made
+            let size = "\(baseName(rows.name).printable): \(Quantity.grouped(rows.rowCount)) rows"
+            running.show("\(size). tau: updates that a gradient missed".wrapped() + "\n")
+            add(made.header)
+        }
+        if isDetailed {
+            for run in runs {
+                running.show("\n\(name), N = \(first.settings.workers), seed \(run.settings.seed)\n")
+                running.show(TrainingTables.staleness(of: run))
+            }
+        }
+        // A serial algorithm has a single line, whatever counts the others have.
+        guard shown.contains(first.settings.workers) || first.settings.workers == 1 else { return }
+        var batch = first.varied?[Setting.batchSize.name] == nil ? ", batch size \(first.settings.batchSize)" : ""
+        if first.defaults?.isPlain == true { batch = " as in relaxed train" }
+        if name != algorithm { add("\(name)\(batch)\(epochs(of: first))\n") }
+        algorithm = name
+        add(table?.line(runs) ?? "")
+    }
+
+    private func add(_ lines: String) { if isDetailed { heldBack += lines } else { running?.show(lines) } }
+
+    /// Names the number of epochs if the command has chosen it.
+    private func epochs(of run: RunRecord) -> String {
+        run.settings.options?[Options.run.epochs.facts.name] == nil ? ", \(run.settings.epochs) epochs" : ""
+    }
+
+    /// Shows remarks, distributions and findings after all runs. `notes` lines of the screen have gone to notes.
+    func end(_ records: [RunRecord], notes: Int) {
+        showPending()
+        guard let running, let first = records.first else { return }
+        if isDetailed {
+            running.show("\n" + ComparisonTable(.shared, first: first).rendered(records) + "\n" + heldBack)
+        }
+        running.show(StalenessSpeedUps(records).table(showing: shown) + TrainingTables.warning(on: records))
+        running.show(TrainingTables.remarks(on: records.filter { $0.staleness.counts == .mergeDelay }).wrapped())
+        running.show((StalenessRemarks.text(on: records) + StalenessRemarks.stepSizes(of: records)).wrapped())
+        running.show(
+            (StalenessRemarks.batchSizes(of: records) + StalenessRemarks.tunedStepSizes(of: records)).wrapped())
+        if isDetailed {
+            running.show(TerminalDistributions(records).rendered(height: 3) + StalenessFindings(records).details)
+        } else {
+            showConclusions(of: records, in: Self.screenLines - notes - running.lines - 1)
+            let hidden = shown.count < workers.count ? "all \(workers.count) worker counts" : "who delayed whom"
+            running.show("\(Options.output.details) shows \(hidden); \(Options.output.json) saves all results\n")
+        }
+        running.end()
+    }
+
+    /// Shows the distributions and the findings, as fully as `room` lines allow.
+    private func showConclusions(of records: [RunRecord], in room: Int) {
+        let (distributions, findings) = (TerminalDistributions(records), StalenessFindings(records))
+        let texts = [findings.text, findings.shortText].flatMap { text in
+            (1...3).reversed().map { distributions.rendered(height: $0) + text }
+        }
+        running?.show(texts.first { $0.count(where: \.isNewline) <= room } ?? texts[texts.count - 1])
+    }
+}

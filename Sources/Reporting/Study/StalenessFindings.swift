@@ -1,0 +1,80 @@
+// Says where the time of a staleness study went, and what staleness cost. The terminal, the record, the page and the
+// survey all use these sentences. Any thread may use it.
+
+package import Measurement
+import Platform
+
+/// The findings on the runs with the most workers. Values are means over the seeds.
+package struct StalenessFindings {
+    private let series: [StudiedSeries]
+
+    package init(_ records: [RunRecord]) {
+        let studied = records.filter { $0.gradientError != nil || $0.controls != nil }
+        series = studied.map(\.variantName).distinct.map { name in
+            let own = studied.filter { $0.variantName == name }
+            // A resumed record can also have the largest N of an earlier command.
+            let most = own.map(\.settings.workers).max()
+            return StudiedSeries(
+                runs: own.filter { $0.settings.workers == most },
+                singles: records.filter { $0.settings.workers == 1 && $0.variantName == name })
+        }
+    }
+
+    /// All findings. Each is one or two sentences.
+    package var sentences: [String] { series.flatMap(\.onTime).distinct + onStaleness(namesAll: true) }
+
+    /// The findings for the terminal, after an empty line. Empty if there are none.
+    package var text: String { Self.text(sentences) }
+
+    /// The same with the time of only the slowest series, and with the range of the gradient errors.
+    package var shortText: String {
+        let slowest = series.max { $0.controls?.sharedSeconds ?? 0 < $1.controls?.sharedSeconds ?? 0 }
+        return Self.text((slowest?.onTime ?? []) + onStaleness(namesAll: series.count <= 2))
+    }
+
+    /// `text`, and the times of the controls.
+    package var details: String {
+        var table = TextTable(
+            [.text("time of an update")] + ["alone", "private models", "measuring tau", "shared"].map { .number($0) })
+        let timed = series.compactMap { one in one.controls.map { (name: one.name, controls: $0) } }
+        for (name, controls) in timed {
+            let times = [
+                controls.aloneSeconds, controls.privateSeconds, controls.measuringSeconds, controls.sharedSeconds,
+            ]
+            table.append([name] + times.map(Quantity.seconds))
+        }
+        return (timed.isEmpty ? "" : "\n" + table.rendered()) + text
+    }
+
+    private static func text(_ sentences: [String]) -> String {
+        sentences.isEmpty ? "" : "\n" + sentences.map { $0.printable.wrapped() + "\n" }.joined()
+    }
+
+    private func onStaleness(namesAll: Bool) -> [String] {
+        let text = [gradientErrors(namesAll: namesAll), loss(namesAll: namesAll)].compactMap(\.self)
+        return text.isEmpty ? [] : [text.joined(separator: " ")]
+    }
+
+    /// Names of variants have commas of their own.
+    private var separator: String { series.contains { $0.name.contains(",") } ? "; " : ", " }
+
+    private func gradientErrors(namesAll: Bool) -> String? {
+        let errors = series.compactMap { one in one.gradientError.map { (name: one.name, value: $0) } }
+        guard let least = errors.map(\.value).min(), let most = errors.map(\.value).max() else { return nil }
+        func text(_ value: Double) -> String { Quantity.plain(value, digits: 2) }
+        let all = errors.map { "\(text($0.value)) for \($0.name)" }.joined(separator: separator)
+        return "Gradient error: \(namesAll ? all : "\(text(least)) to \(text(most))")."
+    }
+
+    /// Nil if no series can be compared with one worker.
+    private func loss(namesAll: Bool) -> String? {
+        let compared = series.filter { $0.lostProgress != nil }.sorted { $0.lostProgress ?? 0 > $1.lostProgress ?? 0 }
+        if compared.isEmpty { return nil }
+        let losers = compared.compactMap(\.onLoss)
+        if losers.isEmpty {
+            let scope = compared.count < series.count ? " in " + compared.map(\.name).joined(separator: separator) : ""
+            return "Staleness cost no loss\(scope)."
+        }
+        return "Against one worker, \(losers.prefix(namesAll ? .max : 1).joined(separator: "; "))."
+    }
+}

@@ -1,0 +1,100 @@
+// Puts the controls of one algorithm into sentences. Any thread may use it.
+
+import Measurement
+
+/// The seeds of one algorithm with the most workers.
+struct StudiedSeries {
+    /// Smaller parts of the time are not named.
+    private static let smallestShare = 0.05
+
+    /// Not empty.
+    let runs: [RunRecord]
+    /// The same algorithm with one worker.
+    let singles: [RunRecord]
+
+    var name: String { runs[0].variantName }
+    var gradientError: Double? { Estimate(any: runs.compactMap(\.gradientError?.value))?.mean }
+
+    /// The mean of the seeds' controls.
+    var controls: RunRecord.Controls? {
+        let all = runs.compactMap(\.controls).filter { $0.sharedSeconds > 0 }
+        if all.isEmpty { return nil }
+        var mean = RunRecord.Controls(
+            aloneSeconds: .mean(of: all.map(\.aloneSeconds)), privateSeconds: .mean(of: all.map(\.privateSeconds)),
+            measuringSeconds: .mean(of: all.map(\.measuringSeconds)), sharedSeconds: .mean(of: all.map(\.sharedSeconds))
+        )
+        let remedies = all.compactMap(\.remedy)
+        mean.remedy = remedies.first.map { first in
+            let speeds = remedies.filter { $0.algorithm == first.algorithm }.map(\.updatesPerSecond)
+            return RunRecord.Controls.Remedy(algorithm: first.algorithm, updatesPerSecond: .mean(of: speeds))
+        }
+        return mean
+    }
+
+    // MARK: The time
+
+    /// Where the time went, why, and what helps. Empty without controls.
+    var onTime: [String] {
+        guard let controls else { return [] }
+        let shares = controls.shares
+        let parts = [
+            (shares.sharing, "sharing the model"), (shares.computing, "computing"),
+            (shares.parallel, "memory, shared cores and start-up"), (shares.measuring, "measuring tau"),
+        ]
+        let named = parts.filter { $0.0 >= Self.smallestShare }.sorted { $0.0 > $1.0 }
+            .map { "\(Self.percent($0.0)) \($0.1)" }
+        let time = "Time of \(name) at N = \(runs[0].settings.workers): \(named.joined(separator: ", "))."
+        guard controls.isSharingCostly else {
+            return [time, "Sharing is not the limit" + (runs[0].cacheLines.map { ": \($0.text)." } ?? ".")]
+        }
+        return [time, runs[0].cacheLines.map(Self.cause), remedy(controls)].compactMap(\.self)
+    }
+
+    /// What the workers share. The controls have shown that sharing is costly.
+    private static func cause(_ lines: RunRecord.CacheLines) -> String {
+        if lines.sampledRows == nil { return "Cause: dense rows. \(lines.text.asTitle)." }
+        if lines.hot.isEmpty {
+            return "Cause: cache lines move between cores, although none is hot. \(lines.text.asTitle)."
+        }
+        let isInterceptAlone = lines.hot.count == 1 && lines.hot[0].feature == nil
+        // Many lukewarm lines can add up to more than the intercept.
+        let cause = isInterceptAlone && lines.inCommon < 1.5 ? "the intercept" : "frequent features"
+        return "Cause: \(cause). \(lines.text.asTitle)."
+    }
+
+    private func remedy(_ controls: RunRecord.Controls) -> String? {
+        guard let remedy = controls.remedy else { return nil }
+        let gain = remedy.updatesPerSecond * controls.sharedSeconds / Double(runs[0].settings.workers)
+        let trial = "\(remedy.algorithm) made \(Quantity.count(remedy.updatesPerSecond)) updates/s in a trial"
+        return gain > 1.05
+            ? "Remedy: \(trial), \(Quantity.number(gain, digits: 2)) times as many." : "No remedy: \(trial)."
+    }
+
+    // MARK: The loss
+
+    /// The share of one worker's fall in loss that these runs did not make; infinite if one diverged. Nil unless both
+    /// have trained equally long.
+    var lostProgress: Double? {
+        guard runs[0].settings.workers > 1, !singles.isEmpty, singles.allSatisfy({ $0.status == .completed }) else {
+            return nil
+        }
+        if runs.contains(where: { $0.status == .diverged }) { return .infinity }
+        guard runs.allSatisfy({ $0.status == .completed && $0.settings.epochs == singles[0].settings.epochs }) else {
+            return nil
+        }
+        let progress = Double.mean(of: singles.map { $0.points[0].loss - $0.kept.loss })
+        let gap = Double.mean(of: runs.map(\.kept.loss)) - Double.mean(of: singles.map(\.kept.loss))
+        return progress > 0 ? gap / progress : nil
+    }
+
+    /// A clause on the loss; nil if it is as low as that of one worker.
+    var onLoss: String? {
+        guard let share = lostProgress, share > StalenessSpeedUps.slack else { return nil }
+        if share.isInfinite { return "\(name) diverged" }
+        let otherStep = runs[0].settings.stepSize != singles[0].settings.stepSize ? ", with another step size" : ""
+        if share >= 1 { return "\(name) did not lower the loss\(otherStep)" }
+        return "\(name) lowered the loss \(Self.percent(share)) less\(otherStep)"
+    }
+
+    private static func percent(_ share: Double) -> String { Quantity.fixed(100 * share, decimals: 0) + "%" }
+}
