@@ -21,6 +21,7 @@ import Testing
         ("train data --algorithm gradient-aggregation,asgd --workers 2 --epochs 1 --tune step-size --seeds 2", 40),
         ("staleness data --workers 1,2 --epochs 1 --batch-size 1,4", 40),
         ("staleness data --workers 1,2,4,8 --epochs 2", 40),
+        ("staleness data --workers 1-9 --epochs 1 --with-train", 40),
         (
             "staleness data --workers 1-4 --seeds 2 --clock virtual --compute 1ms --algorithm asgd,gradient-aggregation",
             31
@@ -46,16 +47,6 @@ import Testing
         if line.hasPrefix("advise") || line.hasPrefix("bench") { return }
         let details = try workspace.relaxed(line + " --details")
         #expect(details.code == 0 && !details.output.isEmpty, "\(details.errors)")
-    }
-
-    /// Remarks stand between the tables and the plot. Their number depends on the machine and on its load.
-    @Test func `the tables and the plot of staleness leave room for remarks`() throws {
-        try workspace.write("data", sampleRows(200))
-        let output = try workspace.relaxed("staleness data --workers 1,2,4,8 --epochs 2").output
-        let lines = output.components(separatedBy: "\n").dropLast()
-        let tables = try #require(lines.lastIndex { $0.contains("time to loss") }) + 1
-        let plot = try lines.count - #require(lines.lastIndex(of: ""))
-        #expect(tables + plot <= 30, "\(output)")
     }
 
     @Test func `the README shows the headings that the commands print`() throws {

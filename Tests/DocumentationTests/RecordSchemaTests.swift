@@ -36,6 +36,9 @@ import Training
         let defaults: ChosenDefaults?
         let notes: [Note]?
         let speedUpOverFastest: RunRecord.SpeedUp?
+        let gradientError: RunRecord.GradientError?
+        let controls: RunRecord.Controls?
+        let cacheLines: RunRecord.CacheLines?
     }
     /// Only machines with two CPUs have this figure of benchmarks, and only disturbed ones have warnings.
     private struct Probed: Decodable {
@@ -55,6 +58,7 @@ import Training
         let summary: [RunSummary]?
         let tableLines: [Int]?
         let verdict: Verdict?
+        let findings: [String]?
     }
     private struct Places: Decodable {
         let workers: [Placement.Worker]
@@ -266,7 +270,7 @@ private struct RecordSchema {
         "bench-codecs.placement": "bench-collectives.placement",
         "bench-mailboxes.placement": "bench-collectives.placement",
         "bench-collectives.placement.workers": "Placement.Worker", "data-dense.labelRange": "data.labelRange",
-        "data-dense.labels": "data.labels",
+        "data-dense.labels": "data.labels", "data-ratings.hogwildSparsity": "data.hogwildSparsity",
     ]
 
     init(describedBy json: Data, header: JSONShape) throws {

@@ -22,6 +22,7 @@ import Testing
     @Test(arguments: [
         ("constant:3", 1.0, 3.0), ("geometric:0.5", 0.0625, 1.0), ("poisson:2", 0.180_447_044_315_483_6, 2.0),
         ("negative-binomial:4:2", 0.131_687_242_798_353_9, 4.0), ("poisson:0", 0.0, 0.0),
+        ("binomial:2.5:5", 0.3125, 2.5), ("binomial:3:3", 1.0, 3.0), ("binomial:1:2", 0.0, 1.0),
     ]) func `probabilities follow the formulas and add up to 1`(text: String, ofThree: Double, mean: Double) throws {
         let law = try #require(DelayDistribution(parsing: text))
         #expect(abs(law.probability(of: 3) - ofThree) < 1e-14 && law.mean == mean && "\(law)" == text)
@@ -31,10 +32,15 @@ import Testing
     @Test(arguments: [
         "", ":", "poisson", "poisson:", "poisson:-1", "poisson:nan", "poisson:1:2", "poisson:999999", "constant:1.5",
         "geometric:1", "negative-binomial:4", "negative-binomial:4:0", "negative-binomial:4:inf",
-        "negative-binomial:10000:0.01", "uniform:1-2",
+        "negative-binomial:10000:0.01", "uniform:1-2", "binomial:3", "binomial:16:0.5", "binomial:2:4.5",
+        "binomial:0:0",
+        "binomial:1:inf", "binomial:1:nan",
     ]) func `other texts are no distribution`(text: String) { #expect(DelayDistribution(parsing: text) == nil) }
 
-    @Test(arguments: ["constant:0", "constant:5001", "geometric:0.75", "poisson:7", "negative-binomial:12:3"])
+    @Test(arguments: [
+        "constant:0", "constant:5001", "geometric:0.75", "poisson:7", "negative-binomial:12:3", "binomial:7.5:15",
+        "binomial:0.7:1", "binomial:40:127",
+    ])
     func `a law is recovered from its own histogram`(text: String) throws {
         let fit = try #require(try summary(counts(text, updates: 1e9)).fit)
         #expect(fit.law == text && fit.distance < 1e-6)
@@ -49,6 +55,20 @@ import Testing
         let counts = try counts("negative-binomial:8:100", updates: 1e6)
         #expect(summary(counts).fit?.law?.hasPrefix("negative-binomial:8:") == true)
         #expect(summary(counts, method: .sampled, every: 2_000).fit?.law?.hasPrefix("poisson:7.9") == true)
+    }
+
+    @Test func `a binomial has a standard error for its mean, and a few interrupted updates do not move it`() throws {
+        let fit = try #require(try summary(counts("binomial:6:12", updates: 30_000).merging([9_000: 100]) { $1 }).fit)
+        let estimates = try #require(fit.estimates)
+        #expect(
+            estimates.map(\.parameter) == ["mean", "trials"] && abs(estimates[0].value - 6) < 0.01
+                && estimates[1].value == 12)
+        // The plain mean has a standard error of sqrt(3 / 30,000) = 0.01.
+        #expect((0.01...0.012).contains(try #require(estimates[0].standardError)))
+    }
+
+    @Test func `workers that nearly always take turns have a constant delay`() {
+        #expect(summary([30: 2_000, 31: 98_000]).fit?.law == "constant:31")
     }
 
     @Test func `a few interrupted updates do not move the law`() throws {

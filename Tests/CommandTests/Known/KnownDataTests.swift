@@ -21,6 +21,7 @@ import Testing
                 "rows:|5", "features:|12, of which 6 occur", "nonzeros:|11, density 0.183",
                 "nonzeros per row:|min 1, mean 2.200, max 4", "classes:|3 rows positive, 2 negative",
                 "collisions:|two random rows share 1.16 features on average", "1|3|60.0%", "1|36.4%",
+                "Hogwild paper:|Omega 4, Delta 0.8, rho 0.8 (rho from 5 rows)",
                 "feature|rows|share of rows|share of updates", "2|3|60.0%|27.3%",
             ])
         try expectNumbers(
@@ -32,6 +33,14 @@ import Testing
                 "topFeatures.1.index": 2, "topFeatures.1.rows": 3, "topFeatures.1.shareOfRows": 0.6,
                 "topFeatures.1.shareOfUpdates": 3 / 11,
             ])
+    }
+
+    @Test func `a row can meet more rows than any feature has, and a sample finds how many`() throws {
+        // Each row has one of 3 features and one of 7 others, so it meets 1/3 + 1/7 - 1/21 = 3/7 of the rows.
+        try workspace.write("rows", (0..<4_200).map { "1 \(1 + $0 % 3):1 \(4 + $0 % 7):1\n" }.joined())
+        let text = try output("data info rows")
+        let rho = try #require(text.firstMatch(of: /Omega 2, Delta 0.333, rho (0.\d+) \(rho from 2,048 rows\)/)?.1)
+        #expect(abs(try #require(Double(rho)) - 3.0 / 7) < 0.03)
     }
 
     @Test func `dense rows`() throws {
@@ -52,6 +61,7 @@ import Testing
                 "users:|3; ratings per user: min 1, median 2, mean 3.000, max 6",
                 "items:|6; ratings per item: min 1, median 1, mean 1.500, max 3",
                 "mean:|3.556, standard deviation 1.641", "2.000|3|33.3%", "y|2|3.500",
+                "Hogwild paper:|Omega 2, Delta 0.667, rho 0.889 (rho from 9 rows)",
             ])
         try expectNumbers(
             workspace.text("record"),

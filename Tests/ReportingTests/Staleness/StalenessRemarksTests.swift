@@ -18,16 +18,13 @@ import Testing
         return run
     }
 
-    @Test func `a run with more workers than cores is marked in the table and the plot, and the mark is explained`() {
+    @Test func `a run with more workers than cores is marked in the table, and the mark is explained`() {
         var crowded = run(workers: 4, tau: 1)
         #expect(StalenessRemarks.text(on: [crowded]).isEmpty)
         crowded.staleness.takesTurns = true
         var table = StalenessTable(first: crowded, workers: [2, 4], marksTurns: true)
         #expect(table.line([run(workers: 2, tau: 1)]).hasPrefix("2   ") && table.line([crowded]).hasPrefix("4*  "))
         #expect(StalenessRemarks.text(on: [crowded]).hasPrefix("* more workers than cores"))
-        var plot = TerminalPlot([("asgd", [2: 1, 4: 3])])
-        plot.marked = [4]
-        #expect(plot.rendered("tau").split(separator: "\n").last?.split(separator: " ") == ["N", "2", "4*"])
     }
 
     @Test func `a remark says from which N on the modelled server's ports limit tau`() {
@@ -44,22 +41,6 @@ import Testing
         #expect(StalenessRemarks.text(on: [modelled(workers: 8, tau: 6)]).isEmpty)
         let text = StalenessRemarks.text(on: [2, 8, 16].map { modelled(workers: $0, tau: 2) })
         #expect(text.hasPrefix("from N = 8 on, the modelled server's ports limit tau") && text.contains("--latency 0"))
-    }
-
-    @Test func `one line says why workers with their own cores are slower than one`() {
-        func text(speedUps: [Double], takesTurns: Bool = false, cause: String? = "a cause") -> String {
-            StalenessRemarks.text(
-                on: speedUps.map { speedUp in
-                    var run = run(workers: 2, tau: 1)
-                    (run.settings.algorithm, run.staleness.takesTurns) = ("hogwild", takesTurns)
-                    run.speedUp = RunRecord.SpeedUp(inUpdatesPerSecond: speedUp)
-                    run.figures["contention"] = cause
-                    return run
-                })
-        }
-        #expect(text(speedUps: [1.5, 0.6, 0.2]) == "hogwild slows down: a cause\n")
-        #expect(text(speedUps: [1.5, 1.1]).isEmpty && text(speedUps: [0.5], cause: nil).isEmpty)
-        #expect(!text(speedUps: [0.5], takesTurns: true).contains("slows"))
     }
 
     @Test func `the details have tau by cache, who delayed whom between caches, and the wait for the lock`() {

@@ -39,10 +39,20 @@ import Testing
         #expect(four.loss == 1.01 && speedUps.runs[1].speedUp?.inTimeToLoss == 1)
         #expect(
             cells(speedUps.table) == [
-                "speed-up at N|1|4|8*|16", "asgd|1.00|2.49|4.96!|-",
+                "speed-up at N|1|4|8*|16", "asgd|1.00|2.49|4.96!|diverged",
                 "in time to loss 1.01000, over one worker of asgd; fastest: asgd, N = 4",
                 "! missed the loss of one worker, and is compared at its own last loss",
             ])
+    }
+
+    @Test(arguments: [(1.0, 1.4, ">7.37"), (1.0, 1.0, ">0.005"), (1.5, 1.0, "<1.26")])
+    func `a loss that a run has at its first evaluation gives a bound`(own: Double, alone: Double, text: String) throws
+    {
+        let table = try StalenessSpeedUps([
+            run(1, rate: 100, seconds: 5, [alone, 1.2, 1].map { min($0, alone) }),
+            run(2, rate: 100, seconds: 2, [own, 1, 1]),
+        ]).table
+        #expect(cells(table)[1] == "asgd|1.00|\(text)" && table.contains("are bounds"))
     }
 
     @Test func `an algorithm that gains from its workers can still lose to one worker of another`() throws {
@@ -77,15 +87,18 @@ import Testing
         #expect(StalenessSpeedUps(runs).runs.map(\.speedUp?.inUpdatesPerSecond) == [1, 4, 1, 2])
     }
 
-    @Test(arguments: [(UInt64(100_000), 2.0, true), (99_999, 2, false), (100_000, 0.5, false)])
-    func `a long run with many interruptions gets a remark`(updates: UInt64, interruption: Double, isRemarked: Bool)
+    @Test(arguments: [(0.01, 2.0, true), (0.009, 2, false), (7, 0.5, false)])
+    func `a run with many interruptions gets the same warning everywhere, however few its updates`(
+        seconds: Double, interruption: Double, isRemarked: Bool
+    )
         throws
     {
         let busy = try knownRun {
-            ($0.updates, $0.staleness.takesTurns) = (updates, false)
+            ($0.seconds, $0.staleness.takesTurns) = (seconds, false)
             $0.staleness.parts?.interruption.meanUpdates = interruption
         }
         #expect(StalenessRemarks.text(on: [busy]).contains("the machine was busy") == isRemarked)
+        #expect(busy.warnings.contains { "\($0)".contains("the machine was busy") } == isRemarked)
     }
 
     @Test func `a run is compared only with one worker of the same seed and settings`() throws {

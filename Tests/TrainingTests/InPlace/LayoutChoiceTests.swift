@@ -69,18 +69,16 @@ import Testing
         #expect(trainer.chosen?.name == layout)
     }
 
-    @Test(arguments: [
-        (true, "every row writes the intercept; try hogwild:layout=frequent"),
-        (false, "rows write the same cache lines; try hogwild:layout=frequent"),
-    ])
-    func `a run on the shared model says what its workers compete for`(intercept: Bool, expected: String) throws {
+    @Test(arguments: [true, false])
+    func `a run on the shared model says which cache lines its rows have in common`(intercept: Bool) throws {
         func contention(_ settings: String, workers: Int) throws -> String? {
             try train(skewedRows(200), workers: workers) {
                 $0.algorithm = Algorithm(Hogwild.self, settings: settings)
                 $0.objective.intercept = intercept
             }.record.figures["contention"]
         }
-        #expect(try contention("layout=shared", workers: 2) == expected)
+        let text = try #require(try contention("layout=shared", workers: 2))
+        #expect(text.contains("feature 1 (") && text.contains("intercept") == intercept, "\(text)")
         #expect(try contention("layout=shared", workers: 1) == nil && contention("layout=frequent", workers: 2) == nil)
     }
 

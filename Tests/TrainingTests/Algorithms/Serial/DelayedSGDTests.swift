@@ -140,7 +140,7 @@ import Testing
         }
     }
 
-    @Test(arguments: ["constant:9", "geometric:0.8", "poisson:7", "negative-binomial:12:3"])
+    @Test(arguments: ["constant:9", "geometric:0.8", "poisson:7", "negative-binomial:12:3", "binomial:9:15"])
     func `the fit recovers the law of a run`(text: String) throws {
         let record = try run(TargetProblem(rows: 60, width: 1), law: text) {
             $0.epochs = 300

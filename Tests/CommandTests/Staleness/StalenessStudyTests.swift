@@ -1,0 +1,51 @@
+import Foundation
+import Testing
+
+/// What `relaxed staleness` adds to its runs.
+@Suite struct StalenessStudyTests {
+    private let workspace = try! Workspace()
+    private let virtual = "--clock virtual --compute 1ms --latency 0 --bandwidth 100000Gbps --step-size 0.2 --epochs 2"
+
+    init() throws { try workspace.write("data", sampleRows(200)) }
+
+    @Test func `the table has four worker counts, and the details and the record have all`() throws {
+        let line = "staleness data --algorithm asgd --workers 1,2,3,4,6,8 \(virtual)"
+        func counts(_ options: String) throws -> [Int] {
+            let lines = try workspace.relaxed(line + options).output.components(separatedBy: "\n")
+            return lines.drop { !$0.hasPrefix("asgd, batch size 1") }.dropFirst().prefix { !$0.isEmpty }
+                .compactMap { Int($0.split(separator: " ")[0]) }
+        }
+        #expect(try counts("") == [1, 3, 4, 8] && counts(" --details") == [1, 2, 3, 4, 6, 8])
+        #expect(try workspace.runs(line).count == 6)
+    }
+
+    @Test func `only the largest N has a gradient error, and the pass changes no result`() throws {
+        func runs(_ workers: String) throws -> [StoredRun] {
+            try workspace.runs("staleness data --algorithm asgd --seeds 2 --workers \(workers) \(virtual)")
+        }
+        let (studied, plain) = (try runs("2,4"), try runs("2,4,8"))
+        #expect(studied.map { $0["gradientError.value", as: Double.self] ?? 0 > 0 } == [false, false, true, true])
+        #expect(plain.map { $0.json["gradientError"] != nil } == [false, false, false, false, true, true])
+        #expect(try studied.map { try $0.results() } == plain.prefix(4).map { try $0.results() })
+    }
+
+    @Test func `the terminal has the findings of the record`() throws {
+        let outcome = try workspace.relaxed(
+            "staleness data --algorithm asgd,delayed-sgd:law=binomial:3:7 --workers 1,4 \(virtual) --json record")
+        let record = try JSONSerialization.jsonObject(with: Data(workspace.text("record").utf8)) as? [String: Any]
+        let findings = try #require(record?["findings"] as? [String])
+        #expect(findings[0].contains("for asgd") && findings[0].contains("for delayed-sgd"))
+        #expect(outcome.output.replacing("\n  ", with: " ").contains(findings.joined(separator: "\n")))
+    }
+
+    /// The rows are so easy that every run has its final loss after a few updates.
+    @Test(arguments: ["", "--clock virtual --compute 1ms"]) func `a loss that is reached at once gives a bound`(
+        clock: String
+    ) throws {
+        try workspace.write("easy", String(repeating: "1 1:1\n-1 2:1\n", count: 300))
+        let runs = try workspace.runs(
+            "staleness easy --algorithm asgd --workers 1,2 --step-size 30 --no-intercept \(clock)")
+        #expect(runs[1]["speedUpOverFastest.inTimeToLoss", as: Double.self] ?? 0 > 0)
+        #expect(runs[1].text("speedUpOverFastest.bound") == ">")
+    }
+}

@@ -1,0 +1,176 @@
+import Datasets
+import Kernels
+import Measurement
+import Messaging
+import Objectives
+import Platform
+import SwitchModel
+import Testing
+
+@testable import Training
+
+/// The gradient error of a run's first epoch, as the study finds it.
+func studiedError(
+    _ problem: any MinibatchProblem, _ algorithm: String, workers: Int = 1,
+    _ change: (inout TrainingOptions) throws -> Void = { _ in }
+) throws -> RunRecord.GradientError? {
+    var options = TrainingOptions(try Algorithm(parsing: algorithm))
+    options.epochs = 2
+    options.order = .shuffled
+    options.stepSize = StepSize(0.1, decay: 0.5)
+    options.needsStaleness = true
+    try change(&options)
+    var record = try trainingRun(problem, workers: workers, options).run().record
+    let ranks = try TrainingRun.rankCount(problem: problem, workers: workers, options: options)
+    try StalenessStudy(
+        problem, workers: workers, options, team: team(workers), ranks: ranks.map(team), stop: StopRequest()
+    )
+    .explain(&record)
+    return record.gradientError
+}
+
+extension PlainLinearModel {
+    /// The gradient error of updates with gamma = 0.1, each with its rows and the version that it read.
+    func gradientError(of updates: [(rows: [Int], read: Int)], isSampled: (Int) -> Bool = { _ in true }) -> Double {
+        var models = [zeros]
+        var (errors, norms) = (0.0, 0.0)
+        for (t, update) in updates.enumerated() {
+            let (old, new) = (models[update.read], models[t])
+            models.append(new.plus(-0.1, gradient(old, of: update.rows)))
+            guard isSampled(t) else { continue }
+            // On sparse rows the error leaves out the penalty.
+            let both = [old, new].map {
+                gradient($0, of: update.rows).plus(kind == .denseSoftmax ? 0 : -1, penaltyGradient($0))
+            }
+            let (error, norm) = (both[1].plus(-1, both[0]).norm, both[1].norm)
+            errors += error * error
+            norms += norm * norm
+        }
+        return (errors / norms).squareRoot()
+    }
+}
+
+/// Rows that each have two features of their own.
+func disjointRows(_ count: Int) throws -> SparseDataset {
+    try SparseDataset(
+        featureCount: 2 * count,
+        rows: (0..<count).map { ($0 % 3 == 0 ? -1 : 1, [(UInt32(2 * $0), 1), (UInt32(2 * $0 + 1), 0.5)]) })
+}
+
+@Suite struct GradientErrorTests {
+    typealias Delays = (law: String, batchSize: Int, l2: Double)
+    static let delays: [Delays] = [("constant:5", 1, 0), ("uniform:0-9", 1, 0.05), ("cyclic:4", 2, 0)]
+
+    @Test(arguments: PlainLinearModel.Kind.allCases, delays)
+    func `delayed-sgd has the error of a plain loop over the first epoch`(
+        kind: PlainLinearModel.Kind, one: Delays
+    ) throws {
+        let model = try PlainLinearModel(kind, rows: 60, l2: one.l2)
+        let found = try #require(
+            try studiedError(model.problem, "delayed-sgd:law=\(one.law)") { $0.batchSize = one.batchSize })
+        let law = try DelayLaw(parsing: one.law, at: "here")
+        let sampler = try model.samplers(workers: 1, batchSize: one.batchSize)[0]
+        let updates = (0..<60 / one.batchSize).map { t in
+            sampler.advance()
+            return (rows: sampler.chosen, read: max(0, t - law.delay(UInt64(t), seed: 1)))
+        }
+        let expected = model.gradientError(of: updates)
+        #expect(expected > 0.01 && abs(found.value / expected - 1) < 1e-3 && found.samples == updates.count)
+    }
+
+    @Test(arguments: ["delayed-sgd:law=constant:0", "asgd", "hogwild"], [1, 3])
+    func `the error is 0 if tau is 0`(algorithm: String, batchSize: Int) throws {
+        let ratings = try RatingsDataset(
+            (0..<30).map { (user: "u\($0 % 4)", item: "i\($0 % 7)", value: Float(1 + $0 % 5)) })
+        let problems: [any MinibatchProblem] =
+            try PlainLinearModel.Kind.allCases.map { try PlainLinearModel($0).problem } + [
+                try RatingsProblem(factors: 3, l2: 0.1, train: ratings),
+                try DenseProblem(
+                    network: MultilayerPerceptron(inputs: 3, hidden: [4], outputs: 3, loss: .softmax),
+                    train: denseRows(24)),
+            ]
+        for problem in problems {
+            let error = try studiedError(problem, algorithm) { $0.batchSize = batchSize }
+            #expect(error?.value == 0 && error?.samples == problem.rowCount / batchSize, "\(problem.summary.objective)")
+        }
+    }
+
+    @Test(arguments: [("delayed-sgd:law=constant:7", 1), ("asgd", 4)])
+    func `rows that share no feature have an error only through the intercept`(algorithm: String, workers: Int) throws {
+        func error(intercept: Bool) throws -> Double? {
+            let problem = LinearProblem(objective: LinearObjective(intercept: intercept), train: try disjointRows(80))
+            return try studiedError(problem, algorithm, workers: workers) {
+                $0.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+                $0.clock.computeSeconds = 1e-3
+            }?.value
+        }
+        #expect(try error(intercept: false) == 0 && error(intercept: true) ?? 0 > 0.01)
+    }
+
+    /// After each read, another worker seems to add 1/2 to the intercept.
+    private struct DisturbedStep: RowStep {
+        let step: any RowStep
+        let model: SharedParameters
+
+        func differentiate(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) -> Bool {
+            model[model.count - 1] += 0.5
+            return step.differentiate(row, outputs)
+        }
+
+        var outputCount: Int { 1 }
+        var l2: Float { 0 }
+        func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) { step.predict(row, into: outputs) }
+        func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) { model[model.count - 1] = 0 }
+        func watchableCount(_ row: Int) -> Int { 0 }
+        func applyWatching(_ row: Int, _: UnsafePointer<Float>, stepSize: Float, coordinate: Int) -> Float? { nil }
+        func mark(_ row: Int, in marks: LineMarks) {}
+        func shrink(by share: Float) {}
+        func prefetchPlace(of row: Int) {}
+        func prefetch(_ rows: Range<Int>) {}
+    }
+
+    @Test func `hogwild sees what others write between its read and its write`() throws {
+        let plain = try PlainLinearModel(.squared, l2: 0)
+        var options = TrainingOptions(.hogwild)
+        options.order = .sequential
+        let probe = try GradientProbe(for: RunPlan(problem: plain.problem, workers: 1, options: options))
+        options.gradientProbe = probe
+        let runner = try trainingRun(plain.problem, workers: 1, options).runner as! InPlaceRunner
+        let stepSize = StepSize(0.1).during(epoch: 0)
+        _ = try runner.trainer.prepare(epoch: 0, stepSize: stepSize)
+        let worker = (runner.trainer as! InPlaceWorkers).workers[0]
+        var rows = worker.cursor(0..<worker.schedule.blockCount)
+        runComparingGradients(
+            worker, DisturbedStep(step: worker.step.rowStep, model: runner.run.model), &rows, stepSize, probe)
+
+        let written = plain.zeros.dropLast() + [0.5]
+        let atWrite = plain.rows.indices.map { plain.lossGradient($0, Array(written)) }
+        let errors = plain.rows.indices.flatMap { atWrite[$0].plus(-1, plain.lossGradient($0, plain.zeros)) }
+        #expect(abs(try #require(probe.gradientError).value - errors.norm / Array(atWrite.joined()).norm) < 1e-5)
+    }
+
+    @Test func `hogwild on whole gradients sees it, too`() throws {
+        let problem = ObservedProblem(TargetProblem(rows: 20, width: 3))
+        var options = TrainingOptions(.hogwild)
+        options.stepSize = StepSize(0.1)
+        let probe = try GradientProbe(for: RunPlan(problem: problem, workers: 1, options: options))
+        options.gradientProbe = probe
+        let run = try trainingRun(problem, workers: 1, options)
+        let model = (run.runner as! InPlaceRunner).run.model
+        problem.observers.last?.beforeGradient = { _ in model[0] += 1 }
+        _ = try run.run()
+        #expect(try #require(probe.gradientError).value > 0.01)
+    }
+
+    @Test(arguments: ["asgd:servers=2", "hogwild:layout=per-core", "gradient-aggregation"])
+    func `an error that was not measured is absent`(algorithm: String) throws {
+        #expect(try studiedError(PlainLinearModel(.logistic).problem, algorithm, workers: 2) == nil)
+    }
+
+    @Test(arguments: [3, 32, 200]) func `samples are spread evenly over workers that take turns`(workers: Int) throws {
+        let problem = TargetProblem(rows: 400_000, width: 1)
+        let probe = try GradientProbe(for: RunPlan(problem: problem, workers: workers, options: TrainingOptions(.asgd)))
+        let sampled = (0..<400_000).filter { probe.isSampled(UInt64($0)) }
+        #expect((990...8_192).contains(sampled.count) && Set(sampled.map { $0 % workers }).count >= workers * 9 / 10)
+    }
+}
