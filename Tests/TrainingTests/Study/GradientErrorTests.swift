@@ -52,14 +52,22 @@ extension PlainLinearModel {
 
 /// Rows that each have two features of their own.
 func disjointRows(_ count: Int) throws -> SparseDataset {
-    try SparseDataset(
-        featureCount: 2 * count,
-        rows: (0..<count).map { ($0 % 3 == 0 ? -1 : 1, [(UInt32(2 * $0), 1), (UInt32(2 * $0 + 1), 0.5)]) })
+    let rows = (0..<UInt32(count)).map { row -> (Float, [(UInt32, Float)]) in
+        let label: Float = row % 3 == 0 ? -1 : 1
+        return (label, [(2 * row, 1), (2 * row + 1, 0.5)])
+    }
+    return try SparseDataset(featureCount: 2 * count, rows: rows)
 }
 
 @Suite struct GradientErrorTests {
-    typealias Delays = (law: String, batchSize: Int, l2: Double)
-    static let delays: [Delays] = [("constant:5", 1, 0), ("uniform:0-9", 1, 0.05), ("cyclic:4", 2, 0)]
+    struct Delays {
+        let law: String
+        var batchSize = 1
+        var l2 = 0.0
+    }
+    static let delays = [
+        Delays(law: "constant:5"), Delays(law: "uniform:0-9", l2: 0.05), Delays(law: "cyclic:4", batchSize: 2),
+    ]
 
     @Test(arguments: PlainLinearModel.Kind.allCases, delays)
     func `delayed-sgd has the error of a plain loop over the first epoch`(
@@ -70,12 +78,14 @@ func disjointRows(_ count: Int) throws -> SparseDataset {
             try studiedError(model.problem, "delayed-sgd:law=\(one.law)") { $0.batchSize = one.batchSize })
         let law = try DelayLaw(parsing: one.law, at: "here")
         let sampler = try model.samplers(workers: 1, batchSize: one.batchSize)[0]
-        let updates = (0..<60 / one.batchSize).map { t in
+        let updates = (0..<60 / one.batchSize).map { t -> (rows: [Int], read: Int) in
             sampler.advance()
             return (rows: sampler.chosen, read: max(0, t - law.delay(UInt64(t), seed: 1)))
         }
         let expected = model.gradientError(of: updates)
-        #expect(expected > 0.01 && abs(found.value / expected - 1) < 1e-3 && found.samples == updates.count)
+        #expect(expected > 0.01)
+        #expect(abs(found.value / expected - 1) < 1e-3)
+        #expect(found.samples == updates.count)
     }
 
     @Test(arguments: ["delayed-sgd:law=constant:0", "asgd", "hogwild"], [1, 3])
