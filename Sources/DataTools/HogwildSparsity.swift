@@ -64,6 +64,6 @@ struct HogwildSparsity: Encodable {
     /// The lines of `relaxed data info`.
     var lines: [(String, String)] {
         let values = "Omega \(omega), Delta \(Quantity.plain(delta, digits: 3)), rho \(Quantity.plain(rho, digits: 3))"
-        return [("Hogwild paper", "\(values) (rho from \(Quantity.plural(sampledRows, "row")))")]
+        return [("Hogwild paper", "\(values) (rho from \(Quantity.grouped(sampledRows)) rows)")]
     }
 }

@@ -5,15 +5,24 @@ extension RunRecord {
     package struct CacheLines: Codable, Sendable, Equatable {
         /// A cache line that several rows write.
         package struct Line: Codable, Sendable, Equatable {
-            /// Its most frequent feature, such as `feature 12`; nil for the intercept.
-            package let feature: String?
+            /// The features on it, such as `features 1-16`; nil if it is hot only through the intercept.
+            package let features: String?
+            package let hasIntercept: Bool
             package let shareOfRows: Double
 
-            package init(feature: String?, shareOfRows: Double) {
-                self.feature = feature
+            package init(features: String?, hasIntercept: Bool, shareOfRows: Double) {
+                self.features = features
+                self.hasIntercept = hasIntercept
                 self.shareOfRows = shareOfRows
             }
+
+            var name: String {
+                [features, hasIntercept ? "the intercept" : nil].compactMap(\.self).joined(separator: " with ")
+            }
         }
+
+        /// A line is hot if this share of the rows writes it.
+        package static let hotShare = 0.05
 
         /// The mean number of lines that a row writes.
         package let perRow: Double
@@ -21,7 +30,7 @@ extension RunRecord {
         package let inCommon: Double
         /// The number of rows that were counted; nil for dense rows, which all write the whole model.
         package let sampledRows: Int?
-        /// The lines that the most rows write, in descending order. A feature is named once.
+        /// The lines that the most rows write, in descending order.
         package let hottest: [Line]
 
         package init(perRow: Double, inCommon: Double, sampledRows: Int?, hottest: [Line]) {
@@ -31,8 +40,7 @@ extension RunRecord {
             self.hottest = hottest
         }
 
-        /// The lines that at least one row in 20 writes.
-        package var hot: [Line] { hottest.filter { $0.shareOfRows >= 0.05 } }
+        package var hot: [Line] { hottest.filter { $0.shareOfRows >= Self.hotShare } }
 
         /// These counts as a clause, such as `two rows have 1.2 cache lines in common; the hottest has the intercept (100% of rows)`.
         package var text: String {
@@ -45,7 +53,7 @@ extension RunRecord {
             let common = "two rows have \((inCommon * scale).rounded() / scale) cache lines in common"
             let names = hot.prefix(2).enumerated().map { place, line in
                 let percent = Int((100 * line.shareOfRows).rounded())
-                return "\(line.feature ?? "the intercept") (\(percent)%\(place == 0 ? " of rows" : ""))"
+                return "\(line.name) (\(percent)%\(place == 0 ? " of rows" : ""))"
             }
             if names.isEmpty { return common }
             return "\(common); the hottest \(names.count == 1 ? "has" : "have") \(names.joined(separator: " and "))"

@@ -63,7 +63,8 @@ package struct StalenessFindings {
         guard let least = errors.map(\.value).min(), let most = errors.map(\.value).max() else { return nil }
         func text(_ value: Double) -> String { Quantity.plain(value, digits: 2) }
         let all = errors.map { "\(text($0.value)) for \($0.name)" }.joined(separator: separator)
-        return "Gradient error: \(namesAll ? all : "\(text(least)) to \(text(most))")."
+        let doubt = series.contains(where: \.lackedCores) ? " while workers lacked cores" : ""
+        return "Gradient error\(doubt): \(namesAll ? all : "\(text(least)) to \(text(most))")."
     }
 
     /// Nil if no series can be compared with one worker.

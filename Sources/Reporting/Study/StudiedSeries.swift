@@ -15,6 +15,9 @@ struct StudiedSeries {
     var name: String { runs[0].variantName }
     var gradientError: Double? { Estimate(any: runs.compactMap(\.gradientError?.value))?.mean }
 
+    /// Whether workers were often without a core, so that they raced less than N cores would.
+    var lackedCores: Bool { runs.contains(where: \.workersTookTurns) || RunWarnings.wasBusy(during: runs) }
+
     /// The mean of the seeds' controls.
     var controls: RunRecord.Controls? {
         let all = runs.compactMap(\.controls).filter { $0.sharedSeconds > 0 }
@@ -36,6 +39,9 @@ struct StudiedSeries {
     /// Where the time went, why, and what helps. Empty without controls.
     var onTime: [String] {
         guard let controls else { return [] }
+        if RunWarnings.wasBusy(during: runs) {
+            return ["The machine was too busy to tell where the time of \(name) went."]
+        }
         let shares = controls.shares
         let parts = [
             (shares.sharing, "sharing the model"), (shares.computing, "computing"),
@@ -56,7 +62,7 @@ struct StudiedSeries {
         if lines.hot.isEmpty {
             return "Cause: cache lines move between cores, although none is hot. \(lines.text.asTitle)."
         }
-        let isInterceptAlone = lines.hot.count == 1 && lines.hot[0].feature == nil
+        let isInterceptAlone = lines.hot.count == 1 && lines.hot[0].features == nil
         // Many lukewarm lines can add up to more than the intercept.
         let cause = isInterceptAlone && lines.inCommon < 1.5 ? "the intercept" : "frequent features"
         return "Cause: \(cause). \(lines.text.asTitle)."

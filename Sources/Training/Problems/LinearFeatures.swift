@@ -34,8 +34,11 @@ internal import Platform
         if hasIntercept { entries.append(FeatureEntry(feature: UInt32(data.featureCount), value: 1)) }
     }
 
-    func name(of feature: Int) -> String? {
-        feature == data.featureCount ? nil : "feature \(data.countsFromZero ? feature : feature + 1)"
+    var intercept: UInt32? { hasIntercept ? UInt32(data.featureCount) : nil }
+
+    func name(of features: ClosedRange<UInt32>) -> String {
+        let first = Int(features.lowerBound) + (data.countsFromZero ? 0 : 1)
+        return features.count == 1 ? "feature \(first)" : "features \(first)-\(first + features.count - 1)"
     }
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }

@@ -22,8 +22,12 @@ struct RatingFeatures: SparseFeatures {
         entries.append(FeatureEntry(feature: UInt32(shape.users) + rating.item, value: 1))
     }
 
-    func name(of feature: Int) -> String? {
-        feature < shape.users ? "user \(data.users[feature])" : "item \(data.items[feature - shape.users])"
+    var intercept: UInt32? { nil }
+
+    func name(of features: ClosedRange<UInt32>) -> String {
+        let first = Int(features.lowerBound)
+        let name = first < shape.users ? "user \(data.users[first])" : "item \(data.items[first - shape.users])"
+        return features.count == 1 ? name : "\(name) and the next \(features.count - 1)"
     }
 
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows { try Renamed(self, wide) }

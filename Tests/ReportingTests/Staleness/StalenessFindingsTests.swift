@@ -13,6 +13,8 @@ import Testing
             $0.settings.algorithm = algorithm
             $0.settings.workers = workers
             $0.varied = nil
+            $0.staleness.takesTurns = false
+            $0.staleness.parts?.interruption.meanUpdates = 0
             $0.status = .completed
             $0.points[0].loss = 2
             $0.points[$0.keptPoint].loss = loss
@@ -31,7 +33,8 @@ import Testing
             sharedSeconds: seconds[3])
         run.controls?.remedy = remedy.map { .init(algorithm: "hogwild:layout=frequent", updatesPerSecond: $0) }
         let lines = RunRecord.CacheLines(
-            perRow: 9, inCommon: inCommon, sampledRows: 50, hottest: hot.map { .init(feature: $0, shareOfRows: $1) })
+            perRow: 9, inCommon: inCommon, sampledRows: 50,
+            hottest: hot.map { .init(features: $0, hasIntercept: $0 == nil, shareOfRows: $1) })
         for figure in lines.figures { run.add(figure) }
         return run
     }
@@ -68,6 +71,17 @@ import Testing
         let sentences = StalenessFindings([try hogwild([10, 130, 90, 100], hot: [(nil, 1)])]).sentences
         #expect(sentences[0] == "Time of hogwild at N = 4: 90% memory, shared cores and start-up, 10% computing.")
         #expect(sentences[1].hasPrefix("Sharing is not the limit: two rows") && sentences.count == 2)
+    }
+
+    @Test func `a busy machine gets no cause, and its gradient error says so`() throws {
+        var run = try hogwild([10, 10, 10, 100], remedy: 90e6, hot: [(nil, 1)])
+        run.gradientError = RunRecord.GradientError(value: 0.25, samples: 9)
+        run.staleness.parts?.interruption.meanUpdates = 3
+        #expect(
+            StalenessFindings([run]).sentences == [
+                "The machine was too busy to tell where the time of hogwild went.",
+                "Gradient error while workers lacked cores: 0.25 for hogwild.",
+            ])
     }
 
     @Test func `a trial that was not faster is no remedy`() throws {

@@ -78,7 +78,9 @@ import Testing
             }.record.figures["contention"]
         }
         let text = try #require(try contention("layout=shared", workers: 2))
-        #expect(text.contains("feature 1 (") && text.contains("intercept") == intercept, "\(text)")
+        #expect(
+            text.contains("cache lines in common") && text.contains("feature")
+                && text.contains("intercept") == intercept, "\(text)")
         #expect(try contention("layout=shared", workers: 1) == nil && contention("layout=frequent", workers: 2) == nil)
     }
 

@@ -13,8 +13,10 @@ protocol SparseFeatures: Sendable {
 
     /// Appends the features of a row.
     func append(row: Int, to entries: inout [FeatureEntry])
-    /// What a user calls a feature, such as `feature 12` or `item 7`; nil for the intercept.
-    func name(of feature: Int) -> String?
+    /// The feature that is the intercept; nil if there is none.
+    var intercept: UInt32? { get }
+    /// What a user calls some neighbouring features, such as `features 1-16` or `item 7`. None of them is the intercept.
+    func name(of features: ClosedRange<UInt32>) -> String
     /// Lays out a copy of the rows for a model with the tables `wide`, which have more features.
     func renamedRows(for wide: FeatureTables) throws(InputError) -> any RenamedRows
 }

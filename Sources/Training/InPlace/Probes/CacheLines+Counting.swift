@@ -22,17 +22,16 @@ extension RunRecord.CacheLines {
 
         var lines: [Int: Use] = [:]
         var entries: [FeatureEntry] = []
-        var rowsOfFeature: [UInt32: Int] = [:]
+        let intercept = features.intercept
         for row in 0..<sampled {
             entries.removeAll(keepingCapacity: true)
             features.append(row: row * problem.rowCount / sampled, to: &entries)
             for entry in entries {
-                let count = rowsOfFeature[entry.feature, default: 0] + 1
-                rowsOfFeature[entry.feature] = count
                 for (table, width) in tables.widths.enumerated() where width > 0 {
                     let first = tables.start(of: Int(entry.feature), in: table)
                     for line in first / lineFloats...(first + width - 1) / lineFloats {
-                        lines[line, default: Use()].add(row: row, feature: entry.feature, rowsOfFeature: count)
+                        lines[line, default: Use()].add(
+                            row: row, feature: entry.feature == intercept ? nil : entry.feature)
                     }
                 }
             }
@@ -40,30 +39,47 @@ extension RunRecord.CacheLines {
 
         // Pairs of different rows give an estimate without bias, however small the sample is.
         let pairs = lines.values.reduce(0) { $0 + $1.rows * ($1.rows - 1) }
-        var named: Set<UInt32> = []
-        let hottest = lines.values.filter { $0.rows > 1 }.sorted { ($1.rows, $0.feature) < ($0.rows, $1.feature) }
-            .filter { named.insert($0.feature).inserted }.prefix(Self.hottestKept)
+        // Among equally hot lines, the intercept's comes first.
+        let ranked = lines.filter { $0.value.rows > 1 }.sorted {
+            ($1.value.rows, $1.value.hasIntercept ? 1 : 0, $0.key) < (
+                $0.value.rows, $0.value.hasIntercept ? 1 : 0, $1.key
+            )
+        }
+        var hottest: [Line] = []
+        for (_, use) in ranked where hottest.count < Self.hottestKept {
+            // Rare neighbours of the intercept do not make its line hot.
+            let namesFeatures = !use.hasIntercept || Double(use.rowsOfFeatures) >= Self.hotShare * Double(sampled)
+            let line = Line(
+                features: namesFeatures ? use.features.map(features.name) : nil, hasIntercept: use.hasIntercept,
+                shareOfRows: Double(use.rows) / Double(sampled))
+            // The parameters of one feature can fill several lines.
+            if !hottest.contains(line) { hottest.append(line) }
+        }
         self.init(
             perRow: Double(lines.values.reduce(0) { $0 + $1.rows }) / Double(sampled),
-            inCommon: Double(pairs) / Double(max(1, sampled * (sampled - 1))), sampledRows: sampled,
-            hottest: hottest.map {
-                Line(feature: features.name(of: Int($0.feature)), shareOfRows: Double($0.rows) / Double(sampled))
-            })
+            inCommon: Double(pairs) / Double(max(1, sampled * (sampled - 1))), sampledRows: sampled, hottest: hottest)
     }
 
-    /// The rows that write one cache line, and its most frequent feature.
+    /// The rows of the sample that write one cache line.
     private struct Use {
-        var rows = 0
-        var feature: UInt32 = 0
-        private var rowsOfFeature = 0
+        private(set) var rows = 0
+        /// The rows that write it for a feature other than the intercept, and the range of these features.
+        private(set) var rowsOfFeatures = 0
+        private(set) var features: ClosedRange<UInt32>?
+        private(set) var hasIntercept = false
         private var lastRow = -1
 
-        mutating func add(row: Int, feature: UInt32, rowsOfFeature: Int) {
-            if row != lastRow { rows += 1 }
+        /// `feature` is nil for the intercept, which is the last entry of a row.
+        mutating func add(row: Int, feature: UInt32?) {
+            let isNewRow = row != lastRow
             lastRow = row
-            guard rowsOfFeature > self.rowsOfFeature else { return }
-            self.feature = feature
-            self.rowsOfFeature = rowsOfFeature
+            if isNewRow { rows += 1 }
+            guard let feature else {
+                hasIntercept = true
+                return
+            }
+            if isNewRow { rowsOfFeatures += 1 }
+            features = min(feature, features?.lowerBound ?? feature)...max(feature, features?.upperBound ?? feature)
         }
     }
 }
