@@ -3,7 +3,7 @@
 package import Platform
 
 /// The size of a figure on paper, in inches.
-package struct FigureSize: Sendable, Equatable {
+package struct FigureSize: Sendable {
     let width: Double
     /// Nil for the height that the figure needs.
     let height: Double?

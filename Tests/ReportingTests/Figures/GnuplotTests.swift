@@ -6,7 +6,7 @@ import Testing
 @testable import Reporting
 
 @Suite struct GnuplotTests {
-    private static let isInstalled = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
+    static let isInstalled = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
         .contains { FileManager.default.isExecutableFile(atPath: "\($0)/gnuplot") }
 
     @Test(.enabled(if: isInstalled, "gnuplot is not installed"), arguments: Gnuplot.Format.allCases)

@@ -63,7 +63,7 @@ import Testing
         let curves = report.figure(.loss, against: .epochs).curves
         #expect(Set(curves.map { [$0.color, $0.dashes, $0.shade] }).count == 3 * workers.count)
         for curve in curves + report.stalenessByWorkers.curves.filter({ !$0.isDashed }) {
-            #expect(curve.color == (curve.label.hasPrefix("asgd") ? 0 : 1))
+            #expect(curve.color == (curve.label.hasPrefix("asgd") ? 0 : 2))
         }
     }
 

@@ -1,0 +1,130 @@
+import Foundation
+import Measurement
+import Platform
+import Testing
+
+@testable import Reporting
+
+/// Figures of a given size, the colours of algorithms, and histograms with a constant delay.
+@Suite struct PaperFiguresTests {
+    private static let places = ["one-l3", "across-l3s", "across-nodes", "across-sockets"]
+
+    private func size(_ text: String) throws(InputError) -> FigureSize { try FigureSize(parsing: text, at: "--size") }
+
+    private func run(_ algorithm: String, _ counts: [UInt64: UInt64], law: String?, at placement: String = "none")
+        -> RunRecord
+    {
+        var run = record(algorithm)
+        let recorder = StalenessRecorder()
+        for (tau, count) in counts { recorder.record(tau, count: count) }
+        run.settings.workers = 8
+        run.settings.placement = placement
+        run.staleness = StalenessSummary(method: .exact, every: 1, recorders: [recorder])
+        run.staleness.fit = .init(law: law, distance: 0.01)
+        return run
+    }
+
+    /// At each of four distances, a constant delay beside a flat distribution.
+    private func study() throws -> Figure {
+        try figures(
+            Self.places.flatMap { place in
+                [
+                    run("asgd", [7: 10], law: "constant:7", at: place),
+                    run("hogwild", [0: 2, 1: 2, 2: 2, 3: 2, 4: 2], law: "poisson:2", at: place),
+                ]
+            }
+        ).stalenessHistogram
+    }
+
+    @Test func `a size has a unit, and may have a height`() throws {
+        for (text, width, height) in [
+            ("3.3in", 3.3, nil), ("7.62cm", 3, nil), ("216ptx101.6mm", 3, 4), ("3.3x4in", 3.3, 4),
+        ] as [(String, Double, Double?)] {
+            let found = try size(text)
+            #expect(abs(found.width - width) < 1e-9 && abs((found.height ?? 0) - (height ?? 0)) < 1e-9, "\(text)")
+        }
+    }
+
+    @Test(arguments: [
+        "", "3.3", "in", "3inx", "3inx4", "3inx4inx5in", "-3in", "1e1in", "nanin", "1in", "3inx99in", "9px",
+    ])
+    func `a size that is malformed or out of range is refused`(text: String) {
+        #expect(#expect(throws: InputError.self) { try size(text) }?.place == "--size")
+    }
+
+    @Test func `any text is refused, or is a size within the limits`() {
+        let parts = ["3", "0", ".", "x", "in", "cm", "pt", "-", "e9", "٣", "½", " ", "\0", "999999999999999999999"]
+        var accepted = 0
+        for number in 0..<parts.count * parts.count * parts.count * parts.count {
+            let digits = sequence(first: number) { $0 / parts.count }.prefix(4)
+            guard let found = try? size(digits.map { parts[$0 % parts.count] }.joined()) else { continue }
+            accepted += 1
+            #expect((2...20).contains(found.width) && (1...40).contains(found.height ?? 1))
+        }
+        #expect(accepted > 0)
+    }
+
+    @Test func `a constant delay is a bar that leaves the panel, and has no line`() throws {
+        let figure = try study()
+        #expect(figure.panels == Self.places.map { "placement " + $0 } && figure.sharesHorizontalRange)
+        let panel = figure.curves.filter { $0.panel == figure.panels[0] }
+        #expect(panel.map(\.label) == ["asgd (constant:7)", "hogwild", "poisson:2"])
+        #expect(Figure.top(ofBars: panel) == 0.25)
+        #expect(figure.ranges(ofBars: panel, .of(.light)).contains("↑1.0"))
+        // Alone, it has the whole height.
+        #expect(Figure.top(ofBars: [panel[0]]) == 1)
+    }
+
+    @Test(arguments: [("2.5in", 1), ("3.3in", 2), ("7in", 4), ("3.3inx7in", 1), ("7inx5in", 2)])
+    func `panels rearrange`(text: String, columns: Int) throws {
+        #expect(try PaperLayout(study().withSharedLabels, size: size(text)).grid.columns == columns)
+    }
+
+    @Test func `a height that is too small is refused, and the one that the error names fits`() throws {
+        let figure = try study().withSharedLabels
+        let error = try #require(#expect(throws: InputError.self) { try PaperLayout(figure, size: size("3.3inx1in")) })
+        let least = try #require(error.expected.firstMatch(of: /[\d.]+in/)).0
+        #expect(throws: Never.self) { try PaperLayout(figure, size: size("3.3inx\(least)")) }
+    }
+
+    @Test func `long names are broken into lines, and lose no character`() {
+        let name = "csgd:codec=qsgd:levels=4,bucket=64, step-size 0.1, " + String(repeating: "W", count: 40)
+        let lines = Sheet.lines(of: name, within: 150)
+        #expect(lines.allSatisfy { Sheet.width(of: $0) <= 150 } && lines[0] == "csgd:codec=qsgd:")
+        #expect(lines.joined().filter { $0 != " " } == name.filter { $0 != " " })
+    }
+
+    @Test(.enabled(if: GnuplotTests.isInstalled, "gnuplot is not installed"))
+    func `a drawing has the size that was asked for, text of at least 7 points, and the user's words`() throws {
+        var figure = try study().withSharedLabels.renamed(["it's `x` a_b"], at: "--legend")
+        figure.heading = "100% @mine"
+        func draw(_ format: Gnuplot.Format) throws -> [UInt8] {
+            try Gnuplot.draw(figure, as: format, theme: .light, size: size("3.3inx3in"))
+        }
+        let svg = String(decoding: try draw(.svg), as: UTF8.self)
+        #expect(svg.contains(#"width="3.3in" height="3in""#))
+        let units = try #require(svg.firstMatch(of: /viewBox="0 0 (\d+)/).flatMap { Double($0.1) })
+        let points = svg.matches(of: /font-size="([\d.]+)"/).compactMap { Double($0.1) }.map { $0 * 3.3 * 72 / units }
+        #expect(points.count > 20 && points.allSatisfy { $0 >= 7 })
+        for words in ["it's `x` a_b", "100% @mine", "hogwild, fitted", "placement across-sockets"] {
+            #expect(svg.contains(words), "\(words)")
+        }
+        // The header of a PNG has its width and its height: 990 and 900 pixels.
+        #expect(try Array(draw(.png)[16..<24]) == [0, 0, 3, 222, 0, 0, 3, 132])
+    }
+
+    @Test(arguments: [["hogwild"], ["asgd", "hogwild"], ["hogwild", "sgd", "asgd"], ["mine", "yours", "hogwild"]])
+    func `an algorithm has one colour, whatever it is compared with`(algorithms: [String]) throws {
+        let runs = algorithms.flatMap { algorithm in
+            [2, 8].map { workers in
+                var run = run(algorithm, algorithm == "sgd" ? [0: 4] : [0: 1, 1: 2, 3: 1], law: nil)
+                run.settings.workers = workers
+                return run
+            }
+        }
+        let curves = try figures(runs).all.flatMap(\.curves).filter { !$0.isDashed }
+        let own = curves.filter { $0.label.hasPrefix("hogwild") }
+        #expect(own.count > 8 && own.allSatisfy { $0.color == 1 })
+        #expect(curves.count { $0.color == 1 } == own.count)
+    }
+}
