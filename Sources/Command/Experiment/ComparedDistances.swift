@@ -78,6 +78,9 @@ struct ComparedDistances {
 
     /// The refusal of `--placement distances` where only one placement can be used.
     static var refusal: InputError {
-        InputError(at: place, "is an option of train, staleness, bench collectives and bench mailboxes as a whole")
+        InputError(
+            at: place,
+            "needs train, staleness, bench collectives or bench mailboxes, and cannot be a value of a sweep or an algorithm's setting"
+        )
     }
 }

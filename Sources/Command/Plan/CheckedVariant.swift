@@ -146,7 +146,13 @@ extension GivenOptions {
         if self.placement == ComparedDistances.name { throw ComparedDistances.refusal }
         // By default, the launcher places the processes.
         let name = self.placement ?? (clockKind == .mpi ? "none" : "physical-first")
-        return try PlacementRule(parsing: name, otherNames: [ComparedDistances.name])
+        let rule = try PlacementRule(parsing: name, otherNames: [ComparedDistances.name])
+        // A distance would make N depend on the machine, and change nothing else.
+        if case .distance = rule, clockKind == .virtual {
+            throw InputError(
+                at: "\(Options.run.placement) \(rule)", "cannot be combined with \(Options.clock.clock) virtual")
+        }
+        return rule
     }
 
     /// Where `workers` workers are pinned, by default one on each usable core. Without `machine`, it reads this one.

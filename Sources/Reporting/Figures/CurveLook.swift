@@ -19,8 +19,8 @@ struct CurveLook {
 }
 
 extension CurveLook {
-    /// The look of a curve among those of one hue. Neighbours differ in both dash and shade.
-    init(hue: Int, place: Int) { self.init(color: hue, dash: place % 5, shade: place % 3) }
+    /// The look of a curve among those of one hue. Pale dots are hard to see in print, so shades come last.
+    init(hue: Int, place: Int) { self.init(color: hue, dash: place % 5, shade: place / 5 % 3) }
 
     /// The looks of curves whose algorithms have these hues. If the curves do not `fit`, each gets a colour of its own.
     static func all(hues: [Int]) -> [CurveLook] {

@@ -7,7 +7,8 @@ extension Figure {
     /// labels follow the first on a linear axis.
     func ranges(ofBars own: [Curve], _ colors: FigurePalette, marks: (x: Int, y: Int) = (6, 6)) -> String {
         let right = max(2.5, (sharesHorizontalRange ? curves : own).map(\.rightEnd).max() ?? 0)
-        let step = max(1, Axis.step(to: right, marks: marks.x))
+        // Labels of one or two digits need less room.
+        let step = max(1, Axis.step(to: right, marks: right < 100 ? max(5, marks.x) : marks.x))
         let last =
             x.scale == .linear
             ? Axis.end(above: right - 0.5, step: step) + 0.5 : max(right, Axis.decade(above: right - 0.5))

@@ -55,7 +55,7 @@ struct PaperLayout {
         for (index, title) in grid.titles.enumerated() {
             let x = left + Double(index % grid.columns) * grid.cellWidth
             let y = top + Double(index / grid.columns) * grid.cellHeight
-            script += sheet.text(title, x: x + grid.cellWidth / 2, top: y + Self.margin, "center")
+            script += sheet.text(title, x: x + grid.cellWidth / 2, top: y + 1, "center")
             script += figure.axisScript(colors, width: grid.cellWidth) + "unset key\nunset xlabel\nunset ylabel\n"
             script += sheet.box(left: x, top: y + grid.titleHeight, width: grid.cellWidth, height: grid.plotHeight)
             script += (figure.panels.isEmpty ? whole(colors) : panel(figure.panels[index], colors)) + "reset\n"
@@ -70,8 +70,9 @@ struct PaperLayout {
 
     private func whole(_ colors: FigurePalette) -> String {
         let values = figure.curves.flatMap(\.points).filter(figure.isDrawn).map { $0.x / figure.units.x.size }
-        return "set tmargin 0.8\nset xtics offset 0,0.2\n" + figure.x.sparseTics(for: values, marks: marks.x)
-            + figure.plotScript(colors, width: grid.cellWidth + 2 * Sheet.lineHeight)
+        let roomy = figure.withRoomForNames(plot: (grid.cellWidth - 70, grid.plotHeight - 50))
+        return "set tmargin 0.8\n" + figure.x.sparseTics(for: values, marks: marks.x)
+            + roomy.plotScript(colors, width: grid.cellWidth + 2 * Sheet.lineHeight)
     }
 
     /// Fixed margins keep the frames of the panels in line.
@@ -82,11 +83,11 @@ struct PaperLayout {
         return """
             set lmargin \(figure.y.scale == .linear ? 5 : 6.5)
             set rmargin 1.7
-            set tmargin 0.5
-            set bmargin 1.3
+            set tmargin 0.6
+            set bmargin 1.4
             set tics scale 0.5,0
-            set xtics offset 0,0.35
-            set ytics offset 0.5,0
+            set xtics offset 0,0.2
+            set ytics offset 0.4,0
 
             """ + ranges + (figure.x.scale == .linear ? "" : figure.x.sparseTics(for: values, marks: marks.x + 1))
                 + figure.script(of: own, colors)

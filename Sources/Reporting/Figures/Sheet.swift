@@ -51,7 +51,8 @@ struct Sheet {
         }
     }
 
-    /// The lines of `text`, none wider than `width`. They end after a space, comma or colon if that is possible.
+    /// The lines of `text`, none wider than `width`. They end after a comma, or else after a space or colon, if
+    /// that is possible.
     static func lines(of text: String, within width: Double) -> [String] {
         var lines: [String] = []
         var rest = text[...]
@@ -62,8 +63,8 @@ struct Sheet {
                 taken += Self.width(of: String(character))
                 return isFirst || taken <= width
             }
-            if line.endIndex < rest.endIndex, rest[line.endIndex] != " ",
-                let last = line.lastIndex(where: " ,:".contains)
+            if line.endIndex < rest.endIndex,
+                let last = line.lastIndex(of: ",") ?? line.lastIndex(where: " :".contains)
             {
                 line = line[...last]
             }

@@ -19,7 +19,7 @@ extension ReportFigures {
                 curves.append(curve)
             }
         }
-        Self.dropCrowdedNames(of: &curves)
+        Figure.dropCrowdedNames(of: &curves)
         let bits = curves.flatMap(\.points).map(\.x)
         var x = Figure.Axis("bits per value", .logarithmic)
         if let least = bits.min(), let most = bits.max(), let lowest = curves.flatMap(\.points).map(\.y).min() {
@@ -39,31 +39,6 @@ extension ReportFigures {
                 "One line for each family of codecs, with the settings of its points where they have room; errors below 1e-14 are left out. Dashed: the least error "
                 + "that any codec can have on independent normal numbers.",
             x: x, y: .init("|Q(y) - y|^2 / |y|^2", .logarithmic), .curves(curves))
-    }
-
-    /// Leaves out each name of a point that would cover an earlier name or another point.
-    static func dropCrowdedNames(of curves: inout [Figure.Curve]) {
-        // In shares of the plot, whose axes are logarithmic.
-        let (letter, line) = (0.017, 0.04)
-        let points = curves.flatMap(\.points)
-        func span(_ values: [Double]) -> Double { max(1, log((values.max() ?? 1) / (values.min() ?? 1))) }
-        let (width, height) = (1.2 * span(points.map(\.x)), 1.4 * span(points.map(\.y)))
-        func place(_ point: Figure.Point) -> (x: Double, y: Double) { (log(point.x) / width, log(point.y) / height) }
-        var taken = points.map(place).map { (x: $0.x - letter / 2..<$0.x + letter / 2, y: $0.y) }
-        let edge = Figure.Curve.rightEdge(of: curves)
-        for curve in curves.indices {
-            for (index, name) in curves[curve].pointNames.enumerated() where !name.isEmpty {
-                let point = curves[curve].points[index]
-                let ((x, y), length) = (place(point), letter * Double(name.count))
-                let start = point.x < edge ? x + letter : x - letter - length
-                let box = (x: start..<start + length, y: y + line / 2)
-                if taken.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line }) {
-                    curves[curve].pointNames[index] = ""
-                } else {
-                    taken.append(box)
-                }
-            }
-        }
     }
 }
 

@@ -50,7 +50,8 @@ extension ReportFigures {
                 }
                 guard shown.contains(panel) else { continue }
                 // Two histograms in one panel may have one hue.
-                let look = CurveLook(hue: hues[number], place: series.count == 2 && hues[0] == hues[1] ? 2 * number : 0)
+                let place = series.count == 2 && hues[0] == hues[1] ? number : 0
+                let look = CurveLook(color: hues[number], dash: place, shade: place)
                 var drawn = bins.curves(of: name, shares, fitted: fitted, run.staleness, look)
                 for index in drawn.indices { drawn[index].panel = heading }
                 curves += drawn

@@ -41,6 +41,7 @@ import Training
     @Test(arguments: [
         ("staleness --placement distances --clock virtual", "--clock virtual"),
         ("bench collectives --placement distances --clock virtual", "--clock virtual"),
+        ("train --placement one-l3 --clock virtual", "--clock virtual"),
         ("staleness --placement distances --workers 1", "two workers"),
         ("train --placement distances --sweep placement=none,compact", "--sweep placement"),
         ("machine --placement distances", "bench mailboxes"),

@@ -25,7 +25,7 @@ import Testing
             Figure.Curve("codec", points.map { Figure.Point($0, $1) }, color: 0)
         }
         curves[0].pointNames = ["bits=1", "bits=16"]
-        ReportFigures.dropCrowdedNames(of: &curves)
+        Figure.dropCrowdedNames(of: &curves)
         #expect(curves[0].pointNames == ["bits=1", ""])
     }
 
@@ -35,7 +35,7 @@ import Testing
             curve.pointNames = ["bits=1", "bits=8"]
             return curve
         }
-        ReportFigures.dropCrowdedNames(of: &curves)
+        Figure.dropCrowdedNames(of: &curves)
         #expect(curves.map(\.pointNames) == [["", "bits=8"], ["bits=1", "bits=8"]])
     }
 

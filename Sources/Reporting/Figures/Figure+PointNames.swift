@@ -1,0 +1,42 @@
+// Keeps the names of a figure's points apart. Any thread may use it.
+
+internal import Glibc
+
+extension Figure {
+    /// The figure with the names of points that have room in a smaller plot. Names that qualify values all stay.
+    func withRoomForNames(plot: (width: Double, height: Double)) -> Figure {
+        guard case .curves(var curves, let marks) = content, !hasMarksInTable,
+            curves.contains(where: { !$0.pointNames.isEmpty })
+        else { return self }
+        Self.dropCrowdedNames(of: &curves, plot: plot)
+        var figure = self
+        figure.content = .curves(curves, marks: marks)
+        return figure
+    }
+
+    /// Leaves out each name of a point that would cover an earlier name or another point. The plot has logarithmic
+    /// axes, and its size is in pixels.
+    static func dropCrowdedNames(of curves: inout [Curve], plot: (width: Double, height: Double) = (440, 300)) {
+        // In shares of the plot.
+        let (letter, line) = (7.5 / plot.width, 12 / plot.height)
+        let points = curves.filter { !$0.isDashed }.flatMap(\.points)
+        func span(_ values: [Double]) -> Double { max(1, log((values.max() ?? 1) / (values.min() ?? 1))) }
+        let (width, height) = (1.2 * span(points.map(\.x)), 1.4 * span(points.map(\.y)))
+        func place(_ point: Point) -> (x: Double, y: Double) { (log(point.x) / width, log(point.y) / height) }
+        var taken = points.map(place).map { (x: $0.x - letter / 2..<$0.x + letter / 2, y: $0.y) }
+        let edge = Curve.rightEdge(of: curves)
+        for curve in curves.indices {
+            for (index, name) in curves[curve].pointNames.enumerated() where !name.isEmpty {
+                let point = curves[curve].points[index]
+                let ((x, y), length) = (place(point), letter * Double(name.count))
+                let start = point.x < edge ? x + letter : x - letter - length
+                let box = (x: start..<start + length, y: y + line / 2)
+                if taken.contains(where: { $0.x.overlaps(box.x) && abs($0.y - box.y) < 0.8 * line }) {
+                    curves[curve].pointNames[index] = ""
+                } else {
+                    taken.append(box)
+                }
+            }
+        }
+    }
+}
