@@ -1,5 +1,5 @@
 public import Platform
-package import SwitchModel
+internal import SwitchModel
 
 /// The interface of a worker program: its rank, its peers, messages, windows, a barrier and a clock.
 ///
@@ -54,7 +54,7 @@ package import SwitchModel
     private var steps: UInt64
     private var scratchMemory: PageBuffer<UInt8>?
     /// This rank's log on a real thread, and the logs of all ranks on the virtual clock. Lanes have neither.
-    package let threadLog: ThreadLog?
+    let threadLog: ThreadLog?
     let recorder: TimelineRecorder?
     /// Whether there is one of the two.
     package let isLogged: Bool

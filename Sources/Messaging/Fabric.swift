@@ -60,7 +60,7 @@ public final class Fabric: Sendable {
     /// One for each rank of this process, if the fabric spans processes.
     package let activities: [RankActivity]
     /// By rank, on real threads in one process. All ranks have one for a timeline, and native stragglers always do.
-    let threadLogs: [ThreadLog?]
+    package let threadLogs: [ThreadLog?]
     let keepsThreadTimeline: Bool
     /// The memory behind `barrier`, `sharedMemory(of:)` and `sleepers`, in this order.
     private let meetingPlace: PageBuffer<UInt8>

@@ -5,11 +5,14 @@ package import SwitchModel
 extension Timeline {
     private static let stageStyles =
         ".fetch { fill: #8a6d3b } .compute { fill: #666 } .communicate { fill: #2b6cb0 } .update { fill: #2f855a }\n"
-    private static let activityStyles = ".worker-waiting { fill: #d9534f } .worker-transfer { fill: #2a9d8f }\n"
+    /// Activities have no white border, which would hide the short ones.
+    private static let activityStyles = """
+        .worker-computing { fill: #9b9b9b } .worker-waiting { fill: #d9534f } .worker-transfer { fill: #2a9d8f }
+        svg rect[class^="worker-"] { stroke: none }
 
-    private static func style(of activity: Activity) -> String {
-        activity == .computing ? "computing" : "worker-" + activity.name
-    }
+        """
+
+    private static func style(of activity: Activity) -> String { "worker-" + activity.name }
 
     /// The styles that the legend explains, with their texts.
     private var legend: [(style: String, text: String)] {

@@ -42,6 +42,9 @@ final class LocalRanks: RankGroup {
         partitions = try plan.run.partitions()
         evaluator = try plan.run.makeEvaluator(team: evaluators, hasPartitions: partitions != nil)
         workers = try RankWorker.all(of: plan, partitions, placement: placement)
+        for case (let worker, let log?) in zip(workers, fabric.threadLogs) {
+            worker.slowdown = plan.run.slowdown(of: worker.rank, log)
+        }
     }
 
     var local: LocalRanks { self }
@@ -75,13 +78,12 @@ final class LocalRanks: RankGroup {
             plan, segments: segments, computeSeconds: compute.seconds, stop: stop, workerRows: workerRows)
         try prepare(schedule)
         run = try PausableRun(fabric, on: threads) {
-            [algorithm = plan.algorithm, runPlan = plan.run, workers] communicator in
+            [algorithm = plan.algorithm, workers] communicator in
             let worker = workers[communicator.rank]
             let begin = try communicator.beginTogether()
             // A passive server runs no program.
             if worker.isPassive { return }
             worker.begin(schedule, over: communicator, at: begin)
-            worker.beginLog(slowedBy: communicator.threadLog.flatMap { runPlan.slowdown(of: worker.rank, $0) })
             do {
                 try algorithm.run(worker, over: communicator)
             } catch FabricError.windowClosed {

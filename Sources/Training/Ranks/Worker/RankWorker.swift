@@ -84,7 +84,7 @@ public final class RankWorker: @unchecked Sendable {
     /// Whether this rank logs its activities.
     private var isLogged = false
     /// Nil unless this rank is a straggler on the native clock.
-    private var slowdown: Slowdown?
+    var slowdown: Slowdown?
 
     /// One step of a worker's loop.
     public struct Step: Sendable {
@@ -129,13 +129,8 @@ public final class RankWorker: @unchecked Sendable {
         stepSizes = StepSizes(schedule)
         pauses.begin(schedule)
         recorder.begin(run)
-    }
-
-    /// Begins this rank's log, if it has one. Call it after `begin`.
-    func beginLog(slowedBy slowdown: Slowdown?) {
-        isLogged = run.communicator.isLogged
-        run.communicator.beginLog()
-        self.slowdown = slowdown
+        isLogged = communicator.isLogged
+        communicator.beginLog()
         slowdown?.mustEnd = { [unowned self] in run.mustEnd(.max) }
     }
 
