@@ -34,6 +34,7 @@ import Testing
         ("advise data --compute 1ms --codec-time 1ms --workers 4 --batch-size 8 --epochs 1", 40),
         ("advise --parameters 1e6 --compute 1ms --codec-time none --workers 2-4 --bandwidth 1Gbps-100Gbps", 40),
         ("bench codecs -b 1K -e 4K -n 1 -w 0 --draws 2", 40),
+        ("bench mailboxes -b 256K -e 1M -n 1 -w 0", 40),
         ("bench collectives -b 4 -e 4K -n 2 -w 0 --workers 2 --placement none", 40),
         ("bench collectives -b 4 -e 4K --clock virtual --workers 4 --algorithm ring-allreduce --fit", 40),
     ]) func `default output fits on a screen of 80 columns`(line: String, most: Int) throws {

@@ -47,6 +47,7 @@ struct BenchMailboxesCommand: VerbCommand {
 
         var rounds = try BenchRounds(given)
         let running = output.running()
+        running?.show("median time of a message, round trip or update between two workers:\n")
         let cases = contests.flatMap { contest in (contest == .oneSlotRoundTrip ? [8] : sizes).map { (contest, $0) } }
         let (rows, load) = try measure(cases, on: placements, single: single, &rounds, isQuiet: output.isQuiet)
         var writes: LatestValueWrites?

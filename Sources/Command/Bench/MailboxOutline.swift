@@ -36,7 +36,7 @@ struct MailboxOutline {
                     rows.first { $0.bytes == largest.bytes }.map { Double($0.bytes) / $0.seconds.p50Seconds })
             })
         let note =
-            "median time of a message, round trip or update; the rate is at \(Quantity.bytes(largest.bytes)), "
+            "the rate is at \(Quantity.bytes(largest.bytes)), "
             + "where memcpy makes \(CollectiveRow.gigabytes(largest.copyBytesPerSecond)) GB/s"
         return TextTable(sweeps, fields).rendered(width: Terminal.shortWidth) + note.wrapped() + "\n"
     }

@@ -1,12 +1,13 @@
 // Fits the axes of a panel to its histograms. Any thread may use it.
 
 import Glibc
+internal import Platform
 
 extension Figure {
     /// The commands that fit both axes to histograms of whole numbers, and to the lines between them. At most `marks`
     /// labels follow the first on a linear axis.
     func ranges(ofBars own: [Curve], _ colors: FigurePalette, marks: (x: Int, y: Int) = (6, 6)) -> String {
-        let right = max(2.5, (sharesHorizontalRange ? curves : own).map(\.rightEnd).max() ?? 0)
+        let right = max(2.5, (sharesRanges ? curves : own).map(\.rightEnd).max() ?? 0)
         // Labels of one or two digits need less room.
         let step = max(1, Axis.step(to: right, marks: right < 100 ? max(5, marks.x) : marks.x))
         let last =
@@ -20,7 +21,7 @@ extension Figure {
             let labels = stride(from: 0, through: -decades, by: -gap).map { "1e\($0)" }.joined(separator: ", ")
             return script + "set yrange [1e\(-decades):1]\nset ytics (\(labels))\n"
         }
-        let top = Self.top(ofBars: own)
+        let top = commonTop ?? Self.top(ofBars: own)
         let gap = Axis.step(to: top, marks: marks.y)
         let end = Axis.end(above: top, step: gap)
         script += "set yrange [0:\(end)]\nset xtics \(step)\nset ytics \(gap)\n"
@@ -34,6 +35,13 @@ extension Figure {
             script += "textcolor rgb '\(curve.color(in: colors))'\n"
         }
         return script
+    }
+
+    /// The height up to which all panels show their histograms; nil if each has its own.
+    var commonTop: Double? {
+        guard sharesRanges else { return nil }
+        let tops = curves.grouped(by: \.panel).map(Self.top(ofBars:))
+        return tops.max().flatMap { highest in tops.allSatisfy { highest <= 2 * $0 } ? highest : nil }
     }
 
     /// The height up to which a panel shows its histograms. A nearly constant delay would flatten the distribution beside

@@ -154,8 +154,8 @@ public struct Figure: Sendable {
     var heatMap: HeatMap?
     /// Whether each panel has its own ranges and key.
     var hasSeparatePanels = false
-    /// Whether separate panels still have one horizontal range.
-    var sharesHorizontalRange = false
+    /// Whether separate panels still have one horizontal range, and one vertical range if their heights are alike.
+    var sharesRanges = false
     /// The number of panels in a row of a file; nil to choose it by their number.
     var panelColumns: Int?
 

@@ -69,7 +69,7 @@ extension ReportFigures {
         (figure.table, figure.hasSeparatePanels) = (table, true)
         // With one range, the eye can compare the panels, unless that would squeeze some of them.
         let ends = curves.grouped(by: \.panel).compactMap { $0.flatMap(\.points).map { $0.x + 1 }.max() }
-        figure.sharesHorizontalRange =
+        figure.sharesRanges =
             Set(groups.map(\.workers)).count == 1 && (ends.max() ?? 0) <= 4 * (ends.min() ?? 0)
         figure.panelColumns = settings.count > 1 && settings[0].values.count <= 5 ? settings[0].values.count : nil
         if shown.count < panels.count { figure.heading = "The first \(shown.count) of \(panels.count) panels" }

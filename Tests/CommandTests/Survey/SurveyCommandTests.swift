@@ -62,7 +62,7 @@ import Testing
     @Test(arguments: [
         ("codecs -b 1K -e 64K -f 64 --details", "identity"),
         ("collectives -e 1K --workers 2 --details --rounds 1000", "--"),
-        ("mailboxes -b 64 -e 64 --rounds 1000", "--"),
+        ("mailboxes -b 64 -e 64 --rounds 1000", "median time"),
     ]) func `an interrupted benchmark keeps its record`(arguments: String, text: String) throws {
         let process = try workspace.process("bench \(arguments) --json rows.json")
         try process.run(until: text, then: SIGINT)

@@ -66,13 +66,22 @@ import Testing
 
     @Test func `a constant delay is a bar that leaves the panel, and has no line`() throws {
         let figure = try study()
-        #expect(figure.panels == Self.places.map { "placement " + $0 } && figure.sharesHorizontalRange)
+        #expect(figure.panels == Self.places.map { "placement " + $0 } && figure.sharesRanges)
         let panel = figure.curves.filter { $0.panel == figure.panels[0] }
         #expect(panel.map(\.label) == ["asgd (constant:7)", "hogwild", "poisson:2"])
         #expect(Figure.top(ofBars: panel) == 0.25)
         #expect(figure.ranges(ofBars: panel, .of(.light)).contains("↑1.0"))
         // Alone, it has the whole height.
         #expect(Figure.top(ofBars: [panel[0]]) == 1)
+    }
+
+    @Test func `panels have one vertical range, unless it would flatten one of them`() throws {
+        func top(_ counts: [UInt64: UInt64]) throws -> Double? {
+            let flat = run("hogwild", [0: 1, 1: 1, 2: 1, 3: 1], law: nil, at: "one-l3")
+            return try figures([flat, run("hogwild", counts, law: nil, at: "spread")]).stalenessHistogram.commonTop
+        }
+        #expect(try top([1: 1, 2: 1]) == 0.5)
+        #expect(try top([2: 1]) == nil)
     }
 
     @Test(arguments: [("2.5in", 1), ("3.3in", 2), ("7in", 4), ("3.3inx7in", 1), ("7inx5in", 2)])
