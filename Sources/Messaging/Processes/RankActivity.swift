@@ -99,6 +99,8 @@ package final class RankActivity: @unchecked Sendable {
     /// `posted` has the messages to this rank, by sender.
     private static func log(of events: [Event], posted: [[Event]]) -> ActivityLog {
         var log = ActivityLog(capacity: nil)
+        // A passive server does nothing itself.
+        if events.isEmpty { return log }
         var pending = posted.map { $0[...] }
         log.begin(at: 0)
         log.enter(.transfer, at: 0)
