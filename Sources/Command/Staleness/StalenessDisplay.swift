@@ -103,19 +103,24 @@ final class StalenessDisplay {
         if isDetailed {
             running.show(TerminalDistributions(records).rendered(height: 3) + StalenessFindings(records).details)
         } else {
-            showConclusions(of: records, in: Self.screenLines - notes - running.lines - 1)
-            let hidden = shown.count < workers.count ? "all \(workers.count) worker counts" : "who delayed whom"
-            running.show("\(Options.output.details) shows \(hidden); \(Options.output.json) saves all results\n")
+            let (text, isWhole) = Self.conclusions(on: records, in: Self.screenLines - notes - running.lines - 1)
+            var hidden = isWhole ? "who delayed whom" : "all findings"
+            if shown.count < workers.count { hidden = "all \(workers.count) worker counts" }
+            running.show(text + "\(Options.output.details) shows \(hidden); \(Options.output.json) saves all results\n")
         }
         running.end()
     }
 
-    /// Shows the distributions and the findings, as fully as `room` lines allow.
-    private func showConclusions(of records: [RunRecord], in room: Int) {
+    /// The distributions and the findings, as fully as `room` lines allow, and whether all findings are among them.
+    private static func conclusions(on records: [RunRecord], in room: Int) -> (text: String, isWhole: Bool) {
         let (distributions, findings) = (TerminalDistributions(records), StalenessFindings(records))
-        let texts = [findings.text, findings.shortText].flatMap { text in
-            (1...3).reversed().map { distributions.rendered(height: $0) + text }
+        let choices = [findings.text, findings.shortText, ""].flatMap { text in
+            (1...3).reversed().map { (text: distributions.rendered(height: $0) + text, isWhole: text == findings.text) }
         }
-        running?.show(texts.first { $0.count(where: \.isNewline) <= room } ?? texts[texts.count - 1])
+        if let fitting = choices.first(where: { $0.text.count(where: \.isNewline) <= room }) { return fitting }
+        let short = findings.shortText
+        // If the tables alone need more than a screen, nothing is gained by leaving the distributions out.
+        let text = short.count(where: \.isNewline) <= room ? short : distributions.rendered(height: 1) + short
+        return (text, short == findings.text)
     }
 }
