@@ -11,7 +11,11 @@ struct RankRecording: Sendable {
     let isOn: Bool
     /// False on modelled clocks: there a rank waits in the middle of its computations, and other threads record its updates.
     let seesInterruptions: Bool
-    let interruptions: InterruptedUpdates.Rule
+    /// Whether it also counts as an interruption if a thread went to sleep. A fair lock keeps a sleeper's turn, so a sleeper
+    /// falls behind only if it gets its core back late. Under a mutex and across processes, sleep is a usual way to wait.
+    let countsSleep: Bool
+    /// N.
+    let workers: Int
     /// Whether they time some waits for the lock of a window.
     let samplesLockWaits: Bool
     /// Whether the times of reads and updates come from the switch model.
@@ -47,8 +51,8 @@ struct RankRecording: Sendable {
         isOn = options.staleness != .off
         seesInterruptions = run.workers > 1 && isOn && !clock.kind.isModel
         samplesLockWaits = seesInterruptions && !clock.sendsMessages
-        interruptions = InterruptedUpdates.Rule(
-            workers: UInt64(run.workers), coversWaits: samplesLockWaits, countsSleep: samplesLockWaits && !hasMutex)
+        countsSleep = samplesLockWaits && !hasMutex
+        workers = run.workers
         hasModelledTimes = clock.kind.isModel
         (returnsLog, returnsOrder) = (options.keepsUpdateLog, options.recordsOrder)
         keepsLog = returnsLog || returnsOrder

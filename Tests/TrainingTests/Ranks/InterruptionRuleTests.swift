@@ -1,35 +1,54 @@
-import Glibc
-import Platform
 import Testing
 
 @testable import Training
 
 /// Which updates of a server's worker count as interrupted.
 @Suite struct InterruptionRuleTests {
-    private let rule = InterruptedUpdates.Rule(workers: 2, coversWaits: true, countsSleep: true)
-
-    @Test(arguments: [([900, 1, 700], 900), ([1, 800, 700], 800), ([1, 1, 700], 0)] as [([UInt64], UInt64)])
-    func `an absence around a write counts for the update that it made stale`(taus: [UInt64], sum: UInt64) {
-        var updates = InterruptedUpdates(rule)
-        updates.noteAbsence(suspects: 2)
-        for tau in taus { updates.record(tau) }
-        #expect(updates.sum == sum && updates.count == min(1, sum))
+    /// Stands for the system's count of a thread's context switches.
+    private final class System {
+        var switches: UInt64 = 7
+        var calls = 0
     }
 
-    /// To sleep is the one way in which a test can be sure to leave its core.
-    @Test(.enabled(if: InterruptionMark() != nil), arguments: [true, false])
-    func `an absence counts although it is outside the computation`(isBeforeComputation: Bool) {
-        var updates = InterruptedUpdates(rule)
-        updates.begin()
-        func leaveCore() {
-            let before = threadContextSwitches()
-            while threadContextSwitches() == before { usleep(100) }
+    private let system = System()
+
+    private func updates(workers: Int) -> InterruptedUpdates {
+        var updates = InterruptedUpdates(workers: workers) { [system] in
+            system.calls += 1
+            return system.switches
         }
-        if isBeforeComputation { leaveCore() }
-        updates.start()
-        updates.check()
-        if !isBeforeComputation { leaveCore() }
+        updates.begin()
+        return updates
+    }
+
+    @Test(arguments: [2, 32, 200]) func `an absence counts for the update that it made stale, whenever it took place`(
+        workers: Int
+    ) {
+        var updates = updates(workers: workers)
+        let usual = UInt64(workers - 1)
+        system.switches += 1
+        // The absence came after the write of the first update. The last one is stale for another reason.
+        for tau in [usual, 900, usual, 700] { updates.record(tau) }
+        system.switches += 2
         updates.record(5_000)
-        #expect(updates.count == 1 && updates.sum == 5_000)
+        #expect(updates.count == 2 && updates.sum == 5_900)
+    }
+
+    @Test func `an absence counts for all windows of an update`() {
+        var updates = updates(workers: 2)
+        system.switches += 1
+        for (tau, isLast) in [(800, false), (810, true), (1, false), (1, true)] as [(UInt64, Bool)] {
+            updates.record(tau, isLastPart: isLast)
+        }
+        #expect(updates.count == 2 && updates.sum == 1_610)
+    }
+
+    @Test func `a straggler soon stops asking the system, and still notices a long absence`() {
+        var updates = updates(workers: 2)
+        for _ in 0..<1_000 { updates.record(100) }
+        #expect(system.calls <= 8 && updates.count == 0)
+        system.switches += 1
+        updates.record(1_000)
+        #expect(updates.sum == 1_000)
     }
 }

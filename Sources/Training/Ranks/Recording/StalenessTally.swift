@@ -107,7 +107,7 @@ final class StalenessTally {
         return summary
     }
 
-    /// The mean staleness, split by its causes. Nil if the system does not report interruptions.
+    /// The mean staleness, split by its causes. Nil if the workers did not look for interruptions.
     private func parts(_ recorders: [StalenessRecorder]) -> StalenessParts? {
         // Without threads, nothing interrupts a worker.
         guard !ranks.plan.clock.hasThreads || computing.allSatisfy(\.recorder.interrupted.isKnown) else { return nil }

@@ -47,7 +47,9 @@ final class UpdateRecorder: @unchecked Sendable {
     /// `windows` is the number of windows of the model.
     init(rank: Int, isServer: Bool, windows: Int, _ recording: RankRecording) throws(InputError) {
         self.rank = rank
-        interrupted = InterruptedUpdates(recording.interruptions)
+        interrupted = InterruptedUpdates(workers: recording.workers) { [countsSleep = recording.countsSleep] in
+            countsSleep ? threadContextSwitches() : threadInterruptions()
+        }
         discardsSteps = recording.discardsSteps && !isServer
         (isOn, seesInterruptions, keepsLog) = (recording.isOn, recording.seesInterruptions, recording.keepsLog)
         // The workers' samples are staggered, so that short runs have some.
@@ -71,11 +73,6 @@ final class UpdateRecorder: @unchecked Sendable {
         self.run = run
         if seesInterruptions { interrupted.begin() }
     }
-
-    /// Call this when the computation of a gradient begins.
-    @inline(__always) func beginGradient() { if seesInterruptions { interrupted.start() } }
-    /// Call this when the computation of a gradient has ended.
-    @inline(__always) func endGradient() { if seesInterruptions { interrupted.check() } }
 
     /// See `RankWorker.readsBehindUpdates`.
     func readsBehindUpdates(from read: UInt64) { trace?.firstRead = read }
@@ -117,10 +114,7 @@ final class UpdateRecorder: @unchecked Sendable {
     @inline(__always) func recordUpdate(read: UInt64, t: UInt64) {
         let tau = t - read
         record(staleness: tau)
-        if seesInterruptions {
-            interrupted.record(tau)
-            interrupted.start()
-        }
+        if seesInterruptions { interrupted.record(tau) }
         trace?.append(t: t, tau: tau)
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
     }
@@ -129,10 +123,7 @@ final class UpdateRecorder: @unchecked Sendable {
     func recordUpdate(chunk: Int, read: UInt64, t: UInt64) {
         let (tau, isLast) = (t - read, chunk == observers.count - 1)
         if isOn { observers[chunk].staleness.record(tau) }
-        if seesInterruptions {
-            interrupted.record(tau, isLastPart: isLast)
-            if isLast { interrupted.start() }
-        }
+        if seesInterruptions { interrupted.record(tau, isLastPart: isLast) }
         observers[chunk].trace?.append(t: t, tau: tau)
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
     }

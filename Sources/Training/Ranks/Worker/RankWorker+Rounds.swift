@@ -8,7 +8,6 @@ extension RankWorker {
     /// If `body` returns false, a result was not finite, and the run ends as diverged.
     func compute(steps: Int, share: (Int) -> Double, body: () -> Bool) throws {
         let seconds = schedule.computeSeconds ?? 0
-        recorder.beginGradient()
         try note(finite: run.communicator.compute(steps: steps, seconds: { seconds * share($0) }, body))
     }
 
@@ -23,7 +22,6 @@ extension RankWorker {
 
     /// Does the work of `computeGradient`, for a caller that charges the time itself.
     func computeGradientUnpriced() {
-        recorder.beginGradient()
         note(finite: minibatches.timedGradient(at: x, into: gradient))
     }
 }

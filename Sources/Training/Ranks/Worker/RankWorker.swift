@@ -207,7 +207,6 @@ public final class RankWorker: @unchecked Sendable {
             return try run.communicator.compute(seconds: 0) {}
         }
         if isStopped { return gradient.fill(with: 0) }
-        recorder.beginGradient()
         try note(
             finite: run.communicator.compute(seconds: computeSeconds) {
                 minibatches.timedGradient(at: x, into: gradient)
@@ -240,7 +239,6 @@ public final class RankWorker: @unchecked Sendable {
     /// Must follow each computation of a gradient. Ends the run as diverged if the gradient was not `finite`.
     @inline(__always) func note(finite: Bool) {
         if isLogged { slowdown?.stall(step: begun &- 1) }
-        recorder.endGradient()
         if !finite { noteNotFinite() }
     }
 
@@ -261,7 +259,6 @@ public final class RankWorker: @unchecked Sendable {
     /// `computeGradient` and `descend` with a gradient that other ranks of the virtual clock use, too. The step is made
     /// before the modelled time passes, in which those ranks run.
     func computeAndDescend(_ stepSize: Float, borrowing g: Vector) throws {
-        recorder.beginGradient()
         try compute {
             let isFinite = minibatches.timedGradient(at: x, into: g)
             if !isFinite { g.fill(with: 0) }
