@@ -39,8 +39,10 @@ public struct TrainingResult: Sendable {
 }
 
 /// Thrown by a run whose host has stopped answering. `result` has the model as it was then, with the status `interrupted`.
-package struct AbandonedRun: Error {
+package struct AbandonedRun: Error, CustomStringConvertible {
     package let result: TrainingResult
+    /// The default description would print every parameter.
+    package var description: String { "the run was cancelled" }
 }
 
 /// One run of an algorithm on a problem.
