@@ -24,7 +24,7 @@ public struct RunEnvironment: Codable, Sendable {
         public let swift: String
         /// The C compiler of the same toolchain, with the revision of its build.
         public let compiler: String
-        /// Whether the build has assertions. Such a build is slow, so its times and rates are meaningless.
+        /// Whether this is a debug build. Such a build is slow, so its times and rates are meaningless.
         public let debug: Bool
     }
 
@@ -89,13 +89,12 @@ extension RunEnvironment.Toolchain {
     static var current: Self {
         // The third number is 0 in every release.
         let library = _SwiftStdlibVersion.current.description.split(separator: ".").prefix(2)
-        var debug = false
-        // The closure runs only in builds with assertions.
-        assert(
-            {
-                debug = true
-                return true
-            }())
+        // This module has assertions in release builds, too, so they do not show the kind of build.
+        #if DEBUG
+            let debug = true
+        #else
+            let debug = false
+        #endif
         return unsafe Self(
             swift: library.joined(separator: "."), compiler: String(cString: relaxed_compiler()), debug: debug)
     }
