@@ -85,6 +85,11 @@ import Testing
         #expect(fit.law == nil && abs(fit.distance - spikes.share) < 0.01)
     }
 
+    @Test func `pooled seeds have all their updates, and a law of their own`() {
+        let pooled = StalenessSummary(poolingHistogramsOf: [summary([0: 250, 1: 250]), summary([1: 250, 2: 250])])
+        #expect(pooled.all.histogram == [[0, 250], [1, 500], [2, 250]] && pooled.fit?.law == "binomial:1:2")
+    }
+
     @Test func `only a measured tau has a fit`() {
         var merged = summary([3: 10])
         #expect(merged.fit == StalenessSummary.Fit(law: "constant:3", distance: 0))

@@ -42,7 +42,7 @@ extension RunRecord {
 
         package var hot: [Line] { hottest.filter { $0.shareOfRows >= Self.hotShare } }
 
-        /// These counts as a clause, such as `two rows have 1.2 cache lines in common; the hottest has the intercept (100% of rows)`.
+        /// These counts in words, without a capital and a full stop.
         package var text: String {
             if sampledRows == nil {
                 return perRow == 1
@@ -51,12 +51,10 @@ extension RunRecord {
             }
             let scale = inCommon < 0.1 ? 1_000.0 : 10
             let common = "two rows have \((inCommon * scale).rounded() / scale) cache lines in common"
-            let names = hot.prefix(2).enumerated().map { place, line in
-                let percent = Int((100 * line.shareOfRows).rounded())
-                return "\(line.name) (\(percent)%\(place == 0 ? " of rows" : ""))"
-            }
-            if names.isEmpty { return common }
-            return "\(common); the hottest \(names.count == 1 ? "has" : "have") \(names.joined(separator: " and "))"
+            let shares = hot.prefix(2).map { "\(Int((100 * $0.shareOfRows).rounded()))%" }
+            guard let first = hot.first else { return common }
+            let second = hot.count > 1 ? ", and \(shares[1]) that of \(hot[1].name)" : ""
+            return "\(common); \(shares[0]) of the rows write the line of \(first.name)\(second)"
         }
 
         /// The entries of the record.

@@ -7,10 +7,13 @@ extension RunRecord {
         package struct Remedy: Codable, Sendable, Equatable {
             package let algorithm: String
             package let updatesPerSecond: Double
+            /// Its final loss, on the rows that the run's loss is of. Nil unless the trial had time for all epochs.
+            package let loss: Double?
 
-            package init(algorithm: String, updatesPerSecond: Double) {
+            package init(algorithm: String, updatesPerSecond: Double, loss: Double? = nil) {
                 self.algorithm = algorithm
                 self.updatesPerSecond = updatesPerSecond
+                self.loss = loss
             }
         }
 

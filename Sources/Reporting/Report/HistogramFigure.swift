@@ -8,7 +8,7 @@ extension ReportFigures {
     /// More panels would not fit into a PNG file, or onto a page of paper.
     private static let mostPanels = 48
 
-    /// The histogram of tau and its fitted law for the first seed, with a panel for each point of a sweep.
+    /// The histogram of tau and its fitted law over all seeds, with a panel for each point of a sweep.
     var stalenessHistogram: Figure {
         let groups = groups.compactMap { $0.filter { $0.staleness.countsTau && $0.staleness.all.max > 0 } }
         // The first swept setting changes along a row of panels.
@@ -20,9 +20,12 @@ extension ReportFigures {
                 let values = settings.compactMap { setting in
                     group.name.values[setting.name].map { SeriesName.text(setting.name, $0) }
                 }
+                var pooled = group.runs[0]
+                pooled.staleness = StalenessSummary(poolingHistogramsOf: group.runs.map(\.staleness))
                 // More than two histograms in one panel would hide each other.
                 return (
-                    order: series.count > 2 ? [number] + place : place + [number], number: number, run: group.runs[0],
+                    order: series.count > 2 ? [number] + place : place + [number], number: number, run: pooled,
+                    seed: group.runs.count == 1 ? "\(pooled.settings.seed)" : "",
                     panel: (series.count > 2 ? [own.name] + values : values).joined(separator: ", ")
                 )
             }
@@ -38,13 +41,13 @@ extension ReportFigures {
             let tookTurns = own.contains { $0.run.workersTookTurns }
             let heading = String((panel + (tookTurns ? Self.turnsLabel : "")).trimmingPrefix(", "))
             let bins = TauBins(for: own.map(\.run.staleness.all), isGeometric: hasLongTail)
-            for (_, number, run, _) in own {
+            for (_, number, run, seed, _) in own {
                 let (name, fit) = (series[number].name, run.staleness.fit)
                 let shares = bins.shares(of: run.staleness.all)
                 let fitted = fit?.law.flatMap { DelayDistribution(parsing: $0) }.map(bins.shares)
                 for (index, bin) in bins.ranges.enumerated() {
                     table +=
-                        "\(name.asField),\(panel.asField),\(run.settings.seed),\(bin.lowerBound),\(bin.upperBound),"
+                        "\(name.asField),\(panel.asField),\(seed),\(bin.lowerBound),\(bin.upperBound),"
                     table += "\(NumberText.exact(shares[index])),\(fitted.map { NumberText.exact($0[index]) } ?? ""),"
                     table += (fit?.law ?? "").asField + "\n"
                 }
@@ -60,7 +63,7 @@ extension ReportFigures {
         let hasWideBins = curves.contains { $0.barWidths.contains { $0 > 1 } }
         var figure = Figure(
             "staleness-histogram", title: "Distribution of tau",
-            caption: "Bars: the share of updates with each tau, for the first seed. Lines: the fitted laws."
+            caption: "Bars: the share of updates with each tau, over all seeds. Lines: the fitted laws."
                 + (hasLongTail ? "" : " Each panel shows at least 99.5 percent of the updates."),
             x: .init("tau (updates)", hasLongTail ? .logarithmicFromZero : .linear),
             y: .init(
@@ -72,6 +75,12 @@ extension ReportFigures {
         figure.sharesRanges =
             Set(groups.map(\.workers)).count == 1 && (ends.max() ?? 0) <= 4 * (ends.min() ?? 0)
         figure.panelColumns = settings.count > 1 && settings[0].values.count <= 5 ? settings[0].values.count : nil
+        // No panel and no key names an N that all runs have.
+        if let workers = groups.first?.workers, workers > 1, panels.count > 1,
+            groups.allSatisfy({ $0.workers == workers })
+        {
+            figure.heading = "N = \(workers) workers"
+        }
         if shown.count < panels.count { figure.heading = "The first \(shown.count) of \(panels.count) panels" }
         return figure
     }

@@ -28,8 +28,10 @@ struct StudiedSeries {
         )
         let remedies = all.compactMap(\.remedy)
         mean.remedy = remedies.first.map { first in
-            let speeds = remedies.filter { $0.algorithm == first.algorithm }.map(\.updatesPerSecond)
-            return RunRecord.Controls.Remedy(algorithm: first.algorithm, updatesPerSecond: .mean(of: speeds))
+            let trials = remedies.filter { $0.algorithm == first.algorithm }
+            return RunRecord.Controls.Remedy(
+                algorithm: first.algorithm, updatesPerSecond: .mean(of: trials.map(\.updatesPerSecond)),
+                loss: Estimate(any: trials.compactMap(\.loss))?.mean)
         }
         return mean
     }
@@ -72,8 +74,13 @@ struct StudiedSeries {
         guard let remedy = controls.remedy else { return nil }
         let gain = remedy.updatesPerSecond * controls.sharedSeconds / Double(runs[0].settings.workers)
         let trial = "\(remedy.algorithm) made \(Quantity.count(remedy.updatesPerSecond)) updates/s in a trial"
-        return gain > 1.05
-            ? "Remedy: \(trial), \(Quantity.number(gain, digits: 2)) times as many." : "No remedy: \(trial)."
+        guard gain > 1.05 else { return "No remedy: \(trial)." }
+        let speed = "Remedy: \(trial), \(Quantity.number(gain, digits: 2)) times as fast"
+        let (first, own) = (Double.mean(of: runs.map { $0.points[0].loss }), Double.mean(of: runs.map(\.kept.loss)))
+        guard let loss = remedy.loss, runs.allSatisfy({ $0.status == .completed }) else { return speed + "." }
+        guard loss - own > StalenessSpeedUps.slack * abs(first - own) else { return speed + ", at no cost in loss." }
+        let text = QualityFields.lossText(runs[0].points[0])
+        return speed + ", but ended at loss \(text(loss)) instead of \(text(own))."
     }
 
     // MARK: The loss

@@ -133,7 +133,7 @@ package struct StalenessSpeedUps {
         let isBound = race.contains { shown.contains($0.settings.workers) && $0.speedUpOverFastest?.bound != nil }
         let line =
             "in time to loss \(loss), over one worker of \(all.baselines)\(winner ?? "")"
-            + (isBound ? "; < and > are bounds, because a run had that loss at its first evaluation" : "")
+            + (isBound ? "; < and > are bounds, because the evaluations were too far apart" : "")
         return "\n" + table.rendered(width: Terminal.shortWidth) + line.wrapped() + "\n"
     }
 

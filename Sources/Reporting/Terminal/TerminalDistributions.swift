@@ -37,7 +37,8 @@ package struct TerminalDistributions {
         let margin = 2 + max(3, series.map(\.name.terminalWidth).filter { $0 <= Self.longestName }.max() ?? 0)
         let axis = Axis(last: lastTau(workers: workers), columns: max(16, width - margin - Self.peakWidth))
         var lines = [
-            "", "distribution of tau\(workers > 1 ? " at N = \(workers)" : ""), and the share of its highest bar",
+            "",
+            "distribution of tau\(workers > 1 ? " at N = \(workers)" : ""); on the right, the share of the highest bar",
         ]
         for one in series {
             let shares = axis.shares(of: one.histograms)

@@ -3,6 +3,7 @@
 
 package import Measurement
 internal import Messaging
+internal import Objectives
 package import Platform
 
 /// An algorithm whose workers race on one model, and each train their own if `TrainingOptions.hasPrivateModels` is set.
@@ -12,7 +13,7 @@ protocol SharingOneModel {
 }
 
 /// The passes that follow a run of `relaxed staleness` with the most workers. Each starts from the run's first model,
-/// evaluates nothing, and leaves the run's own results as they are.
+/// and leaves the run's own results as they are.
 package struct StalenessStudy {
     /// A control ends after this many epochs, or after this share of the run's time.
     private static let (controlEpochs, controlShare) = (3, 0.1)
@@ -116,7 +117,7 @@ package struct StalenessStudy {
         return try WorkerTeam(placement: Placement(.explicit([cpu]), workers: 1, on: .ofThisMachine()))
     }
 
-    /// The speed of `remedy` in the place of the run's algorithm; nil if its workers share one model after all.
+    /// The speed of `remedy` in the place of the run's algorithm; nil if it diverges, or if its workers share one model after all.
     ///
     /// Copies take time to make, and merge less often as steps get shorter. So the trial has all epochs, unless these
     /// take more than half of the run's time.
@@ -126,26 +127,42 @@ package struct StalenessStudy {
         options.isTrial = true
         options.maxSeconds = max(Self.shortestSeconds, record.seconds / 2)
         let trial = try pass(run.with(options), on: team, epochs: .max)
-        guard trial.hadCopies else { return nil }
-        return RunRecord.Controls.Remedy(algorithm: remedy.description, updatesPerSecond: trial.updatesPerSecond)
+        let loss = trial.isComplete ? try finalLoss(of: trial.result.parameters, run.problem) : nil
+        guard trial.result.staleness.counts == .mergeDelay, loss?.isFinite != false else { return nil }
+        return RunRecord.Controls.Remedy(
+            algorithm: remedy.description, updatesPerSecond: trial.updatesPerSecond, loss: loss)
+    }
+
+    private func finalLoss(of parameters: [Float], _ problem: any MinibatchProblem) throws(InputError) -> Double? {
+        var gradient: [Double] = []
+        let found = try problem.makeEvaluator(team: team).evaluate(
+            parameters.span, problem.summary.test == nil ? .training : .heldOut, gradient: &gradient)
+        return (found.test ?? found.train)?.loss
     }
 
     // MARK: Passes
 
+    private struct Pass {
+        let updatesPerSecond: Double
+        /// Whether it had time for all its epochs.
+        let isComplete: Bool
+        let result: RunnerResult
+    }
+
     /// Trains for the first `epochs` of `run`. Throws if a stop is requested, or if no update is made.
-    private func pass(_ run: RunPlan, on team: WorkerTeam, epochs: Int) throws -> (
-        updatesPerSecond: Double, hadCopies: Bool
-    ) {
+    private func pass(_ run: RunPlan, on team: WorkerTeam, epochs: Int) throws -> Pass {
         let plan = try ResolvedPlan.resolve(run.problem, workers: run.workers, run.options, team: team)
         let runner = try plan.layOut(team: team, ranks: ranks, stop: stop).runner
         try runner.fill()
-        runner.keep()
         var state = try TrainingState(options: run.options, hasHeldOutRows: false) { _, _ in ModelFigures(penalty: 0) }
-        for epoch in 0..<min(epochs, runner.segmentCount(perEpoch: 1, epochs: plan.run.options.epochs)) {
-            guard try runner.train(segment: epoch, of: 1, &state, { _ in }) == .goesOn else { break }
+        var end = SegmentEnd.goesOn
+        for epoch in 0..<min(epochs, runner.segmentCount(perEpoch: 1, epochs: plan.run.options.epochs))
+        where end == .goesOn {
+            end = try runner.train(segment: epoch, of: 1, &state) { _ in }
         }
+        runner.keep()
         let result = try runner.finish(state, .interrupted)
         if stop.isRequested || state.updates == 0 { throw CancellationError() }
-        return (Double(state.updates) / state.seconds, result.staleness.counts == .mergeDelay)
+        return Pass(updatesPerSecond: Double(state.updates) / state.seconds, isComplete: end != .over, result: result)
     }
 }

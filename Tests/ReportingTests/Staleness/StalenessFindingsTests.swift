@@ -48,8 +48,8 @@ import Testing
         #expect(
             findings.sentences == [
                 "Time of hogwild at N = 4: 55% sharing the model, 20% measuring tau, 15% memory, shared cores and start-up, 10% computing.",
-                "Cause: the intercept. Two rows have 1.0 cache lines in common; the hottest has the intercept (100% of rows).",
-                "Remedy: hogwild:layout=frequent made 70.0 M updates/s in a trial, 3.5 times as many.",
+                "Cause: the intercept. Two rows have 1.0 cache lines in common; 100% of the rows write the line of the intercept.",
+                "Remedy: hogwild:layout=frequent made 70.0 M updates/s in a trial, 3.5 times as fast.",
             ])
         #expect(cells(findings.details)[1].replacing(".0", with: "") == "hogwild|20 ns|50 ns|90 ns|200 ns")
     }
@@ -82,6 +82,13 @@ import Testing
                 "The machine was too busy to tell where the time of hogwild went.",
                 "Gradient error while workers lacked cores: 0.25 for hogwild.",
             ])
+    }
+
+    @Test(arguments: [(1.005, ", at no cost in loss."), (1.25, ", but ended at loss 1.25000 instead of 1.00000.")])
+    func `a remedy does not hide its loss`(loss: Double, ending: String) throws {
+        var run = try hogwild([10, 10, 10, 100])
+        run.controls?.remedy = .init(algorithm: "hogwild:layout=per-core", updatesPerSecond: 80e6, loss: loss)
+        #expect(StalenessFindings([run]).sentences[2].hasSuffix("2.0 times as fast" + ending))
     }
 
     @Test func `a trial that was not faster is no remedy`() throws {

@@ -21,7 +21,7 @@ import Testing
         #expect(
             TerminalDistributions(runs).rendered(height: 2, width: 80) == """
 
-                distribution of tau at N = 3, and the share of its highest bar
+                distribution of tau at N = 3; on the right, the share of the highest bar
                                        ██████
                 asgd                   ██████ ......   100%
                                 ██████

@@ -23,21 +23,22 @@ import Testing
     @Test func `the intercept is one line of all rows`() throws {
         #expect(
             try lines(intercept: true).text
-                == "two rows have 1.0 cache lines in common; the hottest has the intercept (100% of rows)")
+                == "two rows have 1.0 cache lines in common; 100% of the rows write the line of the intercept")
     }
 
     @Test func `different features on one line count as that line`() throws {
         // All rows write line 0, and every second row writes line 4.
         let found = try lines(intercept: false) { [$0 % 4 == 0 ? 2 : 9] + ($0 % 2 == 0 ? [64, 65] : []) }
         #expect(found.perRow == 2.5 && abs(found.inCommon - (1 + 50.0 * 49 / 9_900)) < 1e-12)
-        #expect(found.text.hasSuffix("the hottest have features 3-10 (100% of rows) and features 65-66 (50%)"))
+        #expect(
+            found.text.hasSuffix("100% of the rows write the line of features 3-10, and 50% that of features 65-66"))
     }
 
     @Test(arguments: [(2, "features 1-2 with the intercept"), (50, "the intercept")])
     func `the intercept stands alone only if the other features on its line are rare`(every: Int, name: String) throws {
         let rows = (0..<100).map { row -> (Float, [(UInt32, Float)]) in (1, row % every == 0 ? [(0, 1), (1, 1)] : []) }
         let problem = LinearProblem(objective: LinearObjective(), train: try SparseDataset(featureCount: 2, rows: rows))
-        #expect(RunRecord.CacheLines(of: problem).text.hasSuffix("the hottest has \(name) (100% of rows)"))
+        #expect(RunRecord.CacheLines(of: problem).text.hasSuffix("100% of the rows write the line of \(name)"))
     }
 
     @Test func `a rating writes the factors and the biases of its user and its item`() throws {
