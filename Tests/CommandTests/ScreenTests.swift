@@ -20,6 +20,7 @@ import Testing
         ),
         ("train data --algorithm gradient-aggregation,asgd --workers 2 --epochs 1 --tune step-size --seeds 2", 40),
         ("staleness data --workers 1,2 --epochs 1 --batch-size 1,4", 40),
+        ("staleness data --workers 1,2 --epochs 1 --algorithm asgd,hogwild,ssp,dc-asgd,buckwild", 40),
         ("staleness data --workers 1,2,4,8 --epochs 2", 40),
         ("staleness data --workers 1-9 --epochs 1 --with-train", 40),
         (

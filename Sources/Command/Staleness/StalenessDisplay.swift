@@ -119,8 +119,8 @@ final class StalenessDisplay {
         }
         if let fitting = choices.first(where: { $0.text.count(where: \.isNewline) <= room }) { return fitting }
         let short = findings.shortText
-        // If the tables alone need more than a screen, nothing is gained by leaving the distributions out.
-        let text = short.count(where: \.isNewline) <= room ? short : distributions.rendered(height: 1) + short
-        return (text, short == findings.text)
+        // If the tables alone need more than a screen, nothing is gained by leaving the rest out.
+        if room < 0 { return choices[2] }
+        return short.count(where: \.isNewline) <= room ? (short, short == findings.text) : ("", false)
     }
 }

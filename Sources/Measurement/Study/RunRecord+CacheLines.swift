@@ -28,7 +28,7 @@ extension RunRecord {
         package let perRow: Double
         /// The mean number of lines that two different rows both write.
         package let inCommon: Double
-        /// The number of rows that were counted; nil for dense rows, which all write the whole model.
+        /// The number of rows that were counted; nil for a dense model, all of whose lines count for every row.
         package let sampledRows: Int?
         /// The lines that the most rows write, in descending order.
         package let hottest: [Line]
@@ -46,15 +46,20 @@ extension RunRecord {
         package var text: String {
             if sampledRows == nil {
                 return perRow == 1
-                    ? "every row writes the one cache line of the model"
-                    : "every row writes all \(Int(perRow)) cache lines of the model"
+                    ? "every update reads the one cache line of the model"
+                    : "every update reads all \(Self.whole(perRow)) cache lines of the model"
             }
             let scale = inCommon < 0.1 ? 1_000.0 : 10
             let common = "two rows have \((inCommon * scale).rounded() / scale) cache lines in common"
-            let shares = hot.prefix(2).map { "\(Int((100 * $0.shareOfRows).rounded()))%" }
+            let shares = hot.prefix(2).map { "\(Self.whole(100 * $0.shareOfRows))%" }
             guard let first = hot.first else { return common }
             let second = hot.count > 1 ? ", and \(shares[1]) that of \(hot[1].name)" : ""
             return "\(common); \(shares[0]) of the rows write the line of \(first.name)\(second)"
+        }
+
+        /// A record can have any number.
+        private static func whole(_ value: Double) -> String {
+            Int(exactly: value.rounded()).map { "\($0)" } ?? "\(value)"
         }
 
         /// The entries of the record.
@@ -63,6 +68,6 @@ extension RunRecord {
         }
     }
 
-    /// Nil unless several workers of `hogwild` have made steps along rows on one shared model.
+    /// Nil unless several workers of `hogwild` have trained one shared model.
     package var cacheLines: CacheLines? { figures["cacheLines"] }
 }

@@ -1,7 +1,7 @@
 // Defines how a record says where the workers on one shared model spent their time. Any thread may use these plain values.
 
 extension RunRecord {
-    /// The seconds that a worker takes for an update, in three controls and in the run.
+    /// The seconds that a worker takes for an update, in four controls and in the run.
     package struct Controls: Codable, Sendable, Equatable {
         /// An algorithm that shares less, and its speed in a trial with the same workers.
         package struct Remedy: Codable, Sendable, Equatable {
@@ -23,25 +23,44 @@ extension RunRecord {
         package let privateSeconds: Double
         /// The same while they measure tau.
         package let measuringSeconds: Double
-        /// In the run, whose N workers measure tau on one shared model.
+        /// The same on one shared model.
         package let sharedSeconds: Double
+        /// In the run itself.
+        package let runSeconds: Double
         /// Nil if sharing costs little, or if the model has no layout with copies.
         package var remedy: Remedy?
 
-        package init(aloneSeconds: Double, privateSeconds: Double, measuringSeconds: Double, sharedSeconds: Double) {
+        package init(
+            aloneSeconds: Double, privateSeconds: Double, measuringSeconds: Double, sharedSeconds: Double,
+            runSeconds: Double
+        ) {
             self.aloneSeconds = aloneSeconds
             self.privateSeconds = privateSeconds
             self.measuringSeconds = measuringSeconds
             self.sharedSeconds = sharedSeconds
+            self.runSeconds = runSeconds
         }
 
-        /// The parts of the run's time, which add up to 1. Each is what a control adds to the one before it. A control
-        /// that is faster than an earlier one, or slower than the run, adds nothing.
-        package var shares: (computing: Double, parallel: Double, measuring: Double, sharing: Double) {
-            let alone = min(1, aloneSeconds / sharedSeconds)
-            let parallel = min(1, max(alone, privateSeconds / sharedSeconds))
-            let measuring = min(1, max(parallel, measuringSeconds / sharedSeconds))
-            return (alone, parallel - alone, measuring - parallel, 1 - measuring)
+        /// The parts of the run's time, which add up to 1.
+        package struct Shares {
+            package let computing, parallel, measuring, sharing: Double
+            /// What the run took beyond the last control.
+            package let unexplained: Double
+        }
+
+        /// Each part is what a control adds to the one before it. A control that is faster than an earlier one, or
+        /// slower than the last, adds nothing.
+        package var shares: Shares {
+            // A run and a control differ by up to a third through noise alone.
+            let total = 3 * runSeconds > 4 * sharedSeconds ? runSeconds : sharedSeconds
+            let shared = sharedSeconds / total
+            let alone = min(shared, aloneSeconds / total)
+            let parallel = min(shared, max(alone, privateSeconds / total))
+            let measuring = min(shared, max(parallel, measuringSeconds / total))
+            return Shares(
+                computing: alone, parallel: parallel - alone, measuring: measuring - parallel,
+                sharing: shared - measuring,
+                unexplained: 1 - shared)
         }
 
         /// Whether sharing takes a quarter of the time or more. Short controls cannot tell less from noise.

@@ -10,7 +10,13 @@ extension ReportFigures {
 
     /// The histogram of tau and its fitted law over all seeds, with a panel for each point of a sweep.
     var stalenessHistogram: Figure {
-        let groups = groups.compactMap { $0.filter { $0.staleness.countsTau && $0.staleness.all.max > 0 } }
+        func hasDistribution(_ run: RunRecord) -> Bool {
+            let staleness = run.staleness
+            // Racing workers can have a tau of 0 throughout, and that is a result, too.
+            let isRace = run.settings.workers > 1 && run.variesBy == .threads && staleness.all.count > 0
+            return staleness.countsTau && (staleness.all.max > 0 || isRace && staleness.fit != nil)
+        }
+        let groups = groups.compactMap { $0.filter(hasDistribution) }
         // The first swept setting changes along a row of panels.
         let settings = SweptSetting.all(in: groups)
         let series = groups.series(without: Set(settings.map(\.name)))

@@ -35,11 +35,13 @@ package struct StalenessFindings {
     /// `text`, and the times of the controls.
     package var details: String {
         var table = TextTable(
-            [.text("time of an update")] + ["alone", "private models", "measuring tau", "shared"].map { .number($0) })
+            [.text("time of an update")]
+                + ["alone", "private models", "measuring tau", "shared", "run"].map { .number($0) })
         let timed = series.compactMap { one in one.controls.map { (name: one.name, controls: $0) } }
         for (name, controls) in timed {
             let times = [
                 controls.aloneSeconds, controls.privateSeconds, controls.measuringSeconds, controls.sharedSeconds,
+                controls.runSeconds,
             ]
             table.append([name] + times.map(Quantity.seconds))
         }

@@ -24,8 +24,8 @@ struct StudiedSeries {
         if all.isEmpty { return nil }
         var mean = RunRecord.Controls(
             aloneSeconds: .mean(of: all.map(\.aloneSeconds)), privateSeconds: .mean(of: all.map(\.privateSeconds)),
-            measuringSeconds: .mean(of: all.map(\.measuringSeconds)), sharedSeconds: .mean(of: all.map(\.sharedSeconds))
-        )
+            measuringSeconds: .mean(of: all.map(\.measuringSeconds)),
+            sharedSeconds: .mean(of: all.map(\.sharedSeconds)), runSeconds: .mean(of: all.map(\.runSeconds)))
         let remedies = all.compactMap(\.remedy)
         mean.remedy = remedies.first.map { first in
             let trials = remedies.filter { $0.algorithm == first.algorithm }
@@ -48,6 +48,7 @@ struct StudiedSeries {
         let parts = [
             (shares.sharing, "sharing the model"), (shares.computing, "computing"),
             (shares.parallel, "memory, shared cores and start-up"), (shares.measuring, "measuring tau"),
+            (shares.unexplained, "not explained by the controls"),
         ]
         let named = parts.filter { $0.0 >= Self.smallestShare }.sorted { $0.0 > $1.0 }
             .map { "\(Self.percent($0.0)) \($0.1)" }
@@ -60,7 +61,7 @@ struct StudiedSeries {
 
     /// What the workers share. The controls have shown that sharing is costly.
     private static func cause(_ lines: RunRecord.CacheLines) -> String {
-        if lines.sampledRows == nil { return "Cause: dense rows. \(lines.text.asTitle)." }
+        if lines.sampledRows == nil { return "Cause: a dense model. \(lines.text.asTitle)." }
         if lines.hot.isEmpty {
             return "Cause: cache lines move between cores, although none is hot. \(lines.text.asTitle)."
         }
@@ -72,7 +73,7 @@ struct StudiedSeries {
 
     private func remedy(_ controls: RunRecord.Controls) -> String? {
         guard let remedy = controls.remedy else { return nil }
-        let gain = remedy.updatesPerSecond * controls.sharedSeconds / Double(runs[0].settings.workers)
+        let gain = remedy.updatesPerSecond * controls.runSeconds / Double(runs[0].settings.workers)
         let trial = "\(remedy.algorithm) made \(Quantity.count(remedy.updatesPerSecond)) updates/s in a trial"
         guard gain > 1.05 else { return "No remedy: \(trial)." }
         let speed = "Remedy: \(trial), \(Quantity.number(gain, digits: 2)) times as fast"

@@ -30,7 +30,8 @@ struct InPlaceSetup {
         self.stop = stop
         model = try SharedParameters(count: problem.parameterCount)
         kept = try SharedParameters(count: problem.parameterCount)
-        privateModels = try (0..<(plan.options.hasPrivateModels ? team.count : 0)).map { _ throws(InputError) in
+        privateModels = try (0..<(plan.options.controlModels == .oneForEachWorker ? team.count : 0)).map {
+            _ throws(InputError) in
             try SharedParameters(count: problem.parameterCount)
         }
         model.interleave(overNodes: team.placement.replicaNodes)
@@ -83,9 +84,14 @@ final class InPlaceRunner: Runner {
 
     func fill() throws(InputError) {
         for (j, x) in try InPlaceSetup.start(run.plan).enumerated() { run.model[j] = x }
-        if !run.privateModels.isEmpty {
+        switch run.plan.options.controlModels {
+        case .shared:
+            keep()
+            run.model.copy(from: run.kept, team: run.team)
+        case .oneForEachWorker:
             // Each worker touches its own pages, so they are on its memory node.
             run.team.run { [models = run.privateModels, start = run.model] rank in models[rank].copy(from: start) }
+        case nil: break
         }
         try trainer.fill()
     }

@@ -60,7 +60,9 @@ extension GradientComparing {
     /// Only a short epoch is sampled more densely.
     private static func period(updates: Int, workers: Int, mostSamples: Int) -> Int {
         let affordable = (updates - 1) / max(fewestSamples, mostSamples) + 1
-        return workers == 1 ? max(1, affordable) : max(4, affordable, min(2 * workers, updates / fewestSamples))
+        if workers == 1 { return max(1, affordable) }
+        let dense = max(1, min(4, updates / workers))
+        return max(dense, affordable, min(2 * workers, updates / fewestSamples))
     }
 
     /// Whether update `t` of a model is sampled. Multiples of the golden ratio are spread evenly, and do not keep step

@@ -6,7 +6,7 @@ internal import Messaging
 internal import Objectives
 package import Platform
 
-/// An algorithm whose workers race on one model, and each train their own if `TrainingOptions.hasPrivateModels` is set.
+/// An algorithm whose workers race on one model, and follow `TrainingOptions.controlModels`.
 protocol SharingOneModel {
     /// The algorithms that share less and could take its place, the most promising first.
     func remedies(for run: RunPlan) -> [Algorithm]
@@ -16,7 +16,7 @@ protocol SharingOneModel {
 /// and leaves the run's own results as they are.
 package struct StalenessStudy {
     /// A control ends after this many epochs, or after this share of the run's time.
-    private static let (controlEpochs, controlShare) = (3, 0.1)
+    private static let (controlEpochs, controlShare) = (3, 0.25)
     /// A shorter control would mostly time the start of its threads.
     private static let shortestSeconds = 0.002
 
@@ -44,18 +44,16 @@ package struct StalenessStudy {
     /// Adds the results to the run's record. A result is absent if its pass does not fit into memory, or if a stop is
     /// requested before its end.
     package func explain(_ record: inout RunRecord) {
-        guard plan.comparesGradients, record.staleness.counts == .staleness, !stop.isRequested,
+        guard plan.comparesGradients, record.staleness.counts == .staleness, record.updates > 0, !stop.isRequested,
             let run = try? runToRepeat(record)
         else { return }
-        record.gradientError = try? gradientError(of: run)
+        record.gradientError = try? gradientError(of: run, record)
         // If workers take turns on their cores, the time says nothing about sharing.
-        guard let algorithm = plan.sharingOneModel, team.placement.oversubscription <= 1,
+        guard plan.sharingOneModel != nil, team.placement.oversubscription <= 1,
             record.status != .diverged, record.updatesPerSecond > 0,
             var controls = try? controls(of: run, record)
         else { return }
-        for remedy in algorithm.remedies(for: run) where controls.isSharingCostly && controls.remedy == nil {
-            controls.remedy = try? trial(of: remedy, run, record)
-        }
+        if controls.isSharingCostly { controls.remedy = remedy(for: run, record) }
         record.controls = controls
     }
 
@@ -78,43 +76,52 @@ package struct StalenessStudy {
 
     // MARK: The gradient error
 
-    private func gradientError(of run: RunPlan) throws -> RunRecord.GradientError? {
+    private func gradientError(of run: RunPlan, _ record: RunRecord) throws -> RunRecord.GradientError? {
         let rows = try RunPlan.checked(run.problem, workers: run.workers, run.options)
         let probe = try rows.fitting { () throws(InputError) in try GradientProbe(for: rows) }.made
         var options = sameSteps(as: run)
         options.gradientProbe = probe
         options.staleness = .off
-        _ = try pass(run.with(options), on: team, epochs: 1)
-        return probe.gradientError
+        // A stop rule may have ended the run within its first epoch.
+        if record.status != .completed && record.points.last?.epoch ?? 0 < 1 { options.maxSeconds = record.seconds }
+        return try pass(run.with(options), on: team, epochs: 1).end == .notFinite ? nil : probe.gradientError
     }
 
     // MARK: The speed
 
-    /// Times three controls. Each differs from the next in one respect, and the last differs from the run only in that
-    /// its workers share no model.
+    /// Times four controls, each of which differs from the next in one respect. The run itself would not do as the last:
+    /// it also pays for touching new pages, and for cache lines that evaluations have moved.
     private func controls(of run: RunPlan, _ record: RunRecord) throws -> RunRecord.Controls {
-        var recording = sameSteps(as: run)
-        recording.isTrial = true
-        recording.hasPrivateModels = true
-        recording.maxSeconds = max(Self.shortestSeconds, Self.controlShare * record.seconds)
-        var plain = recording
-        plain.staleness = .off
-
-        func secondsPerUpdate(_ options: TrainingOptions, on team: WorkerTeam) throws -> Double {
+        func secondsPerUpdate(_ models: ControlModels, measuresTau: Bool, on team: WorkerTeam) throws -> Double {
+            var options = sameSteps(as: run)
+            options.isTrial = true
+            options.controlModels = models
+            options.epochs = max(options.epochs, Self.controlEpochs)
+            options.maxSeconds = max(Self.shortestSeconds, Self.controlShare * record.seconds)
+            if !measuresTau { options.staleness = .off }
             let control = RunPlan(problem: run.problem, workers: team.count, options: options)
-            return try Double(team.count) / pass(control, on: team, epochs: Self.controlEpochs).updatesPerSecond
+            return try Double(team.count) / pass(control, on: team, epochs: Self.controlEpochs).warmUpdatesPerSecond
         }
         return RunRecord.Controls(
-            aloneSeconds: try secondsPerUpdate(plain, on: firstWorker()),
-            privateSeconds: try secondsPerUpdate(plain, on: team),
-            measuringSeconds: try secondsPerUpdate(recording, on: team),
-            sharedSeconds: Double(team.count) / record.updatesPerSecond)
+            aloneSeconds: try secondsPerUpdate(.oneForEachWorker, measuresTau: false, on: firstWorker()),
+            privateSeconds: try secondsPerUpdate(.oneForEachWorker, measuresTau: false, on: team),
+            measuringSeconds: try secondsPerUpdate(.oneForEachWorker, measuresTau: true, on: team),
+            sharedSeconds: try secondsPerUpdate(.shared, measuresTau: true, on: team),
+            runSeconds: Double(team.count) / record.updatesPerSecond)
     }
 
     /// A team of one thread on the CPU of the first worker.
     private func firstWorker() throws(InputError) -> WorkerTeam {
         guard let cpu = team.placement.workers[0].cpu else { return try WorkerTeam(placement: .unpinned(workers: 1)) }
         return try WorkerTeam(placement: Placement(.explicit([cpu]), workers: 1, on: .ofThisMachine()))
+    }
+
+    /// The trial of the first remedy that can be used.
+    func remedy(for run: RunPlan, _ record: RunRecord) -> RunRecord.Controls.Remedy? {
+        for remedy in plan.sharingOneModel?.remedies(for: run) ?? [] {
+            if let found = try? trial(of: remedy, run, record) { return found }
+        }
+        return nil
     }
 
     /// The speed of `remedy` in the place of the run's algorithm; nil if it diverges, or if its workers share one model after all.
@@ -127,7 +134,7 @@ package struct StalenessStudy {
         options.isTrial = true
         options.maxSeconds = max(Self.shortestSeconds, record.seconds / 2)
         let trial = try pass(run.with(options), on: team, epochs: .max)
-        let loss = trial.isComplete ? try finalLoss(of: trial.result.parameters, run.problem) : nil
+        let loss = trial.end != .over ? try finalLoss(of: trial.result.parameters, run.problem) : nil
         guard trial.result.staleness.counts == .mergeDelay, loss?.isFinite != false else { return nil }
         return RunRecord.Controls.Remedy(
             algorithm: remedy.description, updatesPerSecond: trial.updatesPerSecond, loss: loss)
@@ -143,10 +150,21 @@ package struct StalenessStudy {
     // MARK: Passes
 
     private struct Pass {
-        let updatesPerSecond: Double
-        /// Whether it had time for all its epochs.
-        let isComplete: Bool
+        /// The updates and the seconds until the end of each epoch, or until the time limit.
+        let totals: [(updates: UInt64, seconds: Double)]
+        /// How the last of these epochs ended.
+        let end: SegmentEnd
         let result: RunnerResult
+
+        var updatesPerSecond: Double { totals.last.map { Double($0.updates) / $0.seconds } ?? 0 }
+
+        /// The speed without the first epoch, which fills the caches, if enough updates have followed it.
+        var warmUpdatesPerSecond: Double {
+            guard let first = totals.first, let last = totals.last, 5 * last.updates > 6 * first.updates else {
+                return updatesPerSecond
+            }
+            return Double(last.updates - first.updates) / (last.seconds - first.seconds)
+        }
     }
 
     /// Trains for the first `epochs` of `run`. Throws if a stop is requested, or if no update is made.
@@ -156,13 +174,15 @@ package struct StalenessStudy {
         try runner.fill()
         var state = try TrainingState(options: run.options, hasHeldOutRows: false) { _, _ in ModelFigures(penalty: 0) }
         var end = SegmentEnd.goesOn
+        var totals: [(updates: UInt64, seconds: Double)] = []
         for epoch in 0..<min(epochs, runner.segmentCount(perEpoch: 1, epochs: plan.run.options.epochs))
         where end == .goesOn {
             end = try runner.train(segment: epoch, of: 1, &state) { _ in }
+            totals.append((state.updates, state.seconds))
         }
         runner.keep()
         let result = try runner.finish(state, .interrupted)
         if stop.isRequested || state.updates == 0 { throw CancellationError() }
-        return Pass(updatesPerSecond: Double(state.updates) / state.seconds, isComplete: end != .over, result: result)
+        return Pass(totals: totals, end: end, result: result)
     }
 }

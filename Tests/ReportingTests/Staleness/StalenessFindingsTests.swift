@@ -22,7 +22,7 @@ import Testing
         }
     }
 
-    /// A run of 4 workers. The times of the controls are in nanoseconds.
+    /// A run of 4 workers. The times of the controls are in nanoseconds, and that of the run may follow.
     private func hogwild(_ times: [Double], remedy: Double? = nil, inCommon: Double = 1, hot: [(String?, Double)] = [])
         throws -> RunRecord
     {
@@ -30,7 +30,7 @@ import Testing
         let seconds = times.map { $0 * 1e-9 }
         run.controls = RunRecord.Controls(
             aloneSeconds: seconds[0], privateSeconds: seconds[1], measuringSeconds: seconds[2],
-            sharedSeconds: seconds[3])
+            sharedSeconds: seconds[3], runSeconds: seconds[seconds.count - 1])
         run.controls?.remedy = remedy.map { .init(algorithm: "hogwild:layout=frequent", updatesPerSecond: $0) }
         let lines = RunRecord.CacheLines(
             perRow: 9, inCommon: inCommon, sampledRows: 50,
@@ -51,7 +51,7 @@ import Testing
                 "Cause: the intercept. Two rows have 1.0 cache lines in common; 100% of the rows write the line of the intercept.",
                 "Remedy: hogwild:layout=frequent made 70.0 M updates/s in a trial, 3.5 times as fast.",
             ])
-        #expect(cells(findings.details)[1].replacing(".0", with: "") == "hogwild|20 ns|50 ns|90 ns|200 ns")
+        #expect(cells(findings.details)[1].replacing(".0", with: "") == "hogwild|20 ns|50 ns|90 ns|200 ns|200 ns")
     }
 
     @Test(
@@ -89,6 +89,22 @@ import Testing
         var run = try hogwild([10, 10, 10, 100])
         run.controls?.remedy = .init(algorithm: "hogwild:layout=per-core", updatesPerSecond: 80e6, loss: loss)
         #expect(StalenessFindings([run]).sentences[2].hasSuffix("2.0 times as fast" + ending))
+    }
+
+    @Test(arguments: [
+        (130.0, "80% sharing the model, 20% computing."),
+        (400, "75% not explained by the controls, 20% sharing the model, 5% computing."),
+    ])
+    func `what only the run pays is not blamed on sharing`(run: Double, parts: String) throws {
+        let sentences = StalenessFindings([try hogwild([20, 20, 20, 100, run])]).sentences
+        #expect(sentences[0] == "Time of hogwild at N = 4: " + parts)
+        #expect(sentences[1].hasPrefix("Sharing is not the limit") == (run == 400))
+    }
+
+    @Test func `any numbers in a record can be shown`() throws {
+        let run = try hogwild([1e308, -1, 0, 1e-300], remedy: 1e308, inCommon: 1e308, hot: [(nil, 1e308)])
+        #expect(StalenessFindings([run]).sentences.count >= 2)
+        #expect(RunRecord.CacheLines(perRow: 1e308, inCommon: 0, sampledRows: nil, hottest: []).text.contains("1e+308"))
     }
 
     @Test func `a trial that was not faster is no remedy`() throws {

@@ -49,9 +49,9 @@ import Testing
         )
     }
 
-    @Test func `dense rows write the whole model`() throws {
+    @Test func `all lines of a dense model count`() throws {
         let network = try MultilayerPerceptron(inputs: 20, outputs: 3, loss: .softmax)
         let found = RunRecord.CacheLines(of: try DenseProblem(network: network, train: denseRows(12, width: 20)))
-        #expect(found.text == "every row writes all 4 cache lines of the model")
+        #expect(found.text == "every update reads all 4 cache lines of the model")
     }
 }

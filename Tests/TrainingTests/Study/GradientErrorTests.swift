@@ -177,6 +177,19 @@ func disjointRows(_ count: Int) throws -> SparseDataset {
         #expect(try studiedError(PlainLinearModel(.logistic).problem, algorithm, workers: 2) == nil)
     }
 
+    @Test func `the pass goes no further than a run that stopped early`() throws {
+        let problem = try PlainLinearModel(.logistic, rows: 200).problem
+        func samples(_ change: (inout TrainingOptions) -> Void) throws -> Int? {
+            try studiedError(problem, "delayed-sgd") {
+                $0.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
+                $0.clock.computeSeconds = 1
+                change(&$0)
+            }?.samples
+        }
+        #expect(try samples { $0.targetLoss = 5 } == nil)
+        #expect((1..<100).contains(try #require(try samples { $0.targetLoss = 0.69 })))
+    }
+
     @Test(arguments: [3, 32, 200]) func `samples are spread evenly over workers that take turns`(workers: Int) throws {
         let problem = TargetProblem(rows: 400_000, width: 1)
         let probe = try GradientProbe(for: RunPlan(problem: problem, workers: workers, options: TrainingOptions(.asgd)))

@@ -46,7 +46,7 @@ import Testing
             : try PlainLinearModel(.logistic).problem
         var options = TrainingOptions(Algorithm(Hogwild.self, settings: "layout=shared"))
         options.order = .shuffled
-        options.hasPrivateModels = true
+        options.controlModels = .oneForEachWorker
         let run = try trainingRun(problem, workers: 3, options)
         let result = try run.run()
         let models = (run.runner as! InPlaceRunner).run.privateModels.map(\.values)
@@ -54,9 +54,10 @@ import Testing
         #expect(Set(models + [result.parameters]).count == 4)
     }
 
-    /// A run that seems to be very slow makes sharing look costly, whatever the controls take on this machine.
     @Test(.enabled(if: Affinity.processCPUCount > 1), arguments: [(true, "frequent"), (false, "per-core")])
-    func `costly sharing gets the trial of a layout that suits the rows`(isSparse: Bool, layout: String) throws {
+    func `the controls leave the run's results alone, and the remedy suits the rows`(isSparse: Bool, layout: String)
+        throws
+    {
         let problem: any MinibatchProblem =
             isSparse
             ? LinearProblem(objective: LinearObjective(), train: try skewedRows(400))
@@ -64,15 +65,17 @@ import Testing
         var options = TrainingOptions(.hogwild)
         options.needsStaleness = true
         options.order = .shuffled
-        let run = try trainingRun(problem, workers: 2, options).run().record
+        var run = try trainingRun(problem, workers: 2, options).run().record
+        // No pass reaches its time limit then, however busy the machine is.
+        run.seconds = 1e6
         let study = try StalenessStudy(problem, workers: 2, options, team: team(2), ranks: nil, stop: StopRequest())
-        for (speed, remedy) in [(1e-3, "hogwild:layout=\(layout)"), (1e15, nil)] {
-            var record = run
-            record.updatesPerSecond = speed
-            study.explain(&record)
-            let controls = try #require(record.controls)
-            #expect(controls.remedy?.algorithm == remedy && controls.sharedSeconds == 2 / speed)
-            #expect(record.staleness == run.staleness && record.seconds == run.seconds)
-        }
+        var record = run
+        study.explain(&record)
+        #expect(record.controls?.runSeconds == 2 / run.updatesPerSecond)
+        #expect(record.staleness == run.staleness && record.points == run.points)
+
+        let remedy = try #require(study.remedy(for: RunPlan(problem: problem, workers: 2, options: options), run))
+        #expect(remedy.algorithm == "hogwild:layout=\(layout)")
+        #expect(try #require(remedy.loss) < run.points[0].loss)
     }
 }

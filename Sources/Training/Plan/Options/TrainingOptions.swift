@@ -41,6 +41,13 @@ public enum EvaluationTimes: String, CaseIterable, Sendable {
     case never
 }
 
+/// The models of a control. All their pages are touched before it is timed.
+enum ControlModels: Sendable {
+    case shared
+    /// Each worker has a model of its own, which is never merged.
+    case oneForEachWorker
+}
+
 /// All options of a run except its data and its placement.
 public struct TrainingOptions: Sendable {
     public var algorithm = Algorithm(Hogwild.self)
@@ -126,8 +133,8 @@ public struct TrainingOptions: Sendable {
     var isTrial = false
     /// Gets the gradients of sampled updates, in the pass of `StalenessStudy` that measures the gradient error.
     var gradientProbe: GradientProbe?
-    /// Whether each worker of `hogwild` trains a model of its own that is never merged: the control of `StalenessStudy`.
-    var hasPrivateModels = false
+    /// The models that the workers of `hogwild` train in a control of `StalenessStudy`; nil in other runs.
+    var controlModels: ControlModels?
     /// With `staleness == .exact`, whether to also apply the default method to the same updates, for comparison.
     @_spi(Bench) public var comparesStalenessMethods = false
     public var recordingCost = RecordingCost.never

@@ -68,6 +68,7 @@ final class GradientHogwildTrainer: InPlaceWorkers, @unchecked Sendable {
     override func complete(_ result: inout RunnerResult, seconds: Double, status: RunStatus) throws(InputError) {
         try super.complete(&result, seconds: seconds, status: status)
         result.figures.insert(RunRecord.Layout(name: "shared", reason: nil).figure, at: 0)
+        if workers.count > 1 { result.figures += RunRecord.CacheLines(of: run.problem).figures }
     }
 }
 
