@@ -144,7 +144,9 @@ public final class ClockSection: OptionSection {
             OptionRule(layerwise.facts, needs: layers.facts, verbs: [.simulate]),
         ]
         let excluded = exclusions.flatMap { option, others in others.map { OptionRule(option, excludes: $0) } }
-        return [bandwidth.excludes(transferPerMb), straggler.excludes(clock, of: ["mpi"])] + excluded + needs
+        let realStraggler = OptionRule(
+            straggler.facts, excludes: clock.facts, of: ["mpi"], verbs: [.train, .staleness])
+        return [bandwidth.excludes(transferPerMb), realStraggler] + excluded + needs
             + modelled.map { OptionRule($0, needs: clock.facts, of: ["virtual", "wall"], verbs: Self.clocked) }
     }
 }
