@@ -40,7 +40,9 @@ package struct ActivityLog: Sendable {
     /// A log with room for `capacity` changes, which never allocates again. With nil it grows until `keptUntil`.
     package init(capacity: Int?) {
         self.capacity = capacity
-        changes.reserveCapacity(capacity ?? 0)
+        // Touches the pages now. A page fault in the run would hold up all workers that wait for this one.
+        changes = Array(repeating: Change(seconds: 0, activity: .computing), count: capacity ?? 0)
+        changes.removeAll(keepingCapacity: true)
     }
 
     /// Begins the log with a computation. It ignores all earlier calls.
