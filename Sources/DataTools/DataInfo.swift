@@ -235,7 +235,7 @@ package struct DataInfo {
             "bytes": dataset.byteCount, "hogwildSparsity": sparsity,
         ]
         self.init(
-            record.merging(reading.record), lines + sparsity.lines, indent: 15,
+            record.merging(reading.record), lines + sparsity.lines, indent: 16,
             [scaleTable?.rendered(), best.isEmpty ? nil : items.rendered()])
     }
 

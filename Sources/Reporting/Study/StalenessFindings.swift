@@ -10,7 +10,8 @@ package struct StalenessFindings {
 
     package init(_ records: [RunRecord]) {
         let studied = records.filter { $0.gradientError != nil || $0.controls != nil }
-        series = studied.map(\.variantName).distinct.map { name in
+        // By name, because the terminal and the record have their runs in different orders.
+        series = Set(studied.map(\.variantName)).sorted().map { name in
             let own = studied.filter { $0.variantName == name }
             // A resumed record can also have the largest N of an earlier command.
             let most = own.map(\.settings.workers).max()

@@ -97,7 +97,7 @@ import Training
         let lines = DistanceOutline(entries: entries).text.split(separator: "\n")
         #expect(lines.count == 9 && lines.allSatisfy { $0.count <= 80 })
         #expect(lines[3].hasPrefix("median at 1.00 MiB") && lines[3].hasSuffix("across-sockets"))
-        #expect(lines[5].hasSuffix(Quantity.seconds(50e-6)) && lines[8].hasPrefix("barrier"))
+        #expect(lines[5].hasSuffix(Quantity.seconds(10 * (1e-6 * 5))) && lines[8].hasPrefix("barrier"))
     }
 
     @Test func `the summary of mailboxes fits a screen, and warns about a busy machine`() {

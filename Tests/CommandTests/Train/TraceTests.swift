@@ -135,7 +135,9 @@ struct TraceTests {
         "hogwild:layout=shared", "hogwild:layout=per-core", "gradient-aggregation", "dsgd",
     ])
     func `a straggler holds up its run until the time limit`(algorithm: String) throws {
-        #expect(try run("\(algorithm) --workers 2 --straggler constant:1:1e9 --max-seconds 0.1").status == "timeLimit")
+        #expect(
+            try run("\(algorithm) --workers 2 --straggler constant:1:1e9 --max-seconds 0.1 --epochs 20").status
+                == "timeLimit")
     }
 
     @Test(arguments: [

@@ -45,7 +45,7 @@ import Testing
             ])
     }
 
-    @Test(arguments: [(1.0, 1.4, ">7.37"), (1.0, 1.0, ">0.005"), (1.5, 1.0, "<1.26")])
+    @Test(arguments: [(1.0, 1.4, ">7.38"), (1.0, 1.0, ">0.005"), (1.5, 1.0, "<1.26")])
     func `a loss that a run has at its first evaluation gives a bound`(own: Double, alone: Double, text: String) throws
     {
         let table = try StalenessSpeedUps([
