@@ -130,11 +130,10 @@ struct TraceTests {
         #expect(try run(options).points == run("\(options) --straggler exponential:1 --trace trace").points)
     }
 
-    /// Without the straggler, these runs take a few milliseconds.
     @Test(arguments: [
         "hogwild:layout=shared", "hogwild:layout=per-core", "gradient-aggregation", "dsgd",
     ])
-    func `a straggler holds up its run until the time limit`(algorithm: String) throws {
+    func `the time limit ends a stall of hours`(algorithm: String) throws {
         #expect(
             try run("\(algorithm) --workers 2 --straggler constant:1:1e9 --max-seconds 0.1 --epochs 20").status
                 == "timeLimit")
