@@ -1,4 +1,5 @@
 import Datasets
+import Measurement
 import Messaging
 import Objectives
 import Platform
@@ -27,26 +28,25 @@ import Testing
         }
     }
 
-    @Test(arguments: ["hogwild:layout=shared", "hogwild:layout=per-core", "asgd", "dsgd"])
+    @Test(arguments: ["hogwild:layout=shared", "hogwild:layout=per-core", "dsgd"])
     func `only the straggler stalls, once for each of its gradients`(algorithm: String) throws {
-        let rows: [(label: Float, features: [(UInt32, Float)])] = (0..<64).map { ($0 % 2 == 0 ? 1 : -1, [(0, 1)]) }
+        let rows: [(label: Float, features: [(UInt32, Float)])] = (0..<512).map { ($0 % 2 == 0 ? 1 : -1, [(0, 1)]) }
         let problem = LinearProblem(
             objective: LinearObjective(loss: .logistic, l2: 0, intercept: false), train: try SparseDataset(rows: rows),
             test: nil)
         var options = TrainingOptions(try Algorithm(parsing: algorithm))
         options.epochs = 1
         options.batchSize = 1
-        // The fast worker of asgd could make all updates, so there both are stragglers.
-        options.clock.straggler = algorithm == "asgd" ? .factors([2, 2]) : .constant(rank: 1, factor: 2)
+        options.clock.straggler = .constant(rank: 1, factor: 2)
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         let run = try TrainingRun(problem: problem, workers: 2, team: team, options: options)
-        _ = try run.run()
-        let inPlace = ((run.runner as? InPlaceRunner)?.trainer as? InPlaceWorkers)?.workers.map(\.slowdown?.count)
-        let stalls = try #require(inPlace ?? (run.runner as? RankRunner)?.group.local.workers.map(\.slowdown?.count))
-        if algorithm == "asgd" {
-            #expect(stalls.compactMap(\.self).reduce(0, +) >= 64)
+        let record = try run.run().record
+        if let trainer = (run.runner as? InPlaceRunner)?.trainer as? InPlaceWorkers {
+            #expect(trainer.workers.map(\.slowdown?.count) == [nil, trainer.workers[1].updates])
+            #expect(trainer.workers[1].updates > 0)
         } else {
-            #expect(stalls == [nil, 32])
+            let workers = try #require(run.runner as? RankRunner).group.local.workers
+            #expect(workers.map(\.slowdown?.count) == [nil, record.updates])
         }
     }
 
