@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Literal
@@ -68,6 +69,7 @@ class TorchProblem(Problem):
         step_size: float | None = None,
         name: str | None = None,
     ) -> None:
+        from ._torch.computer import gradient_at
         from ._torch.evaluation import check_metrics
         from ._torch.loss import Task
         from ._torch.objective import Objective
@@ -122,7 +124,7 @@ class TorchProblem(Problem):
         super().__init__(
             objective.x0,
             rows=objective.train.count,
-            gradient=objective.gradient,
+            gradient=functools.partial(gradient_at, objective),
             loss=objective.train_figures,
             test=None if objective.test is None else objective.test_figures,
             test_rows=None if objective.test is None else objective.test.count,
@@ -184,7 +186,9 @@ class TorchProblem(Problem):
             state.workers = {}
 
     def _computer(self, *, is_alone: bool) -> Computer:
-        return self._objective.computer(is_alone=is_alone)
+        from ._torch.computer import TorchComputer
+
+        return TorchComputer(self._objective, is_alone=is_alone)
 
     @contextlib.contextmanager
     def _during_job(self) -> Iterator[None]:
@@ -236,9 +240,12 @@ class TorchProblem(Problem):
         return self._objective.finished_model(x, snapshot)
 
     def _attached(self, x: Floats, gradient: Floats) -> WorkerModel:
+        from ._torch.computer import TorchComputer
         from ._torch.worker_model import TorchWorkerModel
 
-        return TorchWorkerModel(self._objective.computer(is_alone=True), x, gradient)
+        return TorchWorkerModel(
+            TorchComputer(self._objective, is_alone=True), x, gradient
+        )
 
 
 def _by_name(sets: Any, keyword: str) -> dict[Any, Any]:

@@ -4,21 +4,30 @@ from __future__ import annotations
 
 import functools
 import zlib
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import numpy as np
 import torch
 
 from .. import _randomness as randomness
-from .._arrays import Floats
+from .._arrays import Floats, as_numpy
 from .._computer import Figures, Minibatch, RunState
 from . import buffers
 from .evaluation import COUPLED_ROWS, MOST_JOINED_ROWS, UNKNOWN_WEIGHTS, Joined
+from .objective import Objective
 from .replica import Replica
 from .rows import Batch
 
-if TYPE_CHECKING:
-    from .objective import Objective
+
+def gradient_at(objective: Objective, x: Any, indices: Any) -> Floats:
+    """The mean gradient over these rows, with fixed random numbers."""
+    out = np.empty_like(objective.x0)
+    rows = np.array(as_numpy(indices, "indices"), np.int64)
+    with objective.during_job():
+        TorchComputer(objective, is_alone=True).gradient(
+            objective.checked(x), Minibatch(rows, -1, 0, 0), out, RunState()
+        )
+    return out
 
 
 class TorchComputer:

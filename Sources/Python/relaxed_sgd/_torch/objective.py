@@ -7,15 +7,13 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
-import numpy as np
 import torch
 
 from .. import _randomness as randomness
-from .._arrays import Floats, as_floats, as_numpy
-from .._computer import SHARED, Figures, Minibatch, RunState, Snapshot
+from .._arrays import Floats, as_floats
+from .._computer import SHARED, Figures, RunState, Snapshot
 from .._randomness import Result
 from . import buffers
-from .computer import TorchComputer
 from .evaluation import Metrics, evaluate
 from .frozen import Frozen
 from .loss import Task
@@ -103,12 +101,10 @@ class Objective:
             )
 
     def _fingerprinted(self) -> object:
+        # The template's parameters are views of x0.
         sizes = self.max_rows, self._evaluation_rows
         rows = self.train, self.test, self._client_tests
-        return self.template, self.x0, self.task, rows, sizes, self._metrics, self._rule
-
-    def computer(self, *, is_alone: bool) -> TorchComputer:
-        return TorchComputer(self, is_alone=is_alone)
+        return self.template, self.task, rows, sizes, self._metrics, self._rule
 
     def warn(self, text: str) -> None:
         if text not in self.notes:
@@ -142,16 +138,6 @@ class Objective:
 
     def labels(self) -> Any:
         return _measured(self.train.labels)
-
-    def gradient(self, x: Any, indices: Any) -> Floats:
-        """The mean gradient over these rows, with fixed random numbers."""
-        out = np.empty_like(self.x0)
-        rows = np.array(as_numpy(indices, "indices"), np.int64)
-        with self.during_job():
-            self.computer(is_alone=True).gradient(
-                self._checked(x), Minibatch(rows, -1, 0, 0), out, RunState()
-            )
-        return out
 
     def train_figures(self, x: Any) -> Figures:
         self.frozen.check()
@@ -197,7 +183,7 @@ class Objective:
 
         Buffers that the snapshot lacks are estimated from the training rows.
         """
-        return self.finished_replica(self._checked(x), snapshot, client).model
+        return self.finished_replica(self.checked(x), snapshot, client).model
 
     def finished_replica(
         self, x: Floats, snapshot: Snapshot | None, client: int = SHARED
@@ -253,7 +239,7 @@ class Objective:
         replica.point_at(replica.views(x))
         return replica
 
-    def _checked(self, x: Any) -> Floats:
+    def checked(self, x: Any) -> Floats:
         floats = as_floats(x, "x")
         if floats.shape != self.x0.shape:
             raise ValueError(
