@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import copyreg
 import functools
@@ -9,9 +10,8 @@ import hashlib
 import importlib.util
 import inspect
 import io
-import site
+import mmap
 import sys
-import sysconfig
 import threading
 import types
 from pathlib import Path
@@ -19,12 +19,20 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from ._studies import bytecode
+from . import _bytecode as bytecode
+from . import _checksum
+from ._packages import is_own, version_at, version_of
 
 _PLAIN = (type(None), bool, int, float, complex, str, range, type(...))
 # After this many names, only whole variables are named, not the items in them.
 _MOST_NAMES = 512
+# Longer lists are sampled.
+_MOST_ITEMS = 1 << 20
+# Their objects only show or log what they are given.
+_DISPLAYS = ("logging", "tqdm", "rich", "tensorboard", "tensorboardX", "wandb")
+_CONTAINERS = (list, dict, collections.deque, collections.defaultdict)
 _WITHOUT_EFFECT = (
+    threading.Condition,
     type(threading.Lock()),
     type(threading.RLock()),
     types.GetSetDescriptorType,
@@ -66,31 +74,6 @@ def fingerprint(value: Any) -> str:
     return read.digest
 
 
-@functools.cache
-def is_own(module: str | None) -> bool:
-    """Whether a module is the user's own, and not part of an installed package."""
-    name = (module or "__main__").partition(".")[0]
-    package = sys.modules.get(name)
-    if package is None or name in ("__main__", "__mp_main__"):
-        return True
-    file = getattr(package, "__file__", None) or next(
-        iter(getattr(package, "__path__", ())), None
-    )
-    return name not in (__package__, *sys.builtin_module_names) and not _is_installed(
-        file or ""
-    )
-
-
-def _is_installed(file: str) -> bool:
-    return file.startswith(
-        (
-            sysconfig.get_path("stdlib"),
-            site.getusersitepackages(),
-            *site.getsitepackages(),
-        )
-    )
-
-
 class Reading:
     """The fingerprint of a value, and what went into it.
 
@@ -98,7 +81,8 @@ class Reading:
         values: By name, the inner ones first: a number, or # and a hash. Texts may be secret.
         imported: The names of the values that belong to modules.
         start_times: Variables that are only subtracted from the time. They do not count.
-        reached: The objects that the value's code could change.
+        sampled: The names of the values of which only samples count.
+        reached: The objects that the value's code reads.
         failure: Why a part could not be read, or "".
     """
 
@@ -106,10 +90,12 @@ class Reading:
         self.values: dict[str, str] = {}
         self.imported: set[str] = set()
         self.start_times: dict[str, str] = {}
+        self.sampled: set[str] = set()
         self.reached: list[Any] = []
         self.failure = ""
         # By id. `reached` keeps each object, so that no other one can get its id.
         self._seen: dict[int, str] = {}
+        self._files = functools.cache(_checksum.mapped_files)
         self._path, self._is_imported, self._depth = "", False, 0
         self.digest = _hashed(self._text(_Named("", value, "")).encode())[1:17]
 
@@ -118,8 +104,8 @@ class Reading:
         kind = type(value)
         if kind in _PLAIN:
             return ascii(value)
-        if kind in (bytes, bytearray, memoryview):
-            return _hashed(value)
+        if kind in (bytes, bytearray, mmap.mmap):
+            return self._of_array(np.frombuffer(value, np.uint8))
         if kind is tuple:
             return _hashed(f"({','.join(map(self._text, value))})".encode())
         if kind is _Named:
@@ -164,6 +150,9 @@ class Reading:
     def _parts(self, value: Any) -> Any:
         """Simpler values that stand for this one."""
         kind, torch = type(value), sys.modules.get("torch")
+        if kind is list and len(value) > _MOST_ITEMS:
+            self.sampled.add(self._path or "the data")
+            return len(value), value[:: len(value) >> 12]
         if kind is list and len(value) > _MOST_NAMES:
             # Rows of data need no names, which would take longer than the hashing.
             return tuple(
@@ -184,13 +173,16 @@ class Reading:
             return text
         if hasattr(kind, "_fingerprinted"):
             return value._fingerprinted()
-        if kind in (np.ndarray, np.memmap):
-            if value.dtype.hasobject:
-                return value.tolist()
-            memory = np.ascontiguousarray(value).reshape(-1).view(np.uint8).data
-            return str(value.dtype), value.shape, memory
+        if kind in (np.ndarray, np.memmap, memoryview):
+            array = np.asarray(value)
+            if array.dtype.hasobject:
+                return array.shape, array.ravel().tolist()
+            return str(array.dtype), array.shape, self._of_array(array)
         if torch is not None and isinstance(value, torch.Tensor):
-            return _of_tensor(value, torch)
+            if value.layout != torch.strided:
+                sparse = value.detach().to_sparse().coalesce()
+                return tuple(value.shape), sparse.indices(), sparse.values()
+            return str(value.dtype), value.requires_grad, _checksum.array_of(value)
         if torch is not None and isinstance(value, torch.nn.Module):
             # Hooks are numbered in the order in which the process has made them.
             return kind, tuple(
@@ -203,9 +195,20 @@ class Reading:
             isinstance(value, io.IOBase) and (value.closed or value.writable())
         ):
             return None
+        if not is_own(kind.__module__) and set(kind.__module__.split(".")) & {
+            *_DISPLAYS
+        }:
+            return None
+        if isinstance(value, threading.Thread):
+            return kind, getattr(value, "_target", None), getattr(value, "_args", None)
         if kind is types.FunctionType:
             return self._of_function(value)
         return _of_code(value) or _as_pickled(value)
+
+    def _of_array(self, array: Any) -> str:
+        if is_sampled := _checksum.needs_sampling(array, self._files):
+            self.sampled.add(self._path or "the data")
+        return f"{array.size} {_checksum.checksum(array, is_sampled=is_sampled)}"
 
     def _of_function(self, function: types.FunctionType) -> tuple[Any, ...]:
         code, scope, cells = function.__code__, function.__globals__, {}
@@ -216,7 +219,7 @@ class Reading:
                 cells[variable] = cell.cell_contents
         if not is_own(home):
             return (
-                home,
+                _package(home),
                 name,
                 code.co_name,
                 () if _is_exported(function) else tuple(cells.values()),
@@ -247,12 +250,12 @@ class Reading:
     def _used(self, variable: _Named, uses: set[bytecode.Use]) -> Any:
         """As much of a variable as a function can read with these uses."""
         value = variable.value
+        if type(value) in _CONTAINERS and not (uses := uses - {bytecode.COLLECTION}):
+            return None
         self.reached.append(value)
         kinds, names = {kind for kind, _ in uses}, {name for _, name in uses}
         if uses == {bytecode.START_TIME}:
             self.start_times[variable.name] = str(value)
-            return None
-        if type(value) is list and names == {"append"}:
             return None
         if kinds == {"item"} and type(value) is dict:
             return variable._replace(
@@ -282,21 +285,17 @@ def _hashed(data: Any) -> str:
     return "#" + hashlib.sha256(data).hexdigest()[:32]
 
 
-def _of_tensor(tensor: Any, torch: Any) -> Any:
-    if tensor.layout != torch.strided:
-        sparse = tensor.detach().to_sparse().coalesce()
-        return tuple(tensor.shape), sparse.indices(), sparse.values()
-    flat = tensor.detach().cpu().contiguous().view(-1)
-    memory = (
-        flat.as_strided(flat.shape, (1,)).view(torch.uint8).numpy().data
-        if flat.numel()
-        else b""
+def _package(module: str | None) -> tuple[Any, ...]:
+    """An installed module counts by its name and its package's version."""
+    name, version = (module or "").partition(".")[0], version_of(module)
+    return (
+        (module, _Named(f"the version of {name}", version, ""))
+        if version
+        else (module,)
     )
-    return str(tensor.dtype), tuple(tensor.shape), tensor.requires_grad, memory
 
 
 def _of_code(value: Any) -> tuple[Any, ...] | None:
-    """Installed code counts by its name, because witnesses show what an upgrade changes."""
     if isinstance(value, types.CodeType):
         return (
             value.co_code,
@@ -314,12 +313,12 @@ def _of_code(value: Any) -> tuple[Any, ...] | None:
         return value.fget, value.fset
     if isinstance(value, types.ModuleType):
         if not is_own(value.__name__):
-            return (value.__name__,)
+            return _package(value.__name__)
         names = [name for name in vars(value) if not name.startswith("__")]
         return "module", _attributes(value, names, value.__name__)
     if isinstance(value, type):
         if not is_own(value.__module__):
-            return value.__module__, value.__qualname__
+            return _package(value.__module__), value.__qualname__
         members = _attributes(value, vars(value).keys() - _OF_EVERY_CLASS)
         return (
             value.__name__,
@@ -359,17 +358,14 @@ def _own_module(name: str, function: types.FunctionType) -> Any:
     spec = importlib.util.find_spec(name.partition(".")[0]) if name else None
     if spec is None:
         return importlib.import_module(f".{name}", package) if package else None
-    file = spec.origin or next(iter(spec.submodule_search_locations or ()), "")
-    return (
-        importlib.import_module(name)
-        if Path(file).exists() and not _is_installed(file)
-        else None
-    )
+    place = next(iter(spec.submodule_search_locations or ()), spec.origin or "")
+    is_installed = not Path(place).exists() or version_at(place) is not None
+    return None if is_installed else importlib.import_module(name)
 
 
 def _as_pickled(value: Any) -> Any:
     reduce: Any = copyreg.dispatch_table.get(type(value))
     reduced = reduce(value) if reduce else value.__reduce_ex__(4)
     if isinstance(reduced, str):
-        return getattr(value, "__module__", None), reduced
+        return _package(getattr(value, "__module__", None)), reduced
     return (*reduced[:3], *(tuple(items or ()) for items in reduced[3:5]))

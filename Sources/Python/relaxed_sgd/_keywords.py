@@ -36,6 +36,10 @@ _OWN = {
         "bool | None",
         "Make only the runs that earlier calls have not saved beside json.",
     ),
+    "ignore_mismatch": (
+        "bool | None",
+        "Reuse saved runs, or use other processes, although a check objects. The records say so.",
+    ),
     "callback": (
         "Callable[[Point], object] | None",
         "A function that gets each evaluation as a Point. It returns True to end the run.",

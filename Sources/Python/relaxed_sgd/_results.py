@@ -14,15 +14,16 @@ from ._keywords import respell
 from ._runs import Run, Runs
 from ._session import Session
 from ._studies.records import amend, key_of, runs_in
+from ._studies.study import Study
 from ._torch_problem import TorchProblem
 
 
-def results(job: Job, session: Session, folder: str) -> Runs:
+def results(job: Job, session: Session, study: Study, folder: str) -> Runs:
     """`folder` has temporary files, and is left out of the table."""
     finished = defaultdict(list)
-    for _, run in sorted(session.study.runs.items()):
+    for _, run in sorted(study.runs.items()):
         finished[key_of(run.record["identity"])].append(run)
-    runs, made = [], [run.record for run in session.study.runs.values()]
+    runs, made = [], [run.record for run in study.runs.values()]
     for index in range(job.progress().runs):
         record = job.record(index)
         known = finished[key_of(record.get("identity"))]
@@ -41,12 +42,11 @@ def results(job: Job, session: Session, folder: str) -> Runs:
         tables.append(_comparison.table(records, names))
     if any(run.clients for run in runs):
         tables += map(_on_clients, runs, _comparison.labels(records))
-    own = [] if session.problem is None else session.problem._notes()
     notes = respell(job.text(c.NOTES).replace(folder, ""))
     shown = "\n\n".join(text.strip("\n") for text in tables if text)
     text = "\n".join(text.strip("\n") for text in [shown, notes] if text)
     return Runs(runs, text, json.dumps(content))._with_notes(
-        [*own, *session.study.notes]
+        [*session.notes(), *study.warnings, *study.notes]
     )
 
 

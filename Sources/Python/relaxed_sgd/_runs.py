@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import html
+import inspect
+import itertools
 import json
 import math
 import os
 import tempfile
 import textwrap
+import traceback
+import warnings
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, overload
@@ -138,10 +142,31 @@ class Run:
         }
 
 
-def _followed_by(text: str, notes: Sequence[str]) -> str:
+def add_notes(
+    record: dict[str, Any], texts: Sequence[str], *, are_warnings: bool = False
+) -> None:
+    for text in texts:
+        notes = record["notes"] = record.get("notes") or []
+        if all(note["text"] != text for note in notes):
+            notes.append({"isWarning": are_warnings, "text": text})
+
+
+def warn(text: str) -> None:
+    """Shows a warning at the line of the user's script."""
+    frames = (frame for frame, _ in traceback.walk_stack(inspect.currentframe()))
+    own = (f.f_globals.get("__name__", "").startswith("relaxed_sgd.") for f in frames)
+    warnings.warn(text, stacklevel=1 + len(list(itertools.takewhile(bool, own))))
+
+
+def _followed_by(text: str, notes: Sequence[str], kind: str = "note") -> str:
+    """The text, and those of the notes that it does not have yet."""
+    known = "".join(text.split())
     lines = [
-        textwrap.fill(f"note: {note}", 80, subsequent_indent="  ")
+        textwrap.fill(
+            f"{kind}: {note}", 80, subsequent_indent="  ", break_on_hyphens=False
+        )
         for note in dict.fromkeys(notes)
+        if "".join(note.split()) not in known
     ]
     return "\n".join(filter(None, [text, *lines]))
 
@@ -183,13 +208,23 @@ class Runs(Sequence[Run]):
 
     def _with_table(self) -> Runs:
         """Makes the printed text from the records, for runs that no single call has made."""
-        notes = [
-            respell(note["text"])
-            for run in self
-            for note in run.record.get("notes", ())
-            if not note["isWarning"]
+        notes = []
+        # The names of the series that have each warning.
+        warned: dict[str, list[str]] = {}
+        series = _comparison.series([run.record for run in self])
+        for name, places in series:
+            for note in (n for k in places for n in self[k].record.get("notes", ())):
+                if not note["isWarning"]:
+                    notes.append(respell(note["text"]))
+                elif name not in (
+                    names := warned.setdefault(respell(note["text"]), [])
+                ):
+                    names.append(name)
+        lines = [
+            text if len(names) == len(series) else f"{'; '.join(names)}: {text}"
+            for text, names in warned.items()
         ]
-        self._table = _followed_by(self.table(), notes)
+        self._table = _followed_by(_followed_by(self.table(), lines, "warning"), notes)
         return self
 
     def _with_notes(self, notes: Sequence[str]) -> Runs:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import functools
 import json
 import threading
 from collections.abc import Callable
@@ -101,7 +102,10 @@ class _Server:
             if self._rank < 0:
                 session.parts.running = None
         if request.kind == c.CALL or computer is None:
-            job.reply_call(request, self._answer_call(request))
+            call = job.call_of(request)
+            answer = self._answer_call(request, call)
+            session.observer.answered(call, answer)
+            job.reply_call(request, answer)
             return job.take(self._rank, self._seconds, request)
         state = session.states[request.serial]
         if request.kind != c.GRADIENT:
@@ -109,8 +113,10 @@ class _Server:
             x = session.evaluated(trained)
             if self._evaluated is None and session.callback is not None:
                 self._evaluated = x
-            figures = computer.figures(x, state, is_test=request.kind == c.TEST)
-            if request.kind == c.TEST:
+            is_test = request.kind == c.TEST
+            compute = functools.partial(computer.figures, x, state, is_test=is_test)
+            figures = session.observer.figures(compute, x, is_test)
+            if is_test:
                 session.note_test(figures["loss"], trained, x)
             job.reply_figures(request, figures)
             return job.take(self._rank, self._seconds, request)
@@ -128,6 +134,7 @@ class _Server:
             ):
                 session.problem._begin_round(number, state)
             (own or computer).gradient(x, minibatch, out, state)
+            session.observer.gradient(request)
         else:
             # The library cannot keep this memory mapped for views that outlive the reply.
             if self._own is None:
@@ -141,8 +148,8 @@ class _Server:
             ctypes.memmove(request.gradient, out.ctypes.data, out.nbytes)
         return job.reply_and_take(self._rank, self._seconds, request)
 
-    def _answer_call(self, request: c.CRequest) -> Answer:
-        call, parts = self._job.call_of(request), self._session.parts
+    def _answer_call(self, request: c.CRequest, call: c.CCall) -> Answer:
+        parts = self._session.parts
         if call.kind == c.POINT:
             return Answer(number=self._ends_at_point(call))
         problem = self._session.problem

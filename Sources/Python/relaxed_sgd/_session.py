@@ -7,21 +7,45 @@ import math
 import zlib
 from collections import defaultdict
 from collections.abc import Callable
-from typing import Any
+from typing import Any, Protocol
 
 import numpy as np
 
 from . import _library as c
 from . import _processes, _randomness, _wire
 from ._arrays import Floats
-from ._computer import RunState
+from ._computer import Figures, RunState
 from ._own.part import Answer, bytes_of, floats_at, write
 from ._own.parts import Parts
 from ._point import Point
 from ._problem import Problem
-from ._runs import Run
-from ._studies.study import Study
+from ._runs import Run, add_notes
 from ._torch_problem import TorchProblem
+
+
+class Follower(Protocol):
+    """Chooses the runs of a job, and takes their results."""
+
+    def answer(self, plan: list[Any]) -> str:
+        """The reply to RELAXED_PLAN."""
+
+    def add(self, place: int, run: Run) -> None:
+        """Takes the finished run that has this place in the plan."""
+
+
+class Observer:
+    """Sees the results of the user's code before the library does. This one ignores them."""
+
+    def figures(
+        self, compute: Callable[[], Figures], x: Floats, is_test: bool
+    ) -> Figures:
+        return compute()
+
+    def gradient(self, request: c.CRequest) -> None:
+        """The thread of a worker calls it."""
+
+    def answered(self, call: c.CCall, answer: Answer) -> None:
+        pass
 
 
 class Session:
@@ -30,22 +54,10 @@ class Session:
         problem: Problem | None,
         parts: Parts,
         callback: Callable[[Point], object] | None,
-        study: Study,
     ) -> None:
-        self.problem, self.parts, self.callback, self.study = (
-            problem,
-            parts,
-            callback,
-            study,
-        )
-        if (
-            parts.spans_processes
-            and problem is not None
-            and problem._averages_buffers()
-        ):
-            study.notes.append(
-                "across processes, buffers are averaged only for evaluations, and not before each round"
-            )
+        self.problem, self.parts, self.callback = problem, parts, callback
+        self.follower: Follower
+        self.observer = Observer()
         # By the serial of a run. Only the caller's thread adds one.
         self.states: dict[int, RunState] = defaultdict(RunState)
         # The states of the global generators at the beginning of the run.
@@ -53,15 +65,26 @@ class Session:
         # The run's lowest test loss, the checksum of its x, and what was evaluated for that x.
         self._best: tuple[float, int, Floats] | None = None
 
+    def notes(self) -> list[str]:
+        """What the table and the records say about the user's problem."""
+        if self.problem is None:
+            return []
+        own = "across processes, buffers are averaged only for evaluations, and not before each round"
+        applies = self.parts.spans_processes and self.problem._averages_buffers()
+        return [*self.problem._notes(), *[own] * applies]
+
     def answer(self, call: c.CCall, serial: int) -> Answer:
         problem = self.problem
         if call.kind == c.PLAN:
-            return Answer(text=self.study.answer(json.loads(bytes_of(call))))
+            return Answer(text=self.follower.answer(json.loads(bytes_of(call))))
         if call.kind == c.FINISHED or problem is None:
             x, record = floats_at(call.values, call.count), json.loads(bytes_of(call))
             if self._has_raced_for_numbers(record):
                 record.update(deterministic=False, variesBy="threads")
-            self.study.add(call.number, self.run(record, x, serial, with_figures=True))
+            add_notes(record, self.notes())
+            self.follower.add(
+                call.number, self.run(record, x, serial, with_figures=True)
+            )
         elif call.kind == c.BEGIN:
             # Workers that share a generator draw different numbers, so processes must, too.
             process = [_processes.process()] if self.parts.spans_processes else []

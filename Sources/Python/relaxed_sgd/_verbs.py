@@ -21,18 +21,23 @@ from ._own.parts import Parts
 from ._problem import Problem
 from ._progress import ProgressBar
 from ._results import results, shared
-from ._runs import Run, Runs
+from ._runs import Runs
 from ._serving import serve
 from ._session import Session
-from ._studies import state
 from ._studies.agreement import require_agreement
+from ._studies.archive import Archive
+from ._studies.checker import Checker
 from ._studies.code import Code, Values, difference
 from ._studies.saved import SavedRuns
-from ._studies.study import Mismatch, Share, Study, one_thread
-from ._studies.witnesses import Witnesses
+from ._studies.sharing import Made, Mismatch, Share, one_thread
+from ._studies.study import Study
+from ._studies.trials import Trials
+from ._studies.watch import Watch
 
 # Some back ends of joblib use threads, which share the generators and the user's objects.
 _ONE_SHARE = threading.RLock()
+# The values that the user's modules have had in this process. Its shares may change them.
+_SEEN: set[tuple[str, str]] = set()
 _BY_CLIENT = "by:client"
 _ON_CLIENTS = (
     '; clients sets partition="by:client", and partition="iid" pools their rows'
@@ -92,6 +97,9 @@ def _spans_processes(given: dict[str, Any]) -> bool:
 
 def _run_and_save(verb: str, data: Any, given: dict[str, Any]) -> Runs:
     resumes, path = bool(given.pop("resume", None)), given.get("json")
+    overrules = False if (own := given.pop("ignore_mismatch", None)) is None else own
+    if overrules not in (True, False):
+        raise ValueError(f"ignore_mismatch: found {own!r}, expected True or False")
     is_file = isinstance(path, (str, os.PathLike)) and (
         os.path.isfile(path) or not os.path.exists(path)
     )
@@ -107,7 +115,8 @@ def _run_and_save(verb: str, data: Any, given: dict[str, Any]) -> Runs:
         raise ValueError(
             f"resume: found {path} without the folder {saved.folder.name}, expected both, or another name"
         )
-    return _run_study(verb, data, _listed(given), Study(saved, resumes=resumes))
+    archive = None if saved is None else Archive(saved, resumes=resumes)
+    return _run_study(verb, data, _listed(given), Study(archive, overrules=overrules))
 
 
 def _listed(value: Any) -> Any:
@@ -132,7 +141,7 @@ def _this_process() -> tuple[str, int]:
 
 def _make_share(
     verb: str, data: Any, given: dict[str, Any], caller: _Caller, share: Share
-) -> dict[int, Run]:
+) -> Made:
     """Runs in another process, which may have served an earlier call in another folder."""
     with contextlib.suppress(OSError):
         os.chdir(caller.folder)
@@ -147,7 +156,7 @@ def _make_share(
     }
     with _ONE_SHARE:
         _run_study(verb, data, alone, study, caller)
-    return {place: study.runs[place] for place in share.places}
+    return study.made
 
 
 def _run_study(
@@ -171,11 +180,12 @@ def _run_study(
         given["partition"], advice = _BY_CLIENT, _ON_CLIENTS
     parts = Parts(problem, spans_processes=_spans_processes(given))
     options = parts.named(given)
-    session = Session(problem, parts, callback, study)
+    session = Session(problem, parts, callback)
+    session.follower = study
     study.code = code = Code(
         problem, zip((part.name for part in parts.all), parts.sources), callback
     )
-    study.notes += code.notes
+    study.warnings += code.failures
     with contextlib.closing(study), contextlib.ExitStack() as stack:
         folder, files, operands = stack.enter_context(
             _data_files(data, given.get("test"))
@@ -190,38 +200,44 @@ def _run_study(
             if (jobs := options.pop("jobs", None)) is not None:
                 stack.enter_context(one_thread())
                 if as_count(jobs, "jobs") > 1:
+                    imported = {} if study.overrules else code.imported
                     own = _Caller(
-                        _this_process(), os.getcwd(), code.fingerprints, code.imported
+                        _this_process(), os.getcwd(), code.fingerprints, imported
                     )
                     study.processes = (
                         jobs,
                         functools.partial(_make_share, verb, data, whole, own),
                     )
             if caller is not None:
-                stack.enter_context(_on_behalf_of(caller, code))
-            witnesses = Witnesses(
-                session, {**given, "clock": options.get("clock")}, words
+                _check_modules(caller, code)
+            trials = Trials(
+                session, code, {**given, "clock": options.get("clock")}, words
             )
             if parts.spans_processes:
-                study.notes += require_agreement(code, witnesses, saves=study.saves)
-            if study.saves or study.processes or caller:
-                study.witnesses = witnesses
-            else:
-                code.reached.clear()
-        return _runs_of(words(options), session, is_quiet, folder, advice)
+                study.warnings += require_agreement(
+                    code, trials, is_overruled=study.overrules
+                )
+            if study.archive or caller:
+                session.observer = study.watch = Watch(session, code, study.upcoming)
+            if study.processes or (study.archive and study.archive.entries):
+                study.checker = Checker(trials)
+        return _runs_of(words(options), session, study, is_quiet, folder, advice)
 
 
-def _on_behalf_of(
-    caller: _Caller, code: Code
-) -> contextlib.AbstractContextManager[None]:
-    """Checks this process's modules, and leaves them unchanged for its next share."""
+def _check_modules(caller: _Caller, code: Code) -> None:
+    """Raises if the modules of this process were imported with other values than the caller's."""
     # Pickling can change a fingerprint without changing any result.
     code.fingerprints = caller.fingerprints
-    if caller.process == _this_process():
-        return contextlib.nullcontext()
-    if found := difference(code.imported, caller.imported):
-        raise Mismatch(f"other processes import your modules anew, and there {found}")
-    return state.restored(code.reached)
+    if caller.process != _this_process():
+        _SEEN.update(item for own in code.imported.values() for item in own.items())
+        unseen = {
+            part: {k: v for k, v in values.items() if (k, v) not in _SEEN}
+            for part, values in caller.imported.items()
+        }
+        if found := difference(code.imported, unseen):
+            raise Mismatch(
+                f"other processes import your modules anew, and there {found}"
+            )
 
 
 @contextlib.contextmanager
@@ -249,13 +265,16 @@ def _data_files(
 
 
 def _runs_of(
-    words: list[str], session: Session, is_quiet: bool, folder: str, advice: str
+    words: list[str],
+    session: Session,
+    study: Study,
+    is_quiet: bool,
+    folder: str,
+    advice: str,
 ) -> Runs:
     """`advice` follows an error about the partition or the workers."""
     bar, problem, parts = ProgressBar(quiet=is_quiet), session.problem, session.parts
-    session.study.show_progress = lambda *state: (
-        bar.draw(*state) if bar.is_due() else None
-    )
+    study.show_progress = lambda *state: bar.draw(*state) if bar.is_due() else None
 
     def show_progress() -> None:
         if bar.is_due():
@@ -280,15 +299,14 @@ def _runs_of(
                 "\n  ".join([str(error), *parts.running.waits()])
             ) from None
 
-    witnesses = session.study.witnesses
-    with Job() if witnesses is None else witnesses.job() as job:
+    with Job() as job:
         try:
             job.start(
                 words,
                 problem,
                 parts.all,
                 reports_points=bool(session.callback),
-                fingerprints=session.study.code.fingerprints,
+                fingerprints=study.code.fingerprints,
             )
             try:
                 serve(job, session, show_progress)
@@ -302,13 +320,13 @@ def _runs_of(
                 _processes.require_same_calls(
                     [run for part in parts.all for run in part.calls]
                 )
-            runs = results(job, session, folder)
+            runs = results(job, session, study, folder)
             return shared(runs, session) if parts.spans_processes else runs
         except BaseException as error:
             # The job may not have started, or may belong to the parent of a fork.
             with contextlib.suppress(RuntimeError):
                 job.end()
-                vars(error)["runs"] = results(job, session, folder)
+                vars(error)["runs"] = results(job, session, study, folder)
             raise
         finally:
             bar.erase()

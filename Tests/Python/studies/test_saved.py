@@ -3,6 +3,7 @@
 import fcntl
 import hashlib
 import json
+import shutil
 from pathlib import Path
 
 import numpy as np
@@ -40,7 +41,7 @@ def test_further_seeds_and_algorithms_join_the_record(data):
     runs += resume(data, algorithm="dsgd")
     assert [own["seeds"] for own in record()["summary"]] == [[1, 2, 3, 4, 5], [1]]
     loaded = rs.load("r.json")
-    assert whole(loaded) == whole(runs) and str(loaded) == runs.table()
+    assert whole(loaded) == whole(runs) and str(loaded).startswith(runs.table())
     loaded.report("r.csv")
     assert pandas.read_csv("r.csv")["runs"].tolist() == [5, 1]
     resume(data, seeds=2)
@@ -94,7 +95,8 @@ def test_a_run_that_was_saved_without_a_witness_opens_and_stays():
     path.parent.mkdir()
     path.write_bytes(hashlib.sha256(data).digest() + data)
     assert whole(rs.load("r.json")) == whole([run])
-    assert "another version" in " ".join(str(resume()).split())
+    with pytest.warns(UserWarning, match="another version.*ignore_mismatch=True"):
+        assert "another version" in " ".join(str(resume()).split())
     assert whole(rs.load("r.json")) == whole([run, run])
 
 
@@ -142,9 +144,21 @@ def test_tables_and_plots_have_the_names_of_a_report(options):
     assert "auto" not in runs.table()
 
 
-def test_the_study_of_a_released_version_opens_whole():
-    folder = ROOT.parent / "shared/released/python-study"
+@pytest.mark.parametrize("name", ["python-study", "python-study-41dffe74"])
+def test_the_study_of_a_released_version_opens_whole_and_can_be_reused(name):
+    folder = ROOT.parent / "shared/released" / name
     if not folder.exists():
         pytest.skip("needs the files of released versions next to the clone")
-    found = [run.parameters.tolist() for run in rs.load(folder / "runs.json")]
-    assert sorted(found) == sorted(json.loads((folder / "parameters.json").read_text()))
+    shutil.copytree(folder, ".", copy_function=shutil.copyfile, dirs_exist_ok=True)
+    for own in (".", "runs.json.runs"):
+        Path(own).chmod(0o755)
+    expected = sorted(json.loads(Path("parameters.json").read_text()))
+    assert sorted(run.parameters.tolist() for run in rs.load("runs.json")) == expected
+    script = (
+        Path("study.py").read_text().replace("quiet=", "ignore_mismatch=True, quiet=")
+    )
+    exec(script, names := {"__name__": "__main__"})  # noqa: S102
+    assert "resuming: 4 of 4" in str(names["runs"])
+    loaded = rs.load("runs.json")
+    assert sorted(run.parameters.tolist() for run in loaded) == expected
+    assert all("another version" in run.notes[-1] for run in loaded)

@@ -4,9 +4,12 @@ import argparse
 import functools
 import importlib
 import itertools
+import json
+import os
 import random
 import sys
 import time
+from pathlib import Path
 
 import joblib
 import numpy as np
@@ -109,10 +112,17 @@ def test_a_change_makes_only_its_own_series_again():
     assert "resuming: 4 of 8" in said(resume(LOGISTIC.problem(), **options))
 
 
-def test_seeds_with_other_first_steps_are_not_pooled():
+@pytest.mark.parametrize(
+    ("problem", "options"),
+    [
+        (LOGISTIC.problem(loss=lambda x: LOGISTIC.loss(x) + hidden()), {}),
+        (LOGISTIC.problem(), {"step_size": lambda step: hidden() ** (step // 7)}),
+    ],
+)
+def test_seeds_with_another_first_loss_or_schedule_are_not_pooled(problem, options):
     def study(seed, l2):
         hide(l2)
-        return train(penalised(hidden), seed=seed, json=f"{seed}.json")
+        return train(problem, seed=seed, json=f"{seed}.json", **options)
 
     runs = study(1, 0.1) + study(2, 0.1) + study(3, 0.9)
     assert runs.to_pandas(summary=True)["runs"].tolist() == [2, 1]
@@ -121,6 +131,74 @@ def test_seeds_with_other_first_steps_are_not_pooled():
     )
     with open("r.csv") as table:
         assert len(table.readlines()) == 3
+
+
+def test_new_seeds_join_the_saved_ones_that_compute_the_same():
+    for value, seeds in [(1, [1, 2]), (0.5, [3]), (0.5, [4]), (1, [5])]:
+        hide(value)
+        resume(penalised(hidden), seeds=seeds)
+    summary = json.loads(Path("r.json").read_text())["summary"]
+    assert [own["seeds"] for own in summary] == [[1, 2, 5], [3, 4]]
+
+
+def test_a_call_without_resume_overwrites_only_an_equal_run():
+    for value in (1, 0.5, 0.5):
+        hide(value)
+        train(penalised(hidden), json="r.json")
+    assert len(set(bits(rs.load("r.json")))) == len(rs.load("r.json")) == 2
+
+
+@pytest.mark.parametrize(("run", "late"), [(train, 299), (native, 5)])
+def test_every_step_size_is_compared(run, late, monkeypatch):
+    def schedule(step):
+        return 0.1 * (float(os.getenv("DECAY")) if step >= late else 1)
+
+    def study(decay):
+        monkeypatch.setenv("DECAY", decay)
+        options = {"epochs": None, "steps": late + 1, "json": "r.json", "resume": True}
+        return said(run(LOGISTIC.problem(), step_size=schedule, **options))
+
+    study("0.9")
+    assert "1 had the same settings, fingerprint, step sizes" in study("0.9")
+    assert "schedule gives other results in the step sizes" in study("0.1")
+
+
+def test_the_note_names_only_what_was_compared():
+    def note(run, data, **options):
+        for _ in range(2):
+            runs = run(data, json="r.json", resume=True, **options)
+        return (
+            said(runs)
+            .partition("1 had the same settings")[2]
+            .removesuffix(" (of one seed in each series)")
+        )
+
+    problem = LOGISTIC.problem()
+    assert note(train, problem) == ", fingerprint, first evaluation and first steps"
+    assert note(native, problem) == ", fingerprint and first evaluation"
+    assert note(train, (LOGISTIC.a, LOGISTIC.y)) == " and data"
+    random_loss = LOGISTIC.problem(loss=lambda x: random.random())
+    assert note(train, random_loss) == ", fingerprint and first steps"
+
+
+@pytest.mark.parametrize("in_code", [False, True])
+def test_one_keyword_overrules_a_mismatch_and_the_record_says_so(in_code):
+    def study(size, seeds, **options):
+        hide(size)
+        problem = penalised((lambda: size) if in_code else hidden)
+        return resume(problem, seeds=seeds, **options)
+
+    first = study(0.1, 2)
+    runs = study(0.9, 3, ignore_mismatch=True)
+    assert bits(runs)[:2] == bits(first) and "resuming: 2 of 3" in said(runs)
+    loaded = rs.load("r.json")
+    assert bits(loaded) == bits(runs)
+    assert loaded.to_pandas(summary=True)["runs"].tolist() == [3]
+    reason = "size (0.9, not 0.1)" if in_code else "the gradient gives other results"
+    assert [reason in "".join(run.notes) for run in loaded] == [True, True, False]
+    assert "resuming: 1 of 3" in said(study(0.9, 3))
+    with pytest.raises(ValueError, match="^ignore_mismatch: found 'yes'"):
+        study(0.9, 3, ignore_mismatch="yes")
 
 
 def test_a_trial_leaves_counters_generators_and_results_alone(capsys):
@@ -290,6 +368,13 @@ def test_jobs_have_the_results_of_a_changed_package():
         assert bits(train(problem, seeds=2, jobs=2)) == bits(train(problem, seeds=2))
 
 
+def test_jobs_can_be_overruled():
+    problem = LOGISTIC.problem(gradient=lambda x, rows: x + os.urandom(1)[0])
+    with joblib.parallel_config("threading"):
+        runs = train(problem, seeds=2, jobs=2, ignore_mismatch=True)
+    assert all("ignore_mismatch=True" in run.notes[-1] for run in runs)
+
+
 def test_jobs_have_the_results_of_a_generator_that_runs_share():
     def study(jobs):
         rng = np.random.default_rng(1)
@@ -302,28 +387,35 @@ def test_jobs_have_the_results_of_a_generator_that_runs_share():
 PROCESSES = """
 import time, relaxed_sgd as rs
 from support import Logistic
-T0, EVERY, L2 = 0, 1, 0
+T0, EVERY, L2, LOGISTIC = 0, 1, 0, Logistic()
 async def loop(worker):
     async for step in worker.steps():
         worker.x -= await worker.mean(await worker.backward()) + L2 * worker.x
         shown = step % EVERY, time.time() - T0
 def train(**options):
-    runs = rs.train(Logistic().problem(), algorithm=loop, batch_size=4, steps=5, clock="mpi", **options)
+    runs = rs.train(LOGISTIC.problem(), algorithm=loop, batch_size=4, steps=5, clock="mpi", **options)
     print(*str(runs).split(), flush=True)
 train(json="r.json", resume=True)
 T0 = rs.process(); train(json="r.json", resume=True)
 EVERY += rs.process(); train()
-L2 += rs.process(); train()
+LOGISTIC.a *= 1 + 2e-7 * rs.process(); train()
+LOGISTIC = Logistic(); L2 += rs.process(); train(ignore_mismatch=True, json="r.json")
+print(rs.process() or rs.load("r.json")[-1].notes, flush=True); train()
 """
 
 
 def test_under_mpi_another_value_is_an_error_only_if_it_acts():
     status, output, errors = finish(start("mpich", 2, "-c", PROCESSES))
-    same, timed, harmless = output.splitlines()[:3]
+    same, timed, harmless, rounded, _, overruled = output.splitlines()[:6]
     assert "process 1" not in same
     assert "loop differs in T0" in timed and "resuming: 1 of 1" in timed
     assert "EVERY (2, not 1), but the first steps agree" in harmless
     assert "UserWarning: process 1: loop differs in EVERY" in errors
+    assert (
+        "the problem differs in gradient.a, but" in rounded
+        and "only by rounding" in rounded
+    )
+    assert "ignore_mismatch=True has overruled a check: process 1" in overruled
     assert status != 0 and "ValueError: process 1: loop differs" in errors
     assert "L2 (1, not 0)" in errors
 

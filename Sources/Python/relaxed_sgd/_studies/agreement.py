@@ -2,41 +2,64 @@
 
 from __future__ import annotations
 
-import warnings
+import contextlib
+from typing import Any
+
+import numpy as np
 
 from .. import _processes
+from .._arrays import Floats
+from .._runs import warn
+from .._sandbox import Impossible, Sandbox
 from .code import CALLBACK, Code, difference
-from .witness import Witness
-from .witnesses import Witnesses
+from .trials import Trials
+
+_ROUNDING = 1e-4
 
 
-def require_agreement(code: Code, witnesses: Witnesses, *, saves: bool) -> list[str]:
-    """Raises in all processes if both a value and a witness differ. Otherwise returns notes.
-
-    Process 0 needs the witnesses if it `saves`. All make the trials, because the user's code
-    may communicate by itself.
-    """
+def require_agreement(code: Code, trials: Trials, *, is_overruled: bool) -> list[str]:
+    """Raises in all processes if a value differs and matters. Otherwise returns warnings."""
     # Only process 0 calls the callback.
     own = {name: values for name, values in code.values.items() if name != CALLBACK}
-    values, times, saves = _processes.of_leader([own, code.start_times, saves])
-    value, behaviour = difference(own, values), None
-    if _processes.first_finding(value) or saves:
-        found = witnesses.of_all()
-        expected = _processes.of_leader([vars(witness) for witness in found])
-        differences = (a.difference(Witness(**b)) for a, b in zip(found, expected))
-        behaviour = next(filter(None, differences), None)
-        agrees = not behaviour and any(witness.digest for witness in found)
-        if error := _processes.first_finding(None if agrees else value):
-            raise ValueError(
-                f"{error}; all processes need the code, data and first parameters of process 0,"
-                " so seed what is random, and read the rank from worker.rank"
-            )
-    finding = _processes.first_finding(
-        f"{value}, but the first steps agree"
-        if value
-        else behaviour or difference(code.start_times, times)
-    )
+    values, times = _processes.of_leader([own, code.start_times])
+    finding = difference(own, values)
+    if _processes.first_finding(finding):
+        steps = None
+        with (
+            contextlib.closing(Sandbox(trials)) as box,
+            contextlib.suppress(Impossible),
+        ):
+            kinds = box.call(0, Trials.survey, 1, _sketch)
+            steps = [result[1] for (trail,) in kinds for result in trail]
+        is_harmless, effect = _effect(steps, _processes.of_leader(steps))
+        finding = finding and f"{finding}, {effect}"
+        if error := _processes.first_finding(None if is_harmless else finding):
+            if not is_overruled:
+                raise ValueError(
+                    f"{error}; all processes need the code, data and first parameters of process 0,"
+                    " so seed what is random, and read the rank from worker.rank, or pass ignore_mismatch=True"
+                )
+            return [f"ignore_mismatch=True has overruled a check: {error}"]
+    finding = _processes.first_finding(finding or difference(code.start_times, times))
     if not finding or _processes.is_follower():
         return []
-    warnings.warn(finding, stacklevel=6)
+    warn(finding)
     return [finding]
+
+
+def _sketch(floats: Floats) -> list[float]:
+    """The norm, and a projection that is about as large."""
+    own = floats.astype(np.float64)
+    return [float(np.linalg.norm(own)), float(own @ np.cos(np.arange(own.size) ** 2))]
+
+
+def _effect(here: Any, there: Any) -> tuple[bool, str]:
+    if not (here and there):
+        return False, "and no trial could show whether that is only rounding"
+    if here == there:
+        return True, "but the first steps agree"
+    if len(here) == len(there):
+        a, b = np.array(here), np.array(there)
+        if (abs(a - b) <= _ROUNDING * b[:, :1]).all():
+            return True, "but the first steps differ only by rounding"
+    return False, "and the first steps differ by more than rounding"

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Iterable
-from typing import Any
 
 from .._fingerprint import Reading, fingerprint
-from .bytecode import only_watches
+from . import callbacks
 
 PROBLEM, CALLBACK = "the problem", "the callback"
 
@@ -25,32 +24,31 @@ class Code:
         callback: object = None,
     ) -> None:
         sources = {PROBLEM: problem, **dict(parts)}
-        if callback is not None and not only_watches(callback):
-            sources[CALLBACK] = callback
+        readings = {name: Reading(source) for name, source in sources.items()}
+        self.has_callback = callback is not None
+        self.callback_collects = callbacks.collects(callback)
+        if callbacks.can_change_runs(callback, list(readings.values())):
+            readings[CALLBACK] = Reading(callback)
         self.values: Values = {}
         # The values that another process finds in its own modules, and those without effect.
         self.imported: Values = {}
         self.start_times: Values = {}
-        self.reached: list[Any] = []
-        self.notes: list[str] = []
+        self.sampled = sorted({n for read in readings.values() for n in read.sampled})
+        self.failures: list[str] = []
         # Those of the problem with the callback, and of each part.
         self.fingerprints: list[str] = []
-        for name, source in sources.items():
-            read = Reading(source)
+        for name, read in readings.items():
             self.values[name] = {} if read.failure else {**read.values, "": read.digest}
-            self.imported[name] = {
-                k: v for k, v in read.values.items() if k in read.imported
-            }
+            self.imported[name] = {key: read.values[key] for key in read.imported}
             self.start_times[name] = read.start_times
-            self.reached += read.reached
             self.fingerprints.append(
                 f"call-{uuid.uuid4().hex[:11]}" if read.failure else read.digest
             )
             if read.failure:
-                self.notes.append(
+                self.failures.append(
                     f"{name} has no fingerprint ({read.failure}), so its runs are neither resumed nor pooled with those of other calls"
                 )
-        if CALLBACK in sources:
+        if CALLBACK in readings:
             self.fingerprints[0] = fingerprint(
                 (self.fingerprints.pop(), self.fingerprints[0])
             )

@@ -7,6 +7,7 @@ from typing import Any
 
 from .. import _comparison
 from .._comparison import Record
+from .._runs import add_notes
 
 Identity = dict[str, str]
 
@@ -31,13 +32,10 @@ def amend(records: Iterable[Record], known: Iterable[Record]) -> None:
     for record in records:
         if "witness" not in record:
             own = by_identity.get(key_of(record.get("identity")), {})
-            record.update(
-                {
-                    k: own[k]
-                    for k in ("witness", "deterministic", "variesBy")
-                    if k in own
-                }
-            )
+            keys = own.keys() & {"witness", "deterministic", "variesBy"}
+            record.update({key: own[key] for key in keys})
+            for note in own.get("notes") or ():
+                add_notes(record, [note["text"]], are_warnings=note["isWarning"])
 
 
 def with_runs(content: dict[str, Any], records: list[Record]) -> dict[str, Any]:

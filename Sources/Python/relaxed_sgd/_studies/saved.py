@@ -17,7 +17,9 @@ import numpy as np
 from .. import _comparison, _wire
 from .._comparison import Record
 from .._runs import Run, Runs
-from .records import amend, key_of, runs_in, with_runs
+from .code import Values
+from .records import amend, runs_in, with_runs
+from .witness import Witness
 
 _CHECKSUM_BYTES = 32
 
@@ -54,8 +56,12 @@ class Entry(NamedTuple):
     """A saved run without its model. Its checksum has not been compared."""
 
     record: Record
-    # JSON that explains its fingerprints and its witness. Older files have none.
-    evidence: str = "{}"
+    values: Values
+    witness: Witness
+    # The call that has made it. Empty if an older version has saved it.
+    call: str = ""
+    # The file of the run that it is a copy of.
+    replaces: str = ""
 
 
 class SavedRuns:
@@ -68,15 +74,19 @@ class SavedRuns:
         self._record = Path(os.path.realpath(record))
         self.folder = Path(f"{record}.runs").absolute()
 
-    def save(self, run: Run, evidence: dict[str, Any]) -> None:
-        data = _wire.encoded((*run._as_data(), json.dumps(evidence)))
-        self.folder.mkdir(exist_ok=True)
-        _replace(self._path(run.record), hashlib.sha256(data).digest() + data)
+    def save(self, run: Run, entry: Entry) -> None:
+        evidence = entry._replace(record={})._asdict()
+        data = _wire.encoded((*run._as_data(), json.dumps(evidence, default=vars)))
+        try:
+            self.folder.mkdir(exist_ok=True)
+            _replace(self.path(run.record), hashlib.sha256(data).digest(), data)
+        except OSError as error:
+            raise RuntimeError(f"json: a run could not be saved: {error}") from None
 
     def load(self, record: Record) -> Run | None:
         """The run with this identity and witness. None if it is missing or damaged."""
         try:
-            content = self._path(record).read_bytes()
+            content = self.path(record).read_bytes()
         except FileNotFoundError:
             return None
         checksum, data = content[:_CHECKSUM_BYTES], content[_CHECKSUM_BYTES:]
@@ -88,18 +98,22 @@ class SavedRuns:
 
     def entries(self) -> list[Entry]:
         """The oldest first."""
-        found = []
-        for path in sorted(self._files(), key=lambda p: (p.stat().st_mtime_ns, p)):
-            with (
-                contextlib.suppress(ValueError, LookupError, TypeError),
-                path.open("rb") as file,
-            ):
-                file.seek(_CHECKSUM_BYTES)
-                text, *evidence = _wire.texts_in(file)
-                record = json.loads(text)[0]
-                if self._path(record) == path:
-                    found.append(Entry(record, *evidence))
-        return found
+        paths = sorted(self._files(), key=lambda p: (p.stat().st_mtime_ns, p))
+        return list(filter(None, map(self.entry, paths)))
+
+    def entry(self, path: Path) -> Entry | None:
+        """None if the file is missing, or its beginning is damaged."""
+        errors = OSError, ValueError, LookupError, TypeError
+        with contextlib.suppress(*errors), path.open("rb") as file:
+            file.seek(_CHECKSUM_BYTES)
+            text, *more = _wire.texts_in(file)
+            record, own = json.loads(text)[0], json.loads(more[0]) if more else {}
+            if self.path(record) == path:
+                if "call" not in own:
+                    return Entry(record, {}, Witness())
+                own.update(record=record, witness=Witness(**own["witness"]))
+                return Entry(**own)
+        return None
 
     def content(self) -> dict[str, Any]:
         """The record file. It has no runs if it is missing or damaged."""
@@ -113,23 +127,19 @@ class SavedRuns:
         self, content: dict[str, Any], earlier: Iterable[Record] = ()
     ) -> dict[str, Any]:
         """The content with the finished runs that only `earlier` or the folder has."""
-        saved = [entry.record for entry in self.entries()]
-        own, earlier = (
-            runs_in(content),
-            [r for r in earlier if r["status"] != "interrupted"],
-        )
+        entries, own = self.entries(), runs_in(content)
+        saved = [entry.record for entry in entries]
+        earlier = [r for r in earlier if r["status"] != "interrupted"]
         # A call that was killed has not amended its record.
-        amend((r for r in [*own, *earlier] if not self._path(r).exists()), saved)
-        others = {_key(record): record for record in earlier}
-        listed = {_key(record) for record in own if record["status"] != "interrupted"}
+        amend((r for r in [*own, *earlier] if not self.path(r).exists()), saved)
+        others = {self.path(record).name: record for record in earlier}
+        listed = {self.path(r).name for r in own if r["status"] != "interrupted"}
+        listed |= {entry.replaces for entry in entries}
         for record in saved:
-            if (
-                (key := _key(record)) not in others
-                and key not in listed
-                and self.load(record)
-            ):
-                others[key] = record
-        added = [record for key, record in others.items() if key not in listed]
+            name = self.path(record).name
+            if name not in others and name not in listed and self.load(record):
+                others[name] = record
+        added = [record for name, record in others.items() if name not in listed]
         return with_runs(content, [*added, *own]) if added else content
 
     def amend_record(self, made: list[Record], earlier: list[Record] | None) -> None:
@@ -151,22 +161,19 @@ class SavedRuns:
     def _files(self) -> set[Path]:
         return set(self.folder.glob("*.run"))
 
-    def _path(self, record: Record) -> Path:
+    def path(self, record: Record) -> Path:
         text = json.dumps(record.get("identity"), sort_keys=True) + str(
             record.get("witness", "")
         )
         return self.folder / f"{hashlib.sha256(text.encode()).hexdigest()[:32]}.run"
 
 
-def _key(record: Record) -> object:
-    return key_of(record.get("identity")), str(record.get("witness"))
-
-
-def _replace(path: Path, content: bytes) -> None:
+def _replace(path: Path, *pieces: bytes) -> None:
     # Processes on two machines can have the same id.
     partial = path.with_name(f".{uuid.uuid4().hex}.partial")
     try:
-        partial.write_bytes(content)
+        with partial.open("wb") as file:
+            file.writelines(pieces)
         with contextlib.suppress(OSError):
             shutil.copymode(path, partial)
         partial.replace(path)

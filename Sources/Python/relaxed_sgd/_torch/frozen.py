@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import torch
 
-from .._fingerprint import fingerprint
+from .._checksum import array_of, checksum
 
 
 class Frozen:
@@ -18,8 +18,8 @@ class Frozen:
         ]
 
     def check(self) -> None:
-        for name, parameter, checksum in self._parameters:
-            if _checksum(parameter) != checksum:
+        for name, parameter, first in self._parameters:
+            if _checksum(parameter) != first:
                 raise ValueError(
                     f"model: the frozen parameter {name} has changed since the TorchProblem was"
                     " made; merge adapters into a copy.deepcopy of the model, or make a new problem"
@@ -28,7 +28,8 @@ class Frozen:
 
 def _checksum(parameter: torch.nn.Parameter) -> object:
     try:
-        return fingerprint(parameter)
-    except ValueError:
+        dense = parameter.coalesce().values() if parameter.is_sparse else parameter
+        return parameter.requires_grad, parameter.shape, checksum(array_of(dense))
+    except (TypeError, RuntimeError):
         # Quantized and offloaded tensors may not show their bytes.
         return parameter.requires_grad

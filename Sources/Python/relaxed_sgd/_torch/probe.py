@@ -94,6 +94,7 @@ def probe(replica: Replica, task: Task, rows: Rows) -> tuple[Draws, int]:
     before = {name: _fingerprint(p) for name, p in parameters.items()}
     indices = np.arange(min(rows.count, _PROBED_ROWS), dtype=np.int64)
     batch, by_rows = drawn_from(lambda: rows.batch(indices))
+    rows.probed = batch
     value, by_forward = drawn_from(
         lambda: task.adapt(batch.output_of(replica.model), batch.target)
     )

@@ -11,7 +11,6 @@ from torch.utils import data
 
 from .._arrays import Indices
 from .._fingerprint import IfPossible
-from .._randomness import fixed
 
 Collate = Callable[[list[Any]], Any]
 
@@ -38,6 +37,8 @@ class Rows:
 
     # The rows of each client, if they make up these rows.
     clients: Sequence[Rows] = ()
+    # The minibatch that has checked the model. It shows what a data set reads from files.
+    probed: Batch | None = None
 
     def __init__(
         self, dataset: Any, keyword: str, collate: Collate | None, *, has_loss: bool
@@ -65,20 +66,11 @@ class Rows:
 
     def _fingerprinted(self) -> object:
         if self.clients:
-            return self.clients
+            return self.clients, self.probed
         dataset = self._dataset
         if type(dataset) not in (data.TensorDataset, list, tuple):
-            # A lazy data set may read files, so only its rows show what it has.
-            some = np.unique(
-                np.linspace(0, self.count - 1, min(self.count, 32), dtype=np.int64)
-            )
-            dataset = (
-                type(dataset),
-                self.count,
-                fixed(lambda: self._items(some)),
-                IfPossible(dataset),
-            )
-        return dataset, self._chosen, self._keys, self._collate
+            dataset = type(dataset), self.count, IfPossible(dataset)
+        return dataset, self._chosen, self._keys, self._collate, self.probed
 
     def batch(self, indices: Indices) -> Batch:
         if self._tensors is None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dis
+import itertools
 import types
 from collections import defaultdict
 from collections.abc import Iterator
@@ -12,19 +13,22 @@ Use = tuple[str, str]
 WHOLE: Use = "whole", ""
 # As T0 in time.time() - T0.
 START_TIME: Use = "start time", ""
+# As log in log["loss"].append(value).
+COLLECTION: Use = "collection", ""
 
 _LOADS = ("LOAD_GLOBAL", "LOAD_NAME", "LOAD_DEREF", "LOAD_CLASSDEREF")
-_STORES = ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE")
 _CLOCKS = ("time", "perf_counter", "monotonic", "process_time", "now")
 
 
-def instructions(code: types.CodeType) -> Iterator[dis.Instruction]:
+def instructions(
+    code: types.CodeType, *, with_inner: bool = True
+) -> Iterator[dis.Instruction]:
     """The instructions of the code, and of all functions within it."""
     for instruction in dis.get_instructions(code):
         if instruction.opname not in ("EXTENDED_ARG", "PRECALL", "PUSH_NULL"):
             yield instruction
     for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
+        if with_inner and isinstance(constant, types.CodeType):
             yield from instructions(constant)
 
 
@@ -35,16 +39,19 @@ def uses(code: types.CodeType) -> dict[str, set[Use]]:
     for k, step in enumerate(steps):
         is_local = "DEREF" in step.opname and step.argval not in code.co_freevars
         if step.opname in _LOADS and not is_local:
-            found[step.argval].add(_use(steps[max(0, k - 2) : k], steps[k + 1 : k + 3]))
+            found[step.argval].add(_use(steps[max(0, k - 2) : k], steps[k + 1 : k + 7]))
     return {**{name: {WHOLE} for name in code.co_freevars}, **found}
 
 
 def _use(before: list[dis.Instruction], after: list[dis.Instruction]) -> Use:
-    first, second = after[0], after[-1]
-    if first.opname in ("LOAD_ATTR", "LOAD_METHOD"):
+    rest = (s for s in after if s.opname != "LOAD_CONST" and not _is_subscript(s))
+    if attribute_of(next(rest, after[0])) in ("append", "extend"):
+        return COLLECTION
+    first, second = after[0], after[:2][-1]
+    if attribute_of(first):
         return "attribute", first.argval
     is_key = first.opname == "LOAD_CONST" and isinstance(first.argval, str)
-    if is_key and (second.opname == "BINARY_SUBSCR" or second.argrepr == "[]"):
+    if is_key and _is_subscript(second):
         return "item", first.argval
     follows_clock = (
         len(before) == 2
@@ -56,17 +63,22 @@ def _use(before: list[dis.Instruction], after: list[dis.Instruction]) -> Use:
     return START_TIME if follows_clock and is_subtracted else WHOLE
 
 
-def only_watches(callback: object) -> bool:
-    """Whether a function returns nothing and assigns only to its own variables, as a logger does."""
-    if not isinstance(callback, (types.FunctionType, types.MethodType)):
-        return isinstance(callback, types.BuiltinFunctionType)
-    steps = list(dis.get_instructions(callback))
-    for previous, step in zip(steps, steps[1:]):
-        has_none = (previous.opname, previous.argval) == ("LOAD_CONST", None)
-        if (
-            step.opname in _STORES
-            or (step.opname == "RETURN_CONST" and step.argval is not None)
-            or (step.opname == "RETURN_VALUE" and (step.is_jump_target or not has_none))
+def attribute_of(step: dis.Instruction) -> str | None:
+    return step.argval if step.opname in ("LOAD_ATTR", "LOAD_METHOD") else None
+
+
+def callee(steps: list[dis.Instruction]) -> str:
+    """The name of the function that an expression calls first, as ".append" in `log["loss"].append(1)`."""
+    first, *rest = itertools.dropwhile(lambda s: not s.opname.startswith("LOAD"), steps)
+    name = str(first.argval)
+    for step in rest:
+        if not (
+            attribute_of(step) or step.opname == "LOAD_CONST" or _is_subscript(step)
         ):
-            return False
-    return True
+            break
+        name = f".{step.argval}" if attribute_of(step) else name
+    return name
+
+
+def _is_subscript(step: dis.Instruction) -> bool:
+    return step.opname == "BINARY_SUBSCR" or step.argrepr == "[]"

@@ -1,0 +1,77 @@
+"""Checks in a sandbox whether the user's code still computes what a witness has."""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+from .._comparison import Record
+from .._sandbox import Impossible, Sandbox
+from .trials import Trials
+from .witness import EVALUATION, SIZES, STEPS, Trail, Witness, first_difference
+
+
+class Verdict(NamedTuple):
+    # The kinds of trails that are equal.
+    equal: tuple[str, ...] = ()
+    # Why others were not compared.
+    skipped: str = ""
+    mismatch: str = ""
+
+
+class Checker:
+    def __init__(self, trials: Trials) -> None:
+        self._sandbox = Sandbox(trials)
+        self._known: dict[str, Verdict] = {}
+
+    def close(self) -> None:
+        self._sandbox.close()
+
+    def verdict(
+        self, planned: Any, record: Record, witness: Witness, call: str = ""
+    ) -> Verdict:
+        """The first steps of one seed stand for all seeds that one `call` has made."""
+        found, series = Verdict(), planned["series"]
+        for kind in filter(witness.trails.get, (SIZES, EVALUATION, STEPS)):
+            key = repr((series, call) if kind == STEPS else witness.trails[kind])
+            if key not in self._known:
+                self._known[key] = self._compared(kind, series, record, witness)
+            equal, skipped, mismatch = self._known[key]
+            if mismatch:
+                return Verdict(mismatch=mismatch)
+            found = Verdict(found.equal + equal, found.skipped or skipped)
+        return found
+
+    def verdict_when_repeated(self) -> Verdict:
+        """Compares two runs that follow each other, as runs do in one process."""
+        try:
+            pairs = self._sandbox.call(0, Trials.survey, 2)
+        except Impossible as reason:
+            return Verdict(skipped=str(reason))
+        for first, second in pairs:
+            if (place := first_difference(first, second)) is not None:
+                return Verdict(mismatch=_blame(first, place, STEPS))
+        return Verdict()
+
+    def _compared(
+        self, kind: str, series: int, record: Record, witness: Witness
+    ) -> Verdict:
+        task = witness.seconds, Trials.repeat, kind, series, record, witness
+        for times in (1, 2):
+            try:
+                found = self._sandbox.call(*task, times)
+            except Impossible as reason:
+                return Verdict(skipped=str(reason))
+            if (place := first_difference(found[0], witness.trails[kind])) is None:
+                return Verdict((kind,))
+        assert place is not None
+        varies = first_difference(found[0], found[1])
+        has_state = varies is not None and varies <= place
+        has_changed = any(verdict.mismatch for verdict in self._known.values())
+        if has_state and witness.follows_others and not has_changed:
+            return Verdict(skipped="your code keeps state from one run to the next")
+        return Verdict(mismatch=_blame(found[0], place, kind))
+
+
+def _blame(trail: Trail, place: int, kind: str) -> str:
+    part = trail[place][0] if place < len(trail) else "your code"
+    return f"{part} gives other results in the {kind}"

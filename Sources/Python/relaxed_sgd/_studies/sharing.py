@@ -1,0 +1,93 @@
+"""Shares out the runs of a call among the processes of `jobs`."""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+import warnings
+from collections.abc import Callable, Generator, Iterator
+from typing import Any, NamedTuple
+
+from .._runs import Run
+from .witness import Witness
+
+
+class Mismatch(Exception):
+    """Other processes would not give the results of this one."""
+
+
+class Share(NamedTuple):
+    """The runs of a call that one process makes, by their places among all."""
+
+    places: list[int]
+    # Finished runs that pass on their tuned step size, or their measured time of a minibatch.
+    records: dict[int, Any]
+
+
+Made = list[tuple[int, Run, Witness]]
+
+
+def made(
+    count: int, make: Callable[[Share], Made], shares: list[Share]
+) -> Generator[tuple[int, Run, Witness], None, None]:
+    """Iterates over the results of `count` processes."""
+    try:
+        import joblib
+    except ImportError:
+        raise ValueError("jobs needs the package joblib: pip install joblib") from None
+    settings = {"max_nbytes": None, "batch_size": 1}
+    try:
+        parallel = joblib.Parallel(count, return_as="generator_unordered", **settings)
+    except ValueError:
+        # Some back ends return all results at the end.
+        parallel = joblib.Parallel(count, **settings)
+    results = parallel(map(joblib.delayed(make), shares))
+    try:
+        for own in results:
+            yield from own
+    finally:
+        # After a mismatch, joblib would warn of the results that nobody takes.
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")
+            if isinstance(results, Generator):
+                results.close()
+
+
+def shares(
+    plan: list[Any], runs: dict[int, Run], *, are_first: bool = False
+) -> list[Share]:
+    """A share for each missing run, but one for all seeds of a search.
+
+    Those that `are_first` measure the time that all runs with their batch size must take.
+    """
+
+    def keys(place: int) -> tuple[Any, Any]:
+        return plan[place]["series"], str(plan[place]["identity"].get("batch-size"))
+
+    finished = {key: place for place in runs for key in keys(place)}
+    groups: dict[tuple[int, int], list[int]] = {}
+    for place, run in enumerate(plan):
+        searches = run["isTuned"] and run["series"] not in finished
+        if place not in runs:
+            key = run["series"], -1 if searches else place
+            groups.setdefault(key, []).append(place)
+    chosen = list(groups.values())
+    if are_first:
+        firsts = {keys(g[0])[1]: g for g in chosen if plan[g[0]]["measuresCompute"]}
+        chosen = [group for size, group in firsts.items() if size not in finished]
+    sources = ([finished[k] for k in keys(g[0]) if k in finished] for g in chosen)
+    return [
+        Share(group, {place: runs[place].record for place in places})
+        for group, places in zip(chosen, sources)
+    ]
+
+
+@contextlib.contextmanager
+def one_thread() -> Iterator[None]:
+    """PyTorch's sums depend on its threads, which must not depend on the number of jobs."""
+    torch = sys.modules.get("torch")
+    with contextlib.ExitStack() as stack:
+        if torch is not None:
+            stack.callback(torch.set_num_threads, torch.get_num_threads())
+            torch.set_num_threads(1)
+        yield

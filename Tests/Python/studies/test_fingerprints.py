@@ -1,0 +1,87 @@
+"""A fingerprint has a bounded cost, and says where it only takes samples."""
+
+import importlib
+import sys
+
+import numpy as np
+import pytest
+import torch
+from relaxed_sgd import _checksum, _packages
+from relaxed_sgd._fingerprint import Reading, fingerprint
+from support import Logistic, train
+
+LOGISTIC = Logistic()
+
+
+@pytest.fixture
+def hashed(monkeypatch):
+    """The bytes of each piece that is hashed."""
+    sizes, crc = [], _checksum.crc
+    monkeypatch.setattr(_checksum, "crc", lambda a: sizes.append(a.nbytes) or crc(a))
+    return sizes
+
+
+@pytest.mark.parametrize(
+    "view",
+    [lambda a: a, np.asarray, torch.from_numpy, lambda a: a[::2], lambda a: a.base],
+)
+def test_a_mapped_file_is_sampled(view, tmp_path, hashed):
+    tokens = np.memmap(tmp_path / "tokens", np.int16, "w+", shape=1 << 30)
+    first = Reading({"tokens": view(tokens)})
+    assert sum(hashed) == 256 << 10 and first.sampled == {"tokens"}
+    tokens[-2:] = 1
+    assert fingerprint({"tokens": view(tokens)}) != first.digest
+
+
+@pytest.mark.parametrize(
+    "view",
+    [lambda a: a, np.transpose, lambda a: torch.from_numpy(a).T.view(torch.bfloat16)],
+)
+def test_an_array_in_memory_counts_whole_and_is_not_copied(view, hashed):
+    rows = np.zeros((1500, 700), np.int16)
+    first = Reading(view(rows))
+    assert sum(hashed) == rows.nbytes and max(hashed) <= 1 << 20 and not first.sampled
+    rows[777, 333] = 1
+    assert fingerprint(view(rows)) != first.digest
+
+
+def test_the_note_names_an_array_beyond_256_mb(tmp_path, hashed):
+    table = np.zeros((256 << 20) + 1, np.uint8)
+    problem = LOGISTIC.problem(gradient=lambda x, rows: x + table[0])
+    for _ in range(2):
+        runs = train(problem, json=tmp_path / "r.json", resume=True)
+    assert "the fingerprint only samples table" in str(runs) and sum(hashed) < 1 << 20
+
+
+@pytest.mark.parametrize(
+    ("info", "listing", "is_installed"),
+    [
+        ("other_name-{}.dist-info/RECORD", "scaling/__init__.py,,", True),
+        ("scaling-{}-py3.12.egg-info/top_level.txt", "scaling", True),
+        ("scaling-{}.dist-info/RECORD", "__editable__.scaling-1.pth,,", False),
+        ("scaling.egg-info/top_level.txt", "scaling", False),
+    ],
+)
+def test_an_installed_package_counts_by_its_version_and_an_editable_one_by_its_code(
+    info, listing, is_installed, tmp_path, monkeypatch
+):
+    def of(version, factor):
+        folder = tmp_path / f"{version} {factor}"
+        source = f"def scaled(x): return {factor} * x"
+        for name, text in (
+            ("scaling/__init__.py", source),
+            (info.format(version), listing),
+        ):
+            (folder / name).parent.mkdir(parents=True)
+            (folder / name).write_text(text)
+        monkeypatch.syspath_prepend(folder)
+        scaled = importlib.import_module("scaling").scaled
+        try:
+            return fingerprint(lambda x: scaled(x))
+        finally:
+            del sys.modules["scaling"]
+            _packages.version_of.cache_clear()
+
+    first = of("1.0", 2)
+    assert (of("1.0", 3) == first) == is_installed
+    assert (of("1.1", 2) != first) == is_installed

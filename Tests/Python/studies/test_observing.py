@@ -1,0 +1,258 @@
+"""Saving and checking runs changes neither them nor the user's objects."""
+
+import mmap
+import os
+import queue
+import random
+import threading
+
+import numpy as np
+import pytest
+import relaxed_sgd as rs
+import torch
+from relaxed_sgd import _sandbox
+from support import Logistic, native, train
+
+LOGISTIC = Logistic()
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def said(runs):
+    return " ".join(str(runs).split())
+
+
+# Each kind of state gives a function that changes it and returns a number, and one that shows it.
+def large_array():
+    momentum = np.zeros(36 << 18, np.float32)
+
+    def advance():
+        momentum[-1] += 1
+        return momentum[-1]
+
+    return advance, lambda: float(momentum[-1])
+
+
+class Counter:
+    __slots__ = ("count",)
+
+
+def slots():
+    counter = Counter()
+    counter.count = 0
+
+    def advance():
+        counter.count += 1
+        return counter.count
+
+    return advance, lambda: counter.count
+
+
+def generator():
+    rng = np.random.default_rng(1)
+    return lambda: rng.random(), lambda: str(rng.bit_generator.state)
+
+
+def tensor():
+    total = torch.zeros(1)
+    return lambda: total.add_(1).item(), total.item
+
+
+def iterator():
+    items = iter(range(9999))
+    return lambda: next(items), items.__length_hint__
+
+
+def filled_queue():
+    items = queue.Queue()
+    for item in range(200):
+        items.put(item)
+    return lambda: items.get(), items.qsize
+
+
+def global_generator():
+    return lambda: np.random.random(), lambda: None
+
+
+KINDS = [
+    large_array,
+    slots,
+    generator,
+    tensor,
+    iterator,
+    filled_queue,
+    global_generator,
+]
+CALLS = []
+
+
+async def loop(worker):
+    async for _ in worker.steps():
+        CALLS.append(("loop", worker.rank))
+        worker.x -= worker.step_size * await worker.mean(await worker.backward())
+
+
+def script(number, **options):
+    """Draws a script and runs it. Also says whether its threads race."""
+    draw = random.Random(number)
+    kinds = [KINDS[number % len(KINDS)], *draw.sample(KINDS[1:], 2)]
+    (of_gradient, of_loss, of_schedule), shown = zip(*(kind() for kind in kinds))
+
+    def gradient(x, rows, rank, step):
+        CALLS.append(("gradient", rank, step, rows.tolist()))
+        return LOGISTIC.gradient(x, rows) + of_gradient() / 100
+
+    def loss(x):
+        CALLS.append(("loss",))
+        return LOGISTIC.loss(x) + of_loss() / 100
+
+    def schedule(step):
+        CALLS.append(("schedule", step))
+        return 1 / (2 + of_schedule())
+
+    run, workers = [(train, 2), (native, 1), (native, 2)][number % 3]
+    others = ["dsgd", loop] if run is train else ["dsgd"] * (workers > 1)
+    CALLS.clear()
+    before = [show() for show in shown]
+    runs = run(
+        LOGISTIC.problem(gradient=gradient, loss=loss),
+        algorithm=["gradient-aggregation", *draw.sample(others, len(others) > 0)],
+        step_size=draw.choice([0.1, schedule]),
+        seeds=draw.choice([1, 2]),
+        workers=workers,
+        evaluate_every=4,
+        **options,
+    )
+    after = [show() for show in shown]
+    if run is native and workers > 1:
+        return runs, (sorted(CALLS), None), before == after
+    bits = [run.parameters.tobytes() for run in runs]
+    return runs, (list(CALLS), bits, after), before == after
+
+
+@pytest.mark.parametrize("number", range(len(KINDS)))
+def test_a_first_call_does_the_same_and_a_check_leaves_the_state(number):
+    _, plain, _ = script(number)
+    assert script(number, json="a.json")[1] == plain
+    first, saved, _ = script(number, json="b.json", resume=True)
+    assert saved == plain
+    again, (calls, *_), is_untouched = script(number, json="b.json", resume=True)
+    assert f"resuming: {len(first)} of {len(first)}" in said(again)
+    assert calls == [] and is_untouched
+
+
+def test_a_check_that_waits_for_a_thread_is_skipped_and_says_so(monkeypatch):
+    monkeypatch.setattr(_sandbox, "_LEAST_PATIENCE_SECONDS", 0.1)
+
+    def study(**options):
+        asked, ready = queue.Queue(), queue.Queue()
+
+        def fill():
+            for step in iter(asked.get, None):
+                ready.put(step / 10)
+
+        def gradient(x, rows, step):
+            asked.put(step)
+            return x + ready.get()
+
+        problem = LOGISTIC.problem(gradient=gradient)
+        (thread := threading.Thread(target=fill)).start()
+        try:
+            return train(problem, **options)
+        finally:
+            asked.put(None)
+            thread.join()
+
+    plain = study()[0].loss
+    assert study(json="r.json")[0].loss == plain
+    resumed = study(json="r.json", resume=True)
+    assert resumed[0].loss == plain
+    assert "a check was skipped: your code stalls" in said(resumed)
+
+
+def test_a_check_neither_moves_nor_writes_open_files(capfd):
+    np.arange(99, dtype=np.uint8).tofile("rows")
+
+    def study():
+        with open("rows", "rb", 0) as rows, open("log", "ab", 0) as log:
+            os.dup2(rows.fileno(), 701)
+            os.dup2(log.fileno(), 702)
+            runs = train(problem, json="r.json", resume=True)
+            return said(runs), rows.tell(), log.tell()
+
+    def gradient(x, rows):
+        os.write(702, b".")
+        os.write(2, b".")
+        return x + os.read(701, 1)[0]
+
+    problem = LOGISTIC.problem(gradient=gradient)
+    assert study()[1:] == (16, 16)
+    note, *places = study()
+    os.close(701)
+    os.close(702)
+    assert places == [0, 16] and "first evaluation and first steps" in note
+    assert capfd.readouterr().err == "." * 16
+
+
+def test_a_check_cannot_write_to_shared_memory():
+    def study():
+        count = np.frombuffer(mmap.mmap(-1, 8), np.int64)
+
+        def gradient(x, rows):
+            count[0] += 1
+            return x + count[0]
+
+        runs = train(LOGISTIC.problem(gradient=gradient), json="r.json", resume=True)
+        return said(runs), count[0]
+
+    assert study()[1] == 16
+    note, count = study()
+    assert count == 0 and "resuming: 1 of 1" in note and "shared memory" in note
+
+
+def test_a_process_that_cannot_fork_resumes_and_says_so(monkeypatch):
+    def fail():
+        raise OSError("no memory")
+
+    train(LOGISTIC.problem(), json="r.json")
+    monkeypatch.setattr(os, "fork", fail)
+    note = said(train(LOGISTIC.problem(), json="r.json", resume=True))
+    assert "same settings and fingerprint (a check was skipped" in note
+
+
+class Logged(torch.utils.data.TensorDataset):
+    def __getitem__(self, index):
+        with open("log", "a") as log:
+            print(os.getpid(), len(self), torch.get_num_threads(), file=log)
+        return super().__getitem__(index)
+
+
+def test_only_a_resumed_study_evaluates_once_more_and_with_all_threads():
+    def reads(**options):
+        open("log", "w").close()
+        with torch.autocast("cpu"):
+            runs = train(problem, step_size=[0.1, 0.2, 0.4], **options)
+        with open("log") as log:
+            return said(runs), [tuple(map(int, line.split())) for line in log]
+
+    x, y = torch.from_numpy(LOGISTIC.a), torch.from_numpy(LOGISTIC.y > 0).long()
+    model, loss = torch.nn.Linear(6, 2), torch.nn.CrossEntropyLoss()
+    problem = rs.TorchProblem(model, loss, (x, y), test=Logged(x[:40], y[:40]))
+    threads = torch.get_num_threads()
+    torch.set_num_threads(2)
+    try:
+        # This starts the threads of OpenMP, which a fork lacks.
+        torch.ones(1 << 20).exp()
+        _, plain = reads()
+        assert len(plain) == 3 * 2 * 40 and reads(json="r.json")[1] == plain
+        note, checked = reads(json="r.json", resume=True)
+    finally:
+        torch.set_num_threads(threads)
+    assert (
+        "3 had the same settings, fingerprint, first evaluation and first steps" in note
+    )
+    assert [own[1:] for own in checked] == [(40, 2)] * 40
+    assert os.getpid() not in {own[0] for own in checked}
