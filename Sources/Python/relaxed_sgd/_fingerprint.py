@@ -182,7 +182,8 @@ class Reading:
             if value.layout != torch.strided:
                 sparse = value.detach().to_sparse().coalesce()
                 return tuple(value.shape), sparse.indices(), sparse.values()
-            return str(value.dtype), value.requires_grad, _checksum.array_of(value)
+            content = self._of_array(_checksum.array_of(value))
+            return f"{value.dtype} {tuple(value.shape)} {value.requires_grad} {content}"
         if torch is not None and isinstance(value, torch.nn.Module):
             # Hooks are numbered in the order in which the process has made them.
             return kind, tuple(
