@@ -17,12 +17,16 @@ import time
 import warnings
 from collections.abc import Callable
 from multiprocessing.connection import Connection, Pipe
+from pathlib import Path
 from typing import Any
 
 from ._checksum import mappings
 
 _LEAST_PATIENCE_SECONDS = 2
 _STALLED = "your code stalls in a forked process, as when it waits for a thread"
+_CRASHED = "your code ends a forked process, as when it writes to shared memory"
+# The audit events that change files, and how many of their first arguments are paths.
+_FILE_EVENTS = {"open": 1, "os.remove": 1, "os.rename": 2, "shutil.rmtree": 1}
 
 
 class Impossible(Exception):
@@ -37,7 +41,9 @@ class Sandbox:
 
     def __init__(self, subject: object) -> None:
         self._connection, theirs = Pipe()
-        self._process, self._failure = 0, ""
+        self._process = 0
+        # Why no call can succeed, or "".
+        self._failure = ""
         # Python and JAX warn that the child of a process with threads may stall.
         with theirs, warnings.catch_warnings():
             warnings.simplefilter("ignore")
@@ -49,6 +55,7 @@ class Sandbox:
             if self._process == 0:
                 try:
                     _isolate(theirs.fileno())
+                    _protect_files()
                     _serve(theirs, subject)
                 finally:
                     os._exit(0)
@@ -60,7 +67,7 @@ class Sandbox:
         try:
             patience = _LEAST_PATIENCE_SECONDS + 3 * seconds
             self._connection.send((patience, method, arguments))
-            result, failure = self._connection.recv()
+            result, failure = self._receive()
         except (OSError, EOFError):
             result, failure = None, "the forked process has ended"
         if failure == _STALLED:
@@ -69,6 +76,15 @@ class Sandbox:
         if failure:
             raise Impossible(failure)
         return result
+
+    def _receive(self) -> tuple[Any, str]:
+        """The outcome of a call. Its exit status follows, or comes alone after a crash."""
+        message = self._connection.recv()
+        if isinstance(message, int):
+            return None, _STALLED if message == signal.SIGALRM else _CRASHED
+        self._connection.recv()
+        result, failure = message
+        return result, failure
 
     def close(self) -> None:
         self._connection.close()
@@ -113,6 +129,38 @@ def _isolate(kept: int) -> None:
             ctypes.CDLL(None).mprotect(*span, mmap.PROT_READ)
 
 
+def _protect_files() -> None:
+    """Ends a call before it writes to a file by name, unless that is a new temporary file."""
+    allowed = {os.devnull}
+
+    def check(event: str, arguments: tuple[Any, ...]) -> None:
+        flags = arguments[2] if event == "open" else os.O_WRONLY
+        if flags & os.O_ACCMODE == os.O_RDONLY:
+            return
+        for name in arguments[: _FILE_EVENTS.get(event, 0)]:
+            if isinstance(name, (str, bytes, os.PathLike)):
+                path = os.path.abspath(os.fsdecode(name))
+                if flags & os.O_EXCL and not os.path.exists(path):
+                    allowed.add(path)
+                # The module tempfile also reports that it opens its folder.
+                if path not in allowed and not (
+                    event == "open" and os.path.isdir(path)
+                ):
+                    raise Impossible(f"your code writes to {os.path.basename(path)}")
+
+    sys.dont_write_bytecode = True
+    sys.addaudithook(check)
+    if torch := sys.modules.get("torch"):
+        # It opens its file in C++, which raises no audit event.
+        save = torch.save
+
+        def checked_save(obj: Any, f: Any, *arguments: Any, **keywords: Any) -> None:
+            check("open", (f, "w", os.O_WRONLY))
+            save(obj, f, *arguments, **keywords)
+
+        vars(torch)["save"] = checked_save
+
+
 def _serve(connection: Connection, subject: object) -> None:
     while True:
         patience, method, arguments = connection.recv()
@@ -121,17 +169,16 @@ def _serve(connection: Connection, subject: object) -> None:
             signal.setitimer(signal.ITIMER_REAL, 30 * patience, 30 * patience)
             connection.send(_outcome(method, (subject, *arguments), patience))
             os._exit(0)
-        if status := os.waitpid(child, 0)[1]:
-            crash = (
-                "your code ends a forked process, as when it writes to shared memory"
-            )
-            connection.send((None, _STALLED if status == signal.SIGALRM else crash))
+        # The caller waits for this, so that it cannot end this process and orphan the child.
+        connection.send(os.waitpid(child, 0)[1])
 
 
 def _outcome(
     function: Callable[..., Any], arguments: Any, patience: float
 ) -> tuple[Any, str]:
-    outcomes, autocast = [(None, _STALLED)], _autocast()
+    """The function's result and "", or None and why it has no result."""
+    outcomes = [(None, _STALLED)]
+    autocast = _autocast()
 
     def work() -> None:
         try:
@@ -148,9 +195,20 @@ def _outcome(
     while thread.is_alive():
         before = time.process_time()
         thread.join(patience)
-        if time.process_time() - before < patience / 50:
+        is_idle = time.process_time() - before < patience / 50
+        if is_idle and _others_sleep():
             break
     return outcomes[-1]
+
+
+def _others_sleep() -> bool:
+    """False if another thread only waits for a core or a disk, as on a busy machine."""
+    for thread in Path("/proc/self/task").iterdir():
+        with contextlib.suppress(OSError):
+            state = (thread / "stat").read_text().rpartition(")")[2].split()[0]
+            if state in ("R", "D") and int(thread.name) != threading.get_native_id():
+                return False
+    return True
 
 
 def _autocast() -> Any:

@@ -1,17 +1,24 @@
 """Saving and checking runs changes neither them nor the user's objects."""
 
+import logging
 import mmap
 import os
 import queue
 import random
+import sys
+import tempfile
 import threading
+import time
+from pathlib import Path
 
+import joblib
 import numpy as np
 import pytest
 import relaxed_sgd as rs
 import torch
 from relaxed_sgd import _sandbox
 from support import Logistic, native, train
+from support import script as in_new_process
 
 LOGISTIC = Logistic()
 
@@ -197,6 +204,89 @@ def test_a_check_neither_moves_nor_writes_open_files(capfd):
     assert capfd.readouterr().err == "." * 16
 
 
+def log(step):
+    handler = logging.FileHandler("kept")
+    handler.emit(logging.makeLogRecord({"msg": step}))
+    handler.close()
+
+
+def replace(step):
+    with tempfile.NamedTemporaryFile("w", dir=".", delete=False) as file:
+        file.write(str(step))
+    os.replace(file.name, "kept")
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        lambda step: Path("kept").write_text(str(step)),
+        lambda step: torch.save(step, "kept"),
+        log,
+        replace,
+    ],
+)
+def test_a_check_leaves_checkpoints_and_logs_as_they_are(write):
+    def gradient(x, rows, step):
+        write(step)
+        return x
+
+    problem = LOGISTIC.problem(gradient=gradient)
+    train(problem, json="r.json")
+    content = Path("kept").read_bytes()
+    note = said(train(problem, json="r.json", resume=True))
+    assert Path("kept").read_bytes() == content
+    assert "resuming: 1 of 1" in note and "skipped: your code writes to kept" in note
+
+
+def test_the_checks_of_jobs_add_no_line_to_a_new_log():
+    problem = LOGISTIC.problem(gradient=lambda x, rows, step: log(step) or x)
+    with joblib.parallel_config("threading"):
+        train(problem, seeds=2, jobs=2)
+    lines = Path("kept").read_text()
+    Path("kept").unlink()
+    train(problem, seeds=2)
+    assert lines == Path("kept").read_text()
+
+
+def test_a_check_may_use_temporary_files():
+    def gradient(x, rows):
+        with tempfile.TemporaryFile(), tempfile.NamedTemporaryFile():
+            return x + 1
+
+    problem = LOGISTIC.problem(gradient=gradient)
+    train(problem, json="r.json")
+    assert "and first steps" in said(train(problem, json="r.json", resume=True))
+
+
+def test_a_check_that_gets_no_core_is_not_skipped(monkeypatch):
+    def work():
+        while len(readings) < 3:
+            time.sleep(0.001)
+        return 1
+
+    # The process uses no processor time, but the kernel lists its threads as runnable.
+    readings = []
+    monkeypatch.delitem(sys.modules, "torch")
+    monkeypatch.setattr(time, "process_time", lambda: readings.append(0) or 0)
+    monkeypatch.setattr(Path, "read_text", lambda path: "1 (python) R 0")
+    assert _sandbox._outcome(work, (), 0.01) == (1, "")
+
+
+def test_a_check_leaves_no_process_to_the_first_one_of_a_container():
+    code = """
+        import ctypes, os
+        PR_SET_CHILD_SUBREAPER = 36
+        ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+        for _ in range(3):
+            train(Logistic().problem(), json="r.json", resume=True)
+        try:
+            os.wait()
+        except ChildProcessError:
+            print("no children")
+    """
+    assert in_new_process(code) == "no children"
+
+
 def test_a_check_cannot_write_to_shared_memory():
     def study():
         count = np.frombuffer(mmap.mmap(-1, 8), np.int64)
@@ -230,7 +320,10 @@ class Logged(torch.utils.data.TensorDataset):
         return super().__getitem__(index)
 
 
-def test_only_a_resumed_study_evaluates_once_more_and_with_all_threads():
+def test_only_a_resumed_study_evaluates_once_more_and_with_all_threads(monkeypatch):
+    # The check reports to this test through the log.
+    monkeypatch.setattr(_sandbox, "_protect_files", lambda: None)
+
     def reads(**options):
         open("log", "w").close()
         with torch.autocast("cpu"):
