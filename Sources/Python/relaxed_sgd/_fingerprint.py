@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import collections
+import concurrent.futures
 import contextlib
 import copyreg
+import csv
 import functools
 import hashlib
 import importlib.util
 import inspect
 import io
 import mmap
+import queue
 import sys
 import threading
 import types
@@ -29,9 +32,14 @@ _MOST_NAMES = 512
 # Longer lists are sampled.
 _MOST_ITEMS = 1 << 20
 # Their objects only show or log what they are given.
-_DISPLAYS = ("logging", "tqdm", "rich", "tensorboard", "tensorboardX", "wandb")
+_DISPLAYS = {"logging", "tqdm", "rich", "tensorboard", "tensorboardX", "wandb"}
 _CONTAINERS = (list, dict, collections.deque, collections.defaultdict)
-_WITHOUT_EFFECT = (
+# Their state has no effect, or depends on how far other threads have come.
+_IGNORED = (
+    concurrent.futures.Executor,
+    queue.Queue,
+    queue.SimpleQueue,
+    type(csv.writer(io.StringIO())),
     threading.Condition,
     type(threading.Lock()),
     type(threading.RLock()),
@@ -83,6 +91,7 @@ class Reading:
         start_times: Variables that are only subtracted from the time. They do not count.
         sampled: The names of the values of which only samples count.
         reached: The objects that the value's code reads.
+        collections: The lists that the value's code only appends to. They do not count.
         failure: Why a part could not be read, or "".
     """
 
@@ -92,11 +101,15 @@ class Reading:
         self.start_times: dict[str, str] = {}
         self.sampled: set[str] = set()
         self.reached: list[Any] = []
+        self.collections: list[Any] = []
         self.failure = ""
         # By id. `reached` keeps each object, so that no other one can get its id.
         self._seen: dict[int, str] = {}
         self._files = functools.cache(_checksum.mapped_files)
-        self._path, self._is_imported, self._depth = "", False, 0
+        # The name of the value that is being read, and whether it belongs to a module.
+        self._path = ""
+        self._is_imported = False
+        self._depth = 0
         self.digest = _hashed(self._text(_Named("", value, "")).encode())[1:17]
 
     def _text(self, value: Any) -> str:
@@ -139,9 +152,8 @@ class Reading:
             shown = str(value) if is_number else _hashed(text.encode())[:17]
             # Several values can have one name.
             if self.values.setdefault(path, shown) != shown:
-                self.values[path] = _hashed((self.values.pop(path) + shown).encode())[
-                    :17
-                ]
+                both = self.values.pop(path) + shown
+                self.values[path] = _hashed(both.encode())[:17]
             if self._is_imported:
                 self.imported.add(path)
         self._path, self._is_imported = outer
@@ -192,14 +204,12 @@ class Reading:
                 else (k, _Named(k, v))
                 for k, v in vars(value).items()
             )
-        if isinstance(value, _WITHOUT_EFFECT) or (
-            isinstance(value, io.IOBase) and (value.closed or value.writable())
-        ):
+        if isinstance(value, _IGNORED) or _is_display(kind):
             return None
-        if not is_own(kind.__module__) and set(kind.__module__.split(".")) & {
-            *_DISPLAYS
-        }:
+        if isinstance(value, io.IOBase) and (value.closed or value.writable()):
             return None
+        if issubclass(kind, io.IOBase) and isinstance(getattr(value, "name", 0), str):
+            return value.name
         if isinstance(value, threading.Thread):
             return kind, getattr(value, "_target", None), getattr(value, "_args", None)
         if kind is types.FunctionType:
@@ -212,28 +222,21 @@ class Reading:
         return f"{array.size} {_checksum.checksum(array, is_sampled=is_sampled)}"
 
     def _of_function(self, function: types.FunctionType) -> tuple[Any, ...]:
-        code, scope, cells = function.__code__, function.__globals__, {}
+        code, scope = function.__code__, function.__globals__
+        cells = {}
         home, name = scope.get("__name__", ""), function.__qualname__
         for variable, cell in zip(code.co_freevars, function.__closure__ or ()):
             # A variable may have no value yet.
             with contextlib.suppress(ValueError):
                 cells[variable] = cell.cell_contents
         if not is_own(home):
-            return (
-                _package(home),
-                name,
-                code.co_name,
-                () if _is_exported(function) else tuple(cells.values()),
-            )
-        variables = tuple(
-            self._used(
-                _Named(n, cells[n], "")
-                if n in cells
-                else _Named(n, scope.get(n), home),
-                uses,
-            )
-            for n, uses in sorted(bytecode.uses(code).items())
-        )
+            closure = () if _is_exported(function) else tuple(cells.values())
+            return _package(home), name, code.co_name, closure
+        variables = []
+        for variable, uses in sorted(bytecode.uses(code).items()):
+            value = cells.get(variable, scope.get(variable))
+            named = _Named(variable, value, "" if variable in cells else home)
+            variables.append(self._used(named, uses))
         steps = list(bytecode.instructions(code))
         names = {step.argval for step in steps if isinstance(step.argval, str)}
         modules = (
@@ -241,17 +244,16 @@ class Reading:
         )
         imported = tuple(_attributes(m, names, m.__name__) for m in modules if m)
         definition = code, function.__defaults__, function.__kwdefaults__
-        return (
-            _Named(f"{name}()", definition, home),
-            variables,
-            imported,
-            vars(function),
-        )
+        named = _Named(f"{name}()", definition, home)
+        return named, tuple(variables), imported, vars(function)
 
     def _used(self, variable: _Named, uses: set[bytecode.Use]) -> Any:
         """As much of a variable as a function can read with these uses."""
         value = variable.value
-        if type(value) in _CONTAINERS and not (uses := uses - {bytecode.COLLECTION}):
+        if type(value) in _CONTAINERS:
+            uses = uses - {bytecode.COLLECTION}
+        if not uses:
+            self.collections.append(value)
             return None
         self.reached.append(value)
         kinds, names = {kind for kind, _ in uses}, {name for _, name in uses}
@@ -259,41 +261,37 @@ class Reading:
             self.start_times[variable.name] = str(value)
             return None
         if kinds == {"item"} and type(value) is dict:
-            return variable._replace(
-                value={name: value.get(name) for name in sorted(names)}
-            )
+            items = {name: value.get(name) for name in sorted(names)}
+            return variable._replace(value=items)
         if kinds != {"attribute"} or isinstance(value, type):
             return variable
         if isinstance(value, types.ModuleType):
-            return (
-                _attributes(value, names, value.__name__)
-                if is_own(value.__name__)
-                else variable
-            )
+            home = value.__name__
+            return _attributes(value, names, home) if is_own(home) else variable
         are_stored = all(
             name in getattr(value, "__dict__", ())
             and not inspect.isdatadescriptor(getattr(type(value), name, None))
             for name in names
         )
-        return (
-            variable._replace(value=_attributes(value, names))
-            if are_stored
-            else variable
-        )
+        if not are_stored:
+            return variable
+        return variable._replace(value=_attributes(value, names))
 
 
 def _hashed(data: Any) -> str:
     return "#" + hashlib.sha256(data).hexdigest()[:32]
 
 
+def _is_display(kind: type) -> bool:
+    module = kind.__module__
+    return not is_own(module) and not _DISPLAYS.isdisjoint(module.split("."))
+
+
 def _package(module: str | None) -> tuple[Any, ...]:
     """An installed module counts by its name and its package's version."""
-    name, version = (module or "").partition(".")[0], version_of(module)
-    return (
-        (module, _Named(f"the version of {name}", version, ""))
-        if version
-        else (module,)
-    )
+    if not (module and (version := version_of(module))):
+        return (module,)
+    return module, _Named(f"the version of {module.partition('.')[0]}", version, "")
 
 
 def _of_code(value: Any) -> tuple[Any, ...] | None:
@@ -321,17 +319,11 @@ def _of_code(value: Any) -> tuple[Any, ...] | None:
         if not is_own(value.__module__):
             return _package(value.__module__), value.__qualname__
         members = _attributes(value, vars(value).keys() - _OF_EVERY_CLASS)
-        return (
-            value.__name__,
-            value.__bases__,
-            _Named(value.__qualname__, members, value.__module__),
-        )
+        named = _Named(value.__qualname__, members, value.__module__)
+        return value.__name__, value.__bases__, named
     # Such as the results of jax.jit and functools.cache.
-    if (
-        callable(value)
-        and not is_own(type(value).__module__)
-        and hasattr(value, "__wrapped__")
-    ):
+    is_installed = not is_own(type(value).__module__)
+    if is_installed and callable(value) and hasattr(value, "__wrapped__"):
         return type(value), value.__wrapped__
     return None
 

@@ -1,6 +1,7 @@
 """A callback is a reason to make a run again only if it can change the run."""
 
 import collections
+import csv
 import functools
 import io
 import time
@@ -36,7 +37,10 @@ class Logger:
 
 def loggers():
     log, history = collections.deque([time.time_ns()]), {"loss": [time.time_ns()]}
+    table = csv.writer(io.StringIO())
     return [
+        lambda point: table.writerow([point["loss"]]),
+        lambda point: print(LOGISTIC.loss(LOGISTIC.a[0])),
         lambda point: log.append(point),
         lambda point: history["loss"].append(point["loss"]),
         lambda point: print(point, len(log)),
@@ -82,10 +86,31 @@ def test_a_lambda_that_passes_its_log_on_can_stop():
     assert "the callback differs in limit" in resume(stopper(0.2))
 
 
-@pytest.mark.parametrize("way", ["variable", "item"])
+def test_a_callback_that_logs_and_then_asks_a_function_can_stop():
+    def stopper(limit):
+        def is_done(point):
+            return point["loss"] < limit
+
+        def callback(point):
+            print(point)
+            return is_done(point)
+
+        return callback
+
+    resume(stopper(0.1))
+    assert "the callback differs in limit" in resume(stopper(0.2))
+
+
+def test_a_callback_that_only_returns_true_counts():
+    resume(lambda point: True)
+    assert "resuming: 1 of 1" in resume(lambda point: True)
+    assert "the callback differs" in resume(None)
+
+
+@pytest.mark.parametrize("way", ["variable", "item", "method", "helper", "list"])
 def test_a_callback_that_steers_the_gradient_counts(way):
     def study(decay):
-        factor, settings = 1, {"factor": 1}
+        factor, settings, factors = 1, {"factor": 1}, [1]
 
         def variable(point):
             nonlocal factor
@@ -94,10 +119,23 @@ def test_a_callback_that_steers_the_gradient_counts(way):
         def item(point):
             settings["factor"] = decay ** point["updates"]
 
-        def gradient(x, rows):
-            return LOGISTIC.gradient(x, rows) * factor * settings["factor"]
+        def method(point):
+            settings.update(factor=decay)
 
-        callback = variable if way == "variable" else item
+        def helper(point):
+            variable(point)
+
+        def gradient(x, rows):
+            scale = factor * settings["factor"] * factors[-1]
+            return LOGISTIC.gradient(x, rows) * scale
+
+        callback = {
+            "variable": variable,
+            "item": item,
+            "method": method,
+            "helper": helper,
+            "list": lambda point: factors.append(decay),
+        }[way]
         options = {"json": "r.json", "resume": True, "evaluate_every": 1}
         runs = train(LOGISTIC.problem(gradient=gradient), callback=callback, **options)
         return " ".join(str(runs).split())

@@ -1,7 +1,11 @@
 """A fingerprint has a bounded cost, and says where it only takes samples."""
 
+import csv
 import importlib
+import io
+import queue
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pytest
@@ -85,3 +89,15 @@ def test_an_installed_package_counts_by_its_version_and_an_editable_one_by_its_c
     first = of("1.0", 2)
     assert (of("1.0", 3) == first) == is_installed
     assert (of("1.1", 2) != first) == is_installed
+
+
+def test_the_progress_of_threads_and_open_files_does_not_count(tmp_path):
+    def of(name, progress):
+        (tmp_path / name).write_bytes(b"rows")
+        ready, table = queue.Queue(), csv.DictWriter(io.StringIO(), ["loss"])
+        with open(tmp_path / name, "rb") as file, ThreadPoolExecutor(1) as pool:
+            for _ in range(progress):
+                ready.put(pool.submit(file.read, 1).result())
+            return fingerprint(lambda: (file, pool, ready, table))
+
+    assert of("a", 0) == of("a", 2) != of("b", 0)

@@ -252,6 +252,17 @@ def test_a_callback_counts_if_it_can_stop_a_run():
     assert "resuming: 1 of 1" in said(study(log))
 
 
+def test_a_callback_that_only_stops_leaves_all_first_steps_in_the_witness():
+    def gradient(x, rows, step):
+        return x + (hidden() if step == 2 else 1)
+
+    problem = LOGISTIC.problem(gradient=gradient)
+    options = {"evaluate_every": 1, "callback": lambda point: point["updates"] > 5}
+    resume(problem, **options)
+    hide(0.5)
+    assert "the gradient gives other results" in said(resume(problem, **options))
+
+
 def test_only_the_values_that_are_read_count():
     def study(l2, late, out):
         args, began = argparse.Namespace(l2=l2, out=out), time.time()

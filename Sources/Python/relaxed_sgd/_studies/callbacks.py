@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dis
 import functools
+import inspect
 import types
 from typing import Any
 
@@ -11,41 +12,52 @@ from .. import _bytecode as bytecode
 from .._fingerprint import Reading
 from .._packages import is_own
 
-_STORES = ("STORE_GLOBAL", "STORE_DEREF", "STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE")
+_VARIABLE_STORES = ("STORE_GLOBAL", "STORE_DEREF")
+_STORES = (*_VARIABLE_STORES, "STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE")
 _COLLECTING = {"append", "extend", "put"}
+# Functions of these names change an object, a tensor or a scheduler.
+_CHANGING = {*_COLLECTING, "update", "setattr", "fill", "copy_", "mul_", "step"}
 # Functions of these names return no truth value. The `update` of tqdm does.
-_LOGGING = (
-    "print",
-    ".append",
-    ".extend",
-    ".put",
-    ".write",
-    ".info",
-    ".log",
-    ".add_scalar",
-)
+_LOGGING = {"print", ".write", ".writerow", ".info", ".log", ".add_scalar"}
+_LOGGING |= {f".{name}" for name in _COLLECTING}
 
 
 def collects(callback: Any) -> bool:
-    steps = _instructions(callback)
-    names = {s.argval for s in steps if isinstance(s.argval, str)}
-    names.add(getattr(callback, "__name__", ""))
-    return bool(names & _COLLECTING) or any(s.opname in _STORES for s in steps)
+    is_method = getattr(callback, "__name__", "") in _COLLECTING
+    return is_method or _stores_or_calls(_instructions(callback), _COLLECTING)
 
 
-def can_change_runs(callback: Any, others: list[Reading]) -> bool:
-    """Whether it may end a run, or assigns to something that the `others` read."""
+def may_stop(callback: Any) -> bool:
+    """Whether it may return True, which ends a run."""
     if callback is None or isinstance(callback, types.BuiltinFunctionType):
         return False
     steps = _instructions(callback)
-    if not (steps and (_returns_nothing(steps) or _only_logs(steps))):
-        return True
-    stores = [step for step in steps if step.opname in _STORES]
+    return not (steps and (_returns_nothing(steps) or _only_logs(steps)))
+
+
+def steers(callback: Any, others: list[Reading]) -> bool:
+    """Whether it, or a function that it calls, changes something that the `others` read."""
+    if not (steps := _instructions(callback)):
+        return False
+    own = Reading(callback)
+    for helper in filter(inspect.isfunction, own.reached):
+        if is_own(helper.__module__) and helper.__name__ in _names(steps):
+            steps += _instructions(helper)
     variables = {name.rpartition(".")[2] for read in others for name in read.values}
-    if any(step.argval in variables for step in stores if step.opname in _STORES[:2]):
+    if any(s.opname in _VARIABLE_STORES and s.argval in variables for s in steps):
         return True
     shared = {id(v) for read in others for v in read.reached if _is_mutable(v)}
-    return bool(stores) and any(id(v) in shared for v in Reading(callback).reached)
+    shares = any(id(value) in shared for value in own.reached + own.collections)
+    return shares and _stores_or_calls(steps, _CHANGING)
+
+
+def _names(steps: list[dis.Instruction]) -> set[str]:
+    """The attributes and the outer variables that the instructions use."""
+    return {s.argval for s in steps if s.opcode in dis.hasname + dis.hasfree}
+
+
+def _stores_or_calls(steps: list[dis.Instruction], names: set[str]) -> bool:
+    return any(s.opname in _STORES for s in steps) or bool(names & _names(steps))
 
 
 def _instructions(callback: Any) -> list[dis.Instruction]:
@@ -69,11 +81,10 @@ def _returns_nothing(steps: list[dis.Instruction]) -> bool:
 
 def _only_logs(steps: list[dis.Instruction]) -> bool:
     """As `lambda point: log.append(point["loss"])` does."""
-    return (
-        bytecode.callee(steps) in _LOGGING
-        and steps[-2].opname.startswith("CALL")
-        and not any("JUMP" in step.opname for step in steps)
-    )
+    # POP_TOP ends a statement, so the function would return the result of another call.
+    if any("JUMP" in s.opname or s.opname == "POP_TOP" for s in steps):
+        return False
+    return steps[-2].opname.startswith("CALL") and bytecode.callee(steps) in _LOGGING
 
 
 def _is_mutable(value: Any) -> bool:

@@ -27,7 +27,8 @@ class Code:
         readings = {name: Reading(source) for name, source in sources.items()}
         self.has_callback = callback is not None
         self.callback_collects = callbacks.collects(callback)
-        if callbacks.can_change_runs(callback, list(readings.values())):
+        self.callback_steers = callbacks.steers(callback, list(readings.values()))
+        if self.callback_steers or callbacks.may_stop(callback):
             readings[CALLBACK] = Reading(callback)
         self.values: Values = {}
         # The values that another process finds in its own modules, and those without effect.
@@ -49,9 +50,8 @@ class Code:
                     f"{name} has no fingerprint ({read.failure}), so its runs are neither resumed nor pooled with those of other calls"
                 )
         if CALLBACK in readings:
-            self.fingerprints[0] = fingerprint(
-                (self.fingerprints.pop(), self.fingerprints[0])
-            )
+            of_callback = self.fingerprints.pop()
+            self.fingerprints[0] = fingerprint((of_callback, self.fingerprints[0]))
 
     def values_of(self, identity: dict[str, str]) -> Values:
         """The values of the parts that a run uses."""
@@ -76,5 +76,5 @@ def difference(here: Values, there: Values) -> str | None:
         ]
         if names:
             shown = ", ".join(numbers[:4]) or names[0]
-            return f"{part} differs" + f" in {shown}" * bool(shown)
+            return f"{part} differs in {shown}" if shown else f"{part} differs"
     return None

@@ -18,13 +18,14 @@ from .._checksum import crc, sample_at
 from .._computer import Figures
 from .._own.part import Answer
 from .._session import Observer, Session
-from .code import CALLBACK, Code
+from .code import Code
 from .witness import EVALUATION, LOSSES, SIZES, STEPS, Trail, Witness
 
 _STEPS = 3
 # For a loop that never exchanges anything, and for very many workers.
-_MOST_STEPS, _MOST_RESULTS = 1024, 4096
-# The last steps of the ranks when the library has measured the time of a minibatch.
+_MOST_STEPS = 1024
+_MOST_RESULTS = 4096
+# The library measures the time of a minibatch on rank 0 alone, and ends that at step 10.
 _MEASURED = {0: 10}
 _EXCHANGES = (c.SUM, c.MIX, c.SEND, c.PUSH, c.PUSH_OWN)
 
@@ -45,10 +46,15 @@ class Watch(Observer):
     ) -> None:
         self._x0 = None if session.problem is None else session.problem.x0
         self._parts = list(zip(session.parts.all, code.fingerprints[1:]))
-        self._code, self._upcoming, self._describe = code, upcoming, describe
+        self._is_steered = code.callback_steers
+        self._upcoming = upcoming
+        self._describe = describe
         self._sizes: Trail = []
         self._losses: Trail = []
-        self._began, self._seconds = time.monotonic(), 0.0
+        self._began = time.monotonic()
+        # The time until the last result, from which a check derives its time limit.
+        self._seconds = 0.0
+        # The instance of the own loop that runs. A search makes one for each trial.
         self._loop: int | None = None
         self._follows_others = self._has_gradient = False
         self._restart()
@@ -61,9 +67,9 @@ class Watch(Observer):
         # With a built-in model, only an own loop shows where a search ends and the run begins.
         has_search = record.get("tuning") or record.get("pilot")
         is_alone = self._x0 is not None or self._models or not has_search
-        steps = (
-            self.steps if planned is self._run and is_repeatable and is_alone else []
-        )
+        # No check calls the callback, so none can repeat what the callback has changed.
+        has_steps = is_repeatable and is_alone and not self._is_steered
+        steps = self.steps if has_steps and planned is self._run else []
         torch = sys.modules.get("torch")
         return Witness(
             {SIZES: self._sizes, EVALUATION: self._losses, STEPS: steps},
@@ -102,46 +108,50 @@ class Watch(Observer):
 
     def answered(self, call: c.CCall, answer: Answer) -> None:
         if call.kind == c.FINISHED:
-            self._sizes, self._follows_others = [], True
+            self._sizes = []
+            self._follows_others = True
         elif call.kind == c.START and call.instance != self._loop:
             self._loop = call.instance
             self._restart()
         if call.kind in (c.PLAN, c.BEGIN, c.FINISHED):
-            self._losses, self._began = [], time.monotonic()
+            self._losses = []
+            self._began = time.monotonic()
             self._restart()
         elif call.kind == c.STEP_SIZES:
             name = self._parts[call.part][0].name
             sizes = crc(sample_at(call.values, call.count))
             self._sizes.append([name, sizes, call.first, call.count])
-        elif call.kind == c.POINT:
-            # No check calls the callback, so it cannot repeat what the callback has changed.
-            self.has_ended |= self._has_gradient and CALLBACK in self._code.values
         elif not self.has_ended and call.kind <= c.RESUME:
             self._follow_part(call, answer.operation % c.FIXED_SIZE, answer.real)
 
     def _restart(self) -> None:
+        """Discards the steps so far. They belong to another run, a search or a measurement."""
         self._follows_others |= self._has_gradient
-        self._run, self._has_gradient = self._upcoming(), False
+        self._has_gradient = False
+        self._run = self._upcoming()
         identity = self._run["identity"] if self._run else {}
         is_single = identity.get("workers") == "1" and identity["clock"] != "mpi"
         self.has_ended = not (identity.get("clock") == "virtual" or is_single)
         self.steps: Trail = []
         used = (own for part, own in self._parts if part.facts["kind"] != c.SCHEDULE)
+        # The fingerprints of the run's own parts that have not acted yet.
         self._awaited = {own for own in used if own in identity.get("code", "")}
         # The part that has changed x, unless an earlier result shows another.
         self._mover = "the algorithm"
         # By the rank of an own loop: the address and the length of its x.
         self._models: dict[int, tuple[int, int]] = {}
+        # By rank: the step of its latest gradient.
         self._minibatches: dict[int, int] = {}
         # The steps that each rank has begun: all, and those since no part is awaited.
         self._begun: Counter[object] = Counter()
         self._begun_later: Counter[object] = Counter()
-        self._is_waiting = False
+        self._is_past_first_steps = False
 
     def _follow_part(self, call: c.CCall, operation: int, real: float) -> None:
         part, fingerprint = self._parts[call.part]
         if call.kind == c.START:
-            self._mover, self._models[call.rank] = part.name, (call.values, call.count)
+            self._mover = part.name
+            self._models[call.rank] = call.values, call.count
         self._has_gradient |= operation == c.COMPUTE_GRADIENT
         if call.kind in (c.STEP, c.DECODE):
             self._awaited.discard(fingerprint)
@@ -159,12 +169,12 @@ class Watch(Observer):
     def _begin_step(self, rank: object) -> None:
         self._begun[rank] += 1
         self._begun_later[rank] += not self._awaited
-        self._is_waiting = self._begun[rank] > _STEPS
+        self._is_past_first_steps = self._begun[rank] > _STEPS
         most = _STEPS if self._begun_later[rank] > 1 else _MOST_STEPS
         self.has_ended = self._begun[rank] > most or len(self.steps) >= _MOST_RESULTS
 
     def _add(self, part: str, floats: Floats) -> None:
         # The steps until a part acts show in the x that follows.
-        if not (self._is_waiting and self._awaited):
+        if not (self._is_past_first_steps and self._awaited):
             self.steps.append([part, self._describe(floats)])
             self._seconds = time.monotonic() - self._began
