@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import hashlib
 import uuid
 from collections import Counter, defaultdict
 from typing import Any
 
+from .._fingerprint import fingerprint
 from .._runs import Run, add_notes, warn
 from .checker import Checker, Verdict
 from .code import Code, difference
@@ -14,7 +14,10 @@ from .records import Identity, key_of, runs_in
 from .saved import Entry, SavedRuns
 from .witness import EVALUATION, SIZES, STEPS, Witness, first_difference
 
-_ADVICE = "ignore_mismatch=True reuses them"
+_NOT_RESUMED = (
+    "saved runs are kept, but not resumed: {}; ignore_mismatch=True reuses them"
+)
+_OVERRULED = "ignore_mismatch=True has reused saved runs, although {}"
 _OTHER_VERSION = "another version has saved them, whose checks cannot be compared"
 
 
@@ -22,7 +25,8 @@ class Archive:
     """A record's `witness` is a label. Seeds are pooled only if they have the same one."""
 
     def __init__(self, saved: SavedRuns, *, resumes: bool) -> None:
-        self._saved, self._call = saved, uuid.uuid4().hex
+        self._saved = saved
+        self._call = uuid.uuid4().hex
         # The library replaces the record with one that has only the runs of this call.
         self._earlier = runs_in(saved.content()) if resumes else None
         # The newest first.
@@ -38,8 +42,9 @@ class Archive:
             label = self._labels.get(series)
             refuted = () if label else self._refuted[series]
             record["witness"] = label or _label(witness)
+            # A run that computes something else needs another label and another file.
             while record["witness"] in refuted or self._is_taken(record, witness):
-                record["witness"] = _hashed(record["witness"])
+                record["witness"] = fingerprint(record["witness"])
             self._labels[series] = record["witness"]
         values = code.values_of(record["identity"])
         self._saved.save(run, Entry(record, values, witness, self._call))
@@ -58,33 +63,35 @@ class Archive:
         alike = defaultdict(list)
         for entry in self.entries:
             alike[_settings(entry.record["identity"])].append(entry)
-        runs, compared, notes = {}, Counter[str](), []
+        runs: dict[int, Run] = {}
+        compared: Counter[str] = Counter()
+        notes = []
         for place, planned in enumerate(plan):
-            identity, change = planned["identity"], ""
-            entries, seed = alike[_settings(identity)], identity["seed"]
-            own = [e for e in entries if e.record["identity"]["seed"] == seed]
+            identity = planned["identity"]
+            entries = alike[_settings(identity)]
+            own = [
+                e for e in entries if e.record["identity"]["seed"] == identity["seed"]
+            ]
+            mismatches: list[str] = []
             # The verdict on another seed says whether a new run is pooled with it.
-            for entry in [*own, *entries]:
+            for entry in own + entries:
                 verdict = self._verdict(entry, planned, code, checker)
-                change = verdict.mismatch and (change or verdict.mismatch)
-                if not change:
+                if not verdict.mismatch:
                     if entry in own and (run := self._saved.load(entry.record)):
                         runs[place] = run
                         compared[_compared(verdict, identity)] += 1
+                    mismatches = []
                     break
-            if change and not overrules:
-                notes.append(
-                    f"saved runs are kept, but not resumed: {change}; {_ADVICE}"
-                )
-            elif change and own and (run := self._saved.load(own[0].record)):
-                notes.append(
-                    f"ignore_mismatch=True has reused saved runs, although {change}"
-                )
+                mismatches.append(verdict.mismatch)
+            if mismatches and not overrules:
+                notes.append(_NOT_RESUMED.format(mismatches[0]))
+            elif mismatches and own and (run := self._saved.load(own[0].record)):
+                notes.append(_OVERRULED.format(mismatches[0]))
                 add_notes(run.record, notes[-1:], are_warnings=True)
                 runs[place] = self._adopted(run, own[0], identity, code)
-        if not overrules and (old := [n for n in notes if _OTHER_VERSION in n]):
+        if (note := _NOT_RESUMED.format(_OTHER_VERSION)) in notes:
             # The user can still decide before the runs are made again.
-            warn(old[0])
+            warn(note)
         if compared and code.sampled:
             notes.append(f"the fingerprint only samples {', '.join(code.sampled[:4])}")
         checks = "".join(f"; {count} had {text}" for text, count in compared.items())
@@ -131,18 +138,17 @@ def _settings(identity: Identity) -> object:
 
 
 def _label(witness: Witness) -> str:
-    """Of what all seeds share, whenever they end and however their sums are rounded."""
+    """A hash of the results that all seeds share. It ignores a run's length, and rounding."""
     losses = [f"{loss:.3g}" for _, loss in witness.trails[EVALUATION]]
-    return _hashed([losses, [block[1] for block in witness.trails[SIZES][:1]]])
-
-
-def _hashed(value: object) -> str:
-    return hashlib.sha256(repr(value).encode()).hexdigest()[:16]
+    return fingerprint([losses, [block[1] for block in witness.trails[SIZES][:1]]])
 
 
 def _compared(verdict: Verdict, identity: Identity) -> str:
     has_code = identity.keys() & {"problem", "code"}
     *others, last = "settings", "fingerprint" if has_code else "data", *verdict.equal
     text = f"the same {', '.join(others)} and {last}"
-    text += " (of one seed in each series)" * (STEPS in verdict.equal)
-    return text + f" (a check was skipped: {verdict.skipped})" * bool(verdict.skipped)
+    if STEPS in verdict.equal:
+        text += " (of one seed in each series)"
+    if verdict.skipped:
+        text += f" (a check was skipped: {verdict.skipped})"
+    return text

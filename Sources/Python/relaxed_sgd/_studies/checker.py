@@ -21,6 +21,7 @@ class Verdict(NamedTuple):
 class Checker:
     def __init__(self, trials: Trials) -> None:
         self._sandbox = Sandbox(trials)
+        # By the trail that was compared, or for steps by their series and call.
         self._known: dict[str, Verdict] = {}
 
     def close(self) -> None:
@@ -56,6 +57,7 @@ class Checker:
         self, kind: str, series: int, record: Record, witness: Witness
     ) -> Verdict:
         task = witness.seconds, Trials.repeat, kind, series, record, witness
+        # A mismatch is confirmed by two trials in a row, which also evaluate as a run does.
         for times in (1, 2):
             try:
                 found = self._sandbox.call(*task, times)

@@ -90,11 +90,8 @@ class SavedRuns:
         except FileNotFoundError:
             return None
         checksum, data = content[:_CHECKSUM_BYTES], content[_CHECKSUM_BYTES:]
-        return (
-            Run._from_data(_wire.decoded(data))
-            if hashlib.sha256(data).digest() == checksum
-            else None
-        )
+        is_intact = hashlib.sha256(data).digest() == checksum
+        return Run._from_data(_wire.decoded(data)) if is_intact else None
 
     def entries(self) -> list[Entry]:
         """The oldest first."""
@@ -107,7 +104,8 @@ class SavedRuns:
         with contextlib.suppress(*errors), path.open("rb") as file:
             file.seek(_CHECKSUM_BYTES)
             text, *more = _wire.texts_in(file)
-            record, own = json.loads(text)[0], json.loads(more[0]) if more else {}
+            record = json.loads(text)[0]
+            own = json.loads(more[0]) if more else {}
             if self.path(record) == path:
                 if "call" not in own:
                     return Entry(record, {}, Witness())
@@ -153,18 +151,15 @@ class SavedRuns:
             if earlier is not None:
                 content = self.completed(content, earlier)
             if json.dumps(content) != written:
-                _replace(
-                    self._record,
-                    f"{json.dumps(content, indent=2, sort_keys=True)}\n".encode(),
-                )
+                text = json.dumps(content, indent=2, sort_keys=True)
+                _replace(self._record, f"{text}\n".encode())
 
     def _files(self) -> set[Path]:
         return set(self.folder.glob("*.run"))
 
     def path(self, record: Record) -> Path:
-        text = json.dumps(record.get("identity"), sort_keys=True) + str(
-            record.get("witness", "")
-        )
+        text = json.dumps(record.get("identity"), sort_keys=True)
+        text += str(record.get("witness", ""))
         return self.folder / f"{hashlib.sha256(text.encode()).hexdigest()[:32]}.run"
 
 

@@ -29,7 +29,9 @@ class Study:
         overrules: bool = False,
         share: Share | None = None,
     ) -> None:
-        self.archive, self.overrules, self._share = archive, overrules, share
+        self.archive = archive
+        self.overrules = overrules
+        self._share = share
         self.code = Code()
         # None unless witnesses are taken, and unless they are checked.
         self.watch: Watch | None = None
@@ -65,14 +67,15 @@ class Study:
             self.archive.close(list(self.runs.values()))
 
     def answer(self, plan: list[Any]) -> str:
-        self.plan, places = plan, range(len(plan))
+        """The reply to RELAXED_PLAN: the records of finished runs, and the runs to skip."""
+        self.plan = plan
         if self.archive is not None and self.archive.entries:
             self.runs, notes = self.archive.resume(
                 plan, self.code, self.checker, overrules=self.overrules
             )
             self.notes += notes
             if self.runs:
-                self._note_gaps("the callback has not seen the resumed runs")
+                self._note_callback("the callback has not seen the resumed runs")
         if self.processes is not None:
             try:
                 self._farm_out(*self.processes)
@@ -83,15 +86,14 @@ class Study:
                 warn(self.notes[-1])
         if self.checker is not None:
             self.checker.close()
-        own, records = self._share or Share(
-            list(places), {k: run.record for k, run in self.runs.items()}
-        )
-        for place in records.keys() - self.runs.keys():
-            self.runs[place] = Run(records[place], np.empty(0, np.float32), None)
-        skipped = sorted(set(places) - set(own))
-        return json.dumps(
-            {"records": list(map(records.get, places)), "skipped": skipped}
-        )
+        skipped = []
+        if self._share is not None:
+            skipped = [k for k in range(len(plan)) if k not in self._share.places]
+            for place, record in self._share.records.items():
+                self.runs[place] = Run(record, np.empty(0, np.float32), None)
+        runs = map(self.runs.get, range(len(plan)))
+        records = [None if run is None else run.record for run in runs]
+        return json.dumps({"records": records, "skipped": skipped})
 
     def _keep(self, place: int, run: Run, witness: Witness) -> None:
         add_notes(run.record, self.warnings, are_warnings=True)
@@ -100,7 +102,7 @@ class Study:
         if self.archive is not None and run.status != "interrupted":
             self.archive.save(run, witness, self.code)
 
-    def _note_gaps(self, text: str) -> None:
+    def _note_callback(self, text: str) -> None:
         if self.code.has_callback:
             self.notes.append(f'{text}; run.record["points"] has their evaluations')
             if self.code.callback_collects:
@@ -122,7 +124,7 @@ class Study:
                 checker.verdict_when_repeated(),
                 "{} of a repeated run, as when it reads an iterator or a generator of its own",
             )
-        self._note_gaps("jobs: what the callback collects stays in other processes")
+        self._note_callback("jobs: what the callback collects stays in other processes")
         while shares := (
             sharing.shares(plan, runs, are_first=True) or sharing.shares(plan, runs)
         ):

@@ -42,14 +42,16 @@ class Trials:
         options: dict[str, Any],
         words: Callable[[Any], list[str]],
     ) -> None:
-        self._problem, self._parts = session.problem, session.parts
-        self._code, self._words = code, words
+        self._problem = session.problem
+        self._parts = session.parts
+        self._code = code
+        self._words = words
         self._options = {k: v for k, v in options.items() if k not in _OUTPUTS}
 
     def repeat(
         self, kind: str, series: int, record: Record, witness: Witness, times: int
     ) -> list[Trail]:
-        """A trail of a witness, computed anew. A single time skips needless evaluations."""
+        """Computes a trail of a witness `times` times. A single trial skips the evaluations."""
         if witness.torch_threads and (torch := sys.modules.get("torch")):
             torch.set_num_threads(witness.torch_threads)
         saved, seed = witness.trails[kind], record["settings"]["seed"]
@@ -66,7 +68,7 @@ class Trials:
         return [self._made(options, task).steps[: task.length] for _ in range(times)]
 
     def survey(self, times: int, describe: Any = crc) -> list[list[Trail]]:
-        """For each combination of own parts: the first steps of so many virtual runs in a row."""
+        """The first steps of `times` virtual runs in a row, for each combination of own parts."""
         options = {k: v for k, v in self._options.items() if k not in _NOT_IN_SURVEYS}
         if options["clock"] != "virtual":
             # The workers of a real run may not fit into one process, and two show the same code.
@@ -148,6 +150,7 @@ class _Trial(Watch):
     def figures(
         self, compute: Callable[[], Figures], x: Floats, is_test: bool
     ) -> Figures:
+        # Any finite loss lets the run continue.
         return compute() if self._task.evaluates else {"loss": 1e6}
 
     def _begin_step(self, rank: object) -> None:
