@@ -68,7 +68,8 @@ def test_the_readme_trains_a_cnn(capsys):
 def test_the_manual(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     run_examples(ROOT / "Sources/RelaxedSGD/RelaxedSGD.docc/Python.md", {})
-    assert {file.name for file in tmp_path.iterdir()} == {"runs.html", "loss.svg"}
+    files = {file.name for file in tmp_path.iterdir()}
+    assert files == {"runs.html", "loss.svg", "runs.json", "runs.json.runs"}
 
 
 def test_pandas_reads_the_files_of_the_guide(tmp_path, monkeypatch):

@@ -38,7 +38,7 @@ _OWN = {
     ),
     "ignore_mismatch": (
         "bool | None",
-        "Reuse saved runs, or use other processes, although a check objects. The records say so.",
+        "Reuse saved runs, or use other processes, even if a check fails. The records say so.",
     ),
     "callback": (
         "Callable[[Point], object] | None",

@@ -160,7 +160,7 @@ def test_every_step_size_is_compared(run, late, monkeypatch):
 
     study("0.9")
     assert "1 had the same settings, fingerprint, step sizes" in study("0.9")
-    assert "schedule gives other results in the step sizes" in study("0.1")
+    assert "it returns other step sizes than in the saved run" in study("0.1")
 
 
 def test_the_note_names_only_what_was_compared():
@@ -189,16 +189,70 @@ def test_one_keyword_overrules_a_mismatch_and_the_record_says_so(in_code):
         return resume(problem, seeds=seeds, **options)
 
     first = study(0.1, 2)
-    runs = study(0.9, 3, ignore_mismatch=True)
+    with pytest.warns(UserWarning, match="pooled .* 2 of 3 seeds"):
+        runs = study(0.9, 3, ignore_mismatch=True)
     assert bits(runs)[:2] == bits(first) and "resuming: 2 of 3" in said(runs)
     loaded = rs.load("r.json")
     assert bits(loaded) == bits(runs)
     assert loaded.to_pandas(summary=True)["runs"].tolist() == [3]
-    reason = "size (0.9, not 0.1)" if in_code else "the gradient gives other results"
+    reason = (
+        "size (now 0.9, saved 0.1)" if in_code else "the gradient gives other results"
+    )
     assert [reason in "".join(run.notes) for run in loaded] == [True, True, False]
+    assert all("has pooled" in "".join(run.notes) for run in loaded)
+    with pytest.warns(UserWarning, match="pooled .* 2 of 3 seeds"):
+        assert bits(study(0.9, 3, ignore_mismatch=True)) == bits(runs)
     assert "resuming: 1 of 3" in said(study(0.9, 3))
     with pytest.raises(ValueError, match="^ignore_mismatch: found 'yes'"):
         study(0.9, 3, ignore_mismatch="yes")
+
+
+def decaying(decay, *, is_refactored=False, **options):
+    def lr(step):
+        return 0.1 * decay**step
+
+    def gradient(x, rows):
+        return LOGISTIC.gradient(x, rows)
+
+    if is_refactored:
+
+        def gradient(x, rows):
+            return 1 * LOGISTIC.gradient(x, rows)
+
+    return resume(LOGISTIC.problem(gradient=gradient), step_size=lr, **options)
+
+
+def test_an_override_takes_the_closest_run_and_names_every_difference():
+    slow, fast = decaying(0.99), decaying(0.95)
+    runs = decaying(0.99, is_refactored=True, ignore_mismatch=True)
+    assert bits(runs) == bits(slow) != bits(fast)
+    assert "gradient()" in said(runs) and "lr differs" not in said(runs)
+    runs = decaying(0.9, is_refactored=True, ignore_mismatch=True)
+    assert bits(runs) == bits(fast)
+    assert "gradient()" in said(runs) and "decay (now 0.9, saved 0.95)" in said(runs)
+
+
+def test_an_override_leaves_the_saved_runs_as_they_are():
+    def files():
+        return {path: path.read_bytes() for path in Path("r.json.runs").iterdir()}
+
+    first, before = decaying(0.95, seeds=2), files()
+    assert bits(decaying(0.99, seeds=2, ignore_mismatch=True)) == bits(first)
+    assert files() == before and bits(rs.load("r.json")) == bits(first)
+    other = decaying(0.99, seeds=2)
+    assert "decay (0.99, not 0.95)" in said(other)
+    loaded = rs.load("r.json")
+    assert loaded.to_pandas(summary=True)["runs"].tolist() == [2, 2]
+    assert "ignore_mismatch" not in said(loaded)
+    again = decaying(0.95, seeds=2)
+    assert "resuming: 2 of 2" in said(again) and bits(again) == bits(first)
+
+
+def test_an_override_warns_if_it_pools_saved_runs_of_different_code():
+    decaying(0.95, seeds=2)
+    decaying(0.99, seeds=1)
+    with pytest.warns(UserWarning, match="pooled .* 2 of 2 seeds"):
+        decaying(0.99, seeds=2, is_refactored=True, ignore_mismatch=True)
 
 
 def test_a_trial_leaves_counters_generators_and_results_alone(capsys):

@@ -9,8 +9,8 @@ from typing import Any
 from .._fingerprint import fingerprint
 from .._runs import Run, add_notes, warn
 from .checker import Checker, Verdict
-from .code import Code, difference
-from .records import Identity, key_of, runs_in
+from .code import Code, all_differences, changes
+from .records import SAVED_AS, Identity, key_of, runs_in
 from .saved import Entry, SavedRuns
 from .witness import EVALUATION, SIZES, STEPS, Witness, first_difference
 
@@ -18,6 +18,7 @@ _NOT_RESUMED = (
     "saved runs are kept, but not resumed: {}; ignore_mismatch=True reuses them"
 )
 _OVERRULED = "ignore_mismatch=True has reused saved runs, although {}"
+_POOLED = "ignore_mismatch=True has pooled runs of {} whose code or data may differ: {} of {} seeds are saved runs that failed a check"
 _OTHER_VERSION = "another version has saved them, whose checks cannot be compared"
 
 
@@ -34,11 +35,14 @@ class Archive:
         # By series: the label of this call's runs, and those whose runs have failed a check.
         self._labels: dict[object, str | None] = {}
         self._refuted: dict[object, set[str | None]] = defaultdict(set)
+        # By series: the warning that its new runs get, because they join overruled ones.
+        self._pooled: dict[object, list[str]] = {}
 
     def save(self, run: Run, witness: Witness, code: Code) -> None:
         record = run.record
+        series = key_of(record["identity"], "seed")
+        add_notes(record, self._pooled.get(series, []), are_warnings=True)
         if any(witness.trails.values()):
-            series = key_of(record["identity"], "seed")
             label = self._labels.get(series)
             refuted = () if label else self._refuted[series]
             record["witness"] = label or _label(witness)
@@ -60,35 +64,53 @@ class Archive:
         self, plan: list[Any], code: Code, checker: Checker | None, *, overrules: bool
     ) -> tuple[dict[int, Run], list[str]]:
         """The runs to reuse by their places, and notes."""
-        alike = defaultdict(list)
-        for entry in self.entries:
-            alike[_settings(entry.record["identity"])].append(entry)
+        series = defaultdict(list)
+        for place, planned in enumerate(plan):
+            series[key_of(planned["identity"], "seed")].append(place)
         runs: dict[int, Run] = {}
         compared: Counter[str] = Counter()
         notes = []
-        for place, planned in enumerate(plan):
-            identity = planned["identity"]
-            entries = alike[_settings(identity)]
-            own = [
-                e for e in entries if e.record["identity"]["seed"] == identity["seed"]
-            ]
-            mismatches: list[str] = []
-            # The verdict on another seed says whether a new run is pooled with it.
-            for entry in own + entries:
-                verdict = self._verdict(entry, planned, code, checker)
-                if not verdict.mismatch:
-                    if entry in own and (run := self._saved.load(entry.record)):
-                        runs[place] = run
-                        compared[_compared(verdict, identity)] += 1
-                    mismatches = []
-                    break
-                mismatches.append(verdict.mismatch)
-            if mismatches and not overrules:
-                notes.append(_NOT_RESUMED.format(mismatches[0]))
-            elif mismatches and own and (run := self._saved.load(own[0].record)):
-                notes.append(_OVERRULED.format(mismatches[0]))
-                add_notes(run.record, notes[-1:], are_warnings=True)
-                runs[place] = self._adopted(run, own[0], identity, code)
+        for key, places in series.items():
+            entries = self._closest_first(plan[places[0]]["identity"], code)
+            overruled = {}
+            for place in places:
+                identity = plan[place]["identity"]
+                seed = identity["seed"]
+                own = [e for e in entries if e.record["identity"]["seed"] == seed]
+                mismatches: list[str] = []
+                # The verdict on another seed says whether a new run is pooled with it.
+                for entry in own if overrules and own else own + entries:
+                    verdict = self._verdict(
+                        entry, plan[place], code, checker, overrules
+                    )
+                    if not verdict.mismatch:
+                        if entry in own and (run := self._saved.load(entry.record)):
+                            runs[place] = run
+                            compared[_compared(verdict, identity)] += 1
+                        mismatches = []
+                        break
+                    mismatches.append(verdict.mismatch)
+                if mismatches and not overrules:
+                    notes.append(_NOT_RESUMED.format(mismatches[0]))
+                elif mismatches and own and (run := self._saved.load(own[0].record)):
+                    notes.append(_OVERRULED.format(mismatches[0]))
+                    add_notes(run.record, notes[-1:], are_warnings=True)
+                    # Only this call's record changes. The saved file stays as it is.
+                    run.record[SAVED_AS] = run.record["identity"]
+                    overruled[place] = (
+                        key_of(run.record[SAVED_AS], "seed"),
+                        run.record.get("witness"),
+                    )
+                    run.record["identity"] = identity
+                    self._labels.setdefault(key, run.record.get("witness"))
+                    runs[place] = run
+            if len({overruled.get(place) for place in places}) > 1:
+                name = runs[min(overruled)].algorithm
+                notes.append(_POOLED.format(name, len(overruled), len(places)))
+                self._pooled[key] = notes[-1:]
+                for place in overruled:
+                    add_notes(runs[place].record, notes[-1:], are_warnings=True)
+                warn(notes[-1])
         if (note := _NOT_RESUMED.format(_OTHER_VERSION)) in notes:
             # The user can still decide before the runs are made again.
             warn(note)
@@ -97,32 +119,45 @@ class Archive:
         checks = "".join(f"; {count} had {text}" for text, count in compared.items())
         return runs, [f"resuming: {len(runs)} of {len(plan)} runs{checks}", *notes]
 
+    def _closest_first(self, identity: Identity, code: Code) -> list[Entry]:
+        """The entries with these settings, by how many parts and values differ, then by age."""
+        values, settings = code.values_of(identity), _settings(identity)
+
+        def distance(entry: Entry) -> tuple[int, int, int]:
+            changed = changes(values, entry.values)
+            unknown = sum(not entry.values.get(part) for part in values)
+            return unknown, len(changed), sum(map(len, changed.values()))
+
+        alike = (e for e in self.entries if _settings(e.record["identity"]) == settings)
+        return sorted(alike, key=distance)
+
     def _verdict(
-        self, entry: Entry, planned: Any, code: Code, checker: Checker | None
+        self,
+        entry: Entry,
+        planned: Any,
+        code: Code,
+        checker: Checker | None,
+        overrules: bool,
     ) -> Verdict:
         series = key_of(planned["identity"], "seed")
         if series != key_of(entry.record["identity"], "seed"):
-            change = difference(code.values_of(planned["identity"]), entry.values)
-            usual = "a fingerprint is missing" if entry.call else _OTHER_VERSION
-            return Verdict(mismatch=change or usual)
+            values = code.values_of(planned["identity"])
+            form = "now {}, saved {}" if overrules else "{}, not {}"
+            if change := all_differences(values, entry.values, form):
+                return Verdict(
+                    mismatch=f"{change}, compared with the closest saved run"
+                )
+            return Verdict(
+                mismatch="a fingerprint is missing" if entry.call else _OTHER_VERSION
+            )
         verdict = Verdict()
         if checker is not None:
             verdict = checker.verdict(planned, entry.record, entry.witness, entry.call)
         if verdict.mismatch:
             self._refuted[series].add(entry.record.get("witness"))
-        else:
-            self._labels.setdefault(series, entry.record.get("witness"))
+            return Verdict(mismatch=f"{verdict.mismatch} than in the saved run")
+        self._labels.setdefault(series, entry.record.get("witness"))
         return verdict
-
-    def _adopted(self, run: Run, entry: Entry, identity: Identity, code: Code) -> Run:
-        """Files a copy of a saved run under this call's fingerprints."""
-        run.record["identity"] = identity
-        self._labels.setdefault(key_of(identity, "seed"), run.record.get("witness"))
-        if identity != entry.record["identity"]:
-            replaces = self._saved.path(entry.record).name
-            entry = entry._replace(values=code.values_of(identity), replaces=replaces)
-        self._saved.save(run, entry)
-        return run
 
     def _is_taken(self, record: Any, witness: Witness) -> bool:
         """Whether saving would overwrite a run with other results."""

@@ -76,4 +76,5 @@ class Checker:
 
 def _blame(trail: Trail, place: int, kind: str) -> str:
     part = trail[place][0] if place < len(trail) else "your code"
-    return f"{part} gives other results in the {kind}"
+    where = ": it returns other step sizes" if kind == SIZES else f" in the {kind}"
+    return f"{part} gives other results{where}"

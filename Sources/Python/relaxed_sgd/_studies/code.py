@@ -9,6 +9,8 @@ from .._fingerprint import Reading, fingerprint
 from . import callbacks
 
 PROBLEM, CALLBACK = "the problem", "the callback"
+# Another seed of a model changes every tensor, and a note cannot list them all.
+_MOST_SHOWN = 8
 
 # By the name of a part: `Reading.values`, and under "" the part's fingerprint.
 Values = dict[str, dict[str, str]]
@@ -64,17 +66,44 @@ class Code:
         return {CALLBACK: {"": "none"}, **used}
 
 
+def changes(here: Values, there: Values) -> dict[str, list[str]]:
+    """By part: the names whose values differ, the inner ones first."""
+    found = {
+        part: [n for n in own if there.get(part, {}).get(n, own[n]) != own[n]]
+        for part, own in here.items()
+    }
+    return {part: names for part, names in found.items() if names}
+
+
 def difference(here: Values, there: Values) -> str | None:
     """Names the first part that differs, with some of its numbers or else its innermost value."""
-    for part, own in here.items():
-        other = there.get(part, {})
-        names = [name for name in own if other.get(name, own[name]) != own[name]]
-        numbers = [
-            f"{n} ({own[n]}, not {other[n]})"
-            for n in names
-            if n and "#" not in own[n] + other[n]
-        ]
-        if names:
-            shown = ", ".join(numbers[:4]) or names[0]
-            return f"{part} differs in {shown}" if shown else f"{part} differs"
+    for part, names in changes(here, there).items():
+        numbers = _numbers(names, here[part], there[part], "{}, not {}")
+        return _differs(part, list(numbers.values())[:4] or names[:1])
     return None
+
+
+def all_differences(now: Values, saved: Values, form: str) -> str:
+    """Names every part that differs, with its innermost values. `form` shows two numbers."""
+    texts = []
+    for part, names in changes(now, saved).items():
+        numbers = _numbers(names, now[part], saved[part], form)
+        known = {"", *numbers, *(name.rpartition(".")[0] for name in names)}
+        # A function has the name "f()", and the variable that holds it "f".
+        known |= {n.rpartition(".")[2][:-2] for n in names if n.endswith("()")}
+        shown = [*numbers.values(), *(name for name in names if name not in known)]
+        if len(shown) > _MOST_SHOWN:
+            shown[_MOST_SHOWN:] = [f"{len(shown) - _MOST_SHOWN} more"]
+        texts.append(_differs(part, shown))
+    return ", and ".join(texts)
+
+
+def _numbers(
+    names: list[str], own: dict[str, str], other: dict[str, str], form: str
+) -> dict[str, str]:
+    numbers = (n for n in names if n and "#" not in own[n] + other[n])
+    return {n: f"{n} ({form.format(own[n], other[n])})" for n in numbers}
+
+
+def _differs(part: str, shown: list[str]) -> str:
+    return f"{part} differs in {', '.join(shown)}" if any(shown) else f"{part} differs"

@@ -11,6 +11,9 @@ from .._runs import add_notes
 
 Identity = dict[str, str]
 
+# The record of an overruled run has the identity of the call, and under this key its own.
+SAVED_AS = "savedIdentity"
+
 # The keys that describe the process that wrote the file.
 _HEAD = (
     *("schema", "version", "commandLine", "machine", "toolchain", "startedAt"),
@@ -32,7 +35,7 @@ def amend(records: Iterable[Record], known: Iterable[Record]) -> None:
     for record in records:
         if "witness" not in record:
             own = by_identity.get(key_of(record.get("identity")), {})
-            keys = own.keys() & {"witness", "deterministic", "variesBy"}
+            keys = own.keys() & {"witness", "deterministic", "variesBy", SAVED_AS}
             record.update({key: own[key] for key in keys})
             for note in own.get("notes") or ():
                 add_notes(record, [note["text"]], are_warnings=note["isWarning"])

@@ -18,7 +18,7 @@ from .. import _comparison, _wire
 from .._comparison import Record
 from .._runs import Run, Runs
 from .code import Values
-from .records import amend, runs_in, with_runs
+from .records import SAVED_AS, amend, runs_in, with_runs
 from .witness import Witness
 
 _CHECKSUM_BYTES = 32
@@ -60,8 +60,6 @@ class Entry(NamedTuple):
     witness: Witness
     # The call that has made it. Empty if an older version has saved it.
     call: str = ""
-    # The file of the run that it is a copy of.
-    replaces: str = ""
 
 
 class SavedRuns:
@@ -125,14 +123,14 @@ class SavedRuns:
         self, content: dict[str, Any], earlier: Iterable[Record] = ()
     ) -> dict[str, Any]:
         """The content with the finished runs that only `earlier` or the folder has."""
-        entries, own = self.entries(), runs_in(content)
-        saved = [entry.record for entry in entries]
+        saved, own = [entry.record for entry in self.entries()], runs_in(content)
+        # An override lasts for one call. Afterwards the run is listed as it was saved.
+        earlier = [r for r in earlier if SAVED_AS not in r]
         earlier = [r for r in earlier if r["status"] != "interrupted"]
         # A call that was killed has not amended its record.
         amend((r for r in [*own, *earlier] if not self.path(r).exists()), saved)
         others = {self.path(record).name: record for record in earlier}
         listed = {self.path(r).name for r in own if r["status"] != "interrupted"}
-        listed |= {entry.replaces for entry in entries}
         for record in saved:
             name = self.path(record).name
             if name not in others and name not in listed and self.load(record):
@@ -158,7 +156,7 @@ class SavedRuns:
         return set(self.folder.glob("*.run"))
 
     def path(self, record: Record) -> Path:
-        text = json.dumps(record.get("identity"), sort_keys=True)
+        text = json.dumps(record.get(SAVED_AS, record.get("identity")), sort_keys=True)
         text += str(record.get("witness", ""))
         return self.folder / f"{hashlib.sha256(text.encode()).hexdigest()[:32]}.run"
 
