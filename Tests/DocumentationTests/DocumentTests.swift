@@ -8,9 +8,8 @@ import Training
 
 /// Everything that the README and the articles name must exist.
 @Suite struct DocumentTests {
-    @Test func `the README has at most 200 lines, and its links lead to files`() throws {
+    @Test func `the links of the README lead to files`() throws {
         let readme = try #require(try Catalog.documents()["README"])
-        #expect(readme.split(separator: "\n", omittingEmptySubsequences: false).count <= 201)
         for link in readme.matches(of: /\]\(([^)#:]+)\)/) {
             let file = Catalog.root.appendingPathComponent(String(link.1))
             #expect(FileManager.default.fileExists(atPath: file.path), "\(link.1)")

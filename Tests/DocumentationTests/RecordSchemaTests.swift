@@ -29,6 +29,7 @@ import Training
         let workerChoice: RunRecord.WorkerChoice?
         let stepLimit: RunRecord.StepLimit?
         let replayedRun, witness: String?
+        let savedIdentity: [String: String]?
         let layout: RunRecord.Layout?
         let mostUsefulWorkers, varsigmaSampledRows: Int?
         let tuning: StepSizeTuning?
@@ -345,7 +346,7 @@ private struct RecordSchema {
     }
 
     /// Objects in the examples that are dictionaries: their keys are data, such as the names of column kinds.
-    private static let anyKeys = ["terms", "columnsByKind", "varied", "identity"]
+    private static let anyKeys = ["terms", "columnsByKind", "varied", "identity", "savedIdentity"]
 
     private mutating func description(of key: String, in name: String) -> String {
         let text =
