@@ -93,12 +93,12 @@ import Testing
 
     @Test(arguments: [
         (130.0, "80% sharing the model, 20% computing."),
-        (400, "75% not explained by the controls, 20% sharing the model, 5% computing."),
+        (500, "80% not explained by the controls, 16% sharing the model."),
     ])
     func `what only the run pays is not blamed on sharing`(run: Double, parts: String) throws {
         let sentences = StalenessFindings([try hogwild([20, 20, 20, 100, run])]).sentences
         #expect(sentences[0] == "Time of hogwild at N = 4: " + parts)
-        #expect(sentences[1].hasPrefix("Sharing is not the limit") == (run == 400))
+        #expect(sentences[1].hasPrefix("Sharing is not the limit") == (run == 500))
     }
 
     @Test func `any numbers in a record can be shown`() throws {
