@@ -22,9 +22,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from . import _bytecode as bytecode
-from . import _checksum
-from ._packages import is_own, version_at, version_of
+from ._inspection import bytecode, checksum
+from ._inspection.packages import is_own, version_at, version_of
 
 _PLAIN = (type(None), bool, int, float, complex, str, range, type(...))
 # After this many names, only whole variables are named, not the items in them.
@@ -105,7 +104,7 @@ class Reading:
         self.failure = ""
         # By id. `reached` keeps each object, so that no other one can get its id.
         self._seen: dict[int, str] = {}
-        self._files = functools.cache(_checksum.mapped_files)
+        self._files = functools.cache(checksum.mapped_files)
         # The name of the value that is being read, and whether it belongs to a module.
         self._path = ""
         self._is_imported = False
@@ -194,7 +193,7 @@ class Reading:
             if value.layout != torch.strided:
                 sparse = value.detach().to_sparse().coalesce()
                 return tuple(value.shape), sparse.indices(), sparse.values()
-            content = self._of_array(_checksum.array_of(value))
+            content = self._of_array(checksum.array_of(value))
             return f"{value.dtype} {tuple(value.shape)} {value.requires_grad} {content}"
         if torch is not None and isinstance(value, torch.nn.Module):
             # Hooks are numbered in the order in which the process has made them.
@@ -217,9 +216,9 @@ class Reading:
         return _of_code(value) or _as_pickled(value)
 
     def _of_array(self, array: Any) -> str:
-        if is_sampled := _checksum.needs_sampling(array, self._files):
+        if is_sampled := checksum.needs_sampling(array, self._files):
             self.sampled.add(self._path or "the data")
-        return f"{array.size} {_checksum.checksum(array, is_sampled=is_sampled)}"
+        return f"{array.size} {checksum.checksum(array, is_sampled=is_sampled)}"
 
     def _of_function(self, function: types.FunctionType) -> tuple[Any, ...]:
         code, scope = function.__code__, function.__globals__

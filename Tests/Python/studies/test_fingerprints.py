@@ -10,8 +10,8 @@ from concurrent.futures import ThreadPoolExecutor
 import numpy as np
 import pytest
 import torch
-from relaxed_sgd import _checksum, _packages
 from relaxed_sgd._fingerprint import Reading, fingerprint
+from relaxed_sgd._inspection import checksum, packages
 from support import Logistic, train
 
 LOGISTIC = Logistic()
@@ -20,8 +20,8 @@ LOGISTIC = Logistic()
 @pytest.fixture
 def hashed(monkeypatch):
     """The bytes of each piece that is hashed."""
-    sizes, crc = [], _checksum.crc
-    monkeypatch.setattr(_checksum, "crc", lambda a: sizes.append(a.nbytes) or crc(a))
+    sizes, crc = [], checksum.crc
+    monkeypatch.setattr(checksum, "crc", lambda a: sizes.append(a.nbytes) or crc(a))
     return sizes
 
 
@@ -84,7 +84,7 @@ def test_an_installed_package_counts_by_its_version_and_an_editable_one_by_its_c
             return fingerprint(lambda x: scaled(x))
         finally:
             del sys.modules["scaling"]
-            _packages.version_of.cache_clear()
+            packages.version_of.cache_clear()
 
     first = of("1.0", 2)
     assert (of("1.0", 3) == first) == is_installed

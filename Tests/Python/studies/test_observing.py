@@ -16,7 +16,7 @@ import numpy as np
 import pytest
 import relaxed_sgd as rs
 import torch
-from relaxed_sgd import _sandbox
+from relaxed_sgd._inspection import sandbox
 from support import Logistic, native, train
 from support import script as in_new_process
 
@@ -152,7 +152,7 @@ def test_a_first_call_does_the_same_and_a_check_leaves_the_state(number):
 
 
 def test_a_check_that_waits_for_a_thread_is_skipped_and_says_so(monkeypatch):
-    monkeypatch.setattr(_sandbox, "_LEAST_PATIENCE_SECONDS", 0.1)
+    monkeypatch.setattr(sandbox, "_LEAST_PATIENCE_SECONDS", 0.1)
 
     def study(**options):
         asked, ready = queue.Queue(), queue.Queue()
@@ -269,7 +269,7 @@ def test_a_check_that_gets_no_core_is_not_skipped(monkeypatch):
     monkeypatch.delitem(sys.modules, "torch")
     monkeypatch.setattr(time, "process_time", lambda: readings.append(0) or 0)
     monkeypatch.setattr(Path, "read_text", lambda path: "1 (python) R 0")
-    assert _sandbox._outcome(work, (), 0.01) == (1, "")
+    assert sandbox._outcome(work, (), 0.01) == (1, "")
 
 
 def test_a_check_leaves_no_process_to_the_first_one_of_a_container():
@@ -322,7 +322,7 @@ class Logged(torch.utils.data.TensorDataset):
 
 def test_only_a_resumed_study_evaluates_once_more_and_with_all_threads(monkeypatch):
     # The check reports to this test through the log.
-    monkeypatch.setattr(_sandbox, "_protect_files", lambda: None)
+    monkeypatch.setattr(sandbox, "_protect_files", lambda: None)
 
     def reads(**options):
         open("log", "w").close()

@@ -8,9 +8,9 @@ import inspect
 import types
 from typing import Any
 
-from .. import _bytecode as bytecode
 from .._fingerprint import Reading
-from .._packages import is_own
+from .._inspection import bytecode
+from .._inspection.packages import is_own
 
 _VARIABLE_STORES = ("STORE_GLOBAL", "STORE_DEREF")
 _STORES = (*_VARIABLE_STORES, "STORE_ATTR", "STORE_SUBSCR", "STORE_SLICE")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from .._comparison import Record
-from .._sandbox import Impossible, Sandbox
+from .._inspection.sandbox import Impossible, Sandbox
 from .trials import Trials
 from .witness import EVALUATION, SIZES, STEPS, Trail, Witness, first_difference
 

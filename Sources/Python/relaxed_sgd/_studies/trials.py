@@ -12,13 +12,13 @@ import numpy as np
 
 from .. import _library as c
 from .._arrays import Floats
-from .._checksum import crc
 from .._comparison import Record
 from .._computer import Figures, RunState
+from .._inspection.checksum import crc
+from .._inspection.sandbox import Impossible, note_progress
 from .._job import Job
 from .._own.parts import Parts
 from .._randomness import drawn_from
-from .._sandbox import Impossible, note_progress
 from .._serving import serve
 from .._session import Session
 from .code import Code

@@ -14,8 +14,8 @@ import numpy as np
 from .. import _library as c
 from .. import _randomness
 from .._arrays import Floats
-from .._checksum import crc, sample_at
 from .._computer import Figures
+from .._inspection.checksum import crc, sample_at
 from .._own.part import Answer
 from .._session import Observer, Session
 from .code import Code

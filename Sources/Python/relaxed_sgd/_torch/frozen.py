@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import torch
 
-from .._checksum import array_of, checksum
+from .._inspection.checksum import array_of, checksum
 
 
 class Frozen:

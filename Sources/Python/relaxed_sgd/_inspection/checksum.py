@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from ._arrays import Floats
+from .._arrays import Floats
 
 MOST_BYTES = 256 << 20
 _BLOCK_BYTES = 1 << 20

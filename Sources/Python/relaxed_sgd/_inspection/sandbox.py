@@ -20,7 +20,7 @@ from multiprocessing.connection import Connection, Pipe
 from pathlib import Path
 from typing import Any
 
-from ._checksum import mappings
+from .checksum import mappings
 
 _LEAST_PATIENCE_SECONDS = 2
 _STALLED = "your code stalls in a forked process, as when it waits for a thread"

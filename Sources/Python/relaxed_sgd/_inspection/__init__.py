@@ -1,0 +1,1 @@
+"""Looks at the user's code, arrays and packages without changing them."""
