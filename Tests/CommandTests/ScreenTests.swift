@@ -72,13 +72,13 @@ import Testing
         #expect(checked > 0)
     }
 
-    /// The names of the columns, from each line above a line of dashes.
+    /// The names of the columns, from each line above a line of dashes. Worker counts depend on the machine.
     private func headings(_ text: String) -> [[String]] {
         let lines = text.split(separator: "\n")
         return lines.indices.dropFirst().compactMap { k in
             guard lines[k].contains("--"), lines[k].allSatisfy({ "- ".contains($0) }) else { return nil }
             return lines[k - 1].components(separatedBy: "  ").map { $0.trimmingCharacters(in: .whitespaces) }
-                .filter { !$0.isEmpty }
+                .filter { !$0.isEmpty && Int($0) == nil }
         }
     }
 
