@@ -23,9 +23,7 @@ extension Topology {
         threads(wanted: Double(problem.rowCount) * (100 + problem.operationsPerRow) / 4e6)
     }
 
-    /// Under `ulimit -v`, the stacks and the arenas of malloc get at most an eighth of the free addresses.
     private func threads(wanted: Double) -> Int {
-        let affordable = (availableAddressBytes() ?? .max) / 8 / (72 << 20)
-        return max(1, min(defaultWorkerCount, affordable, Int(min(1e6, wanted).rounded(.up))))
+        max(1, min(affordableHelperCount, Int(min(1e6, wanted).rounded(.up))))
     }
 }

@@ -1,0 +1,135 @@
+// Keeps the threads that help with the loops of `Blocks`. Any thread may use it.
+
+internal import CPlatformShims
+internal import Glibc
+internal import Synchronization
+
+/// The threads that help one caller at a time. They start when a loop first needs them, and sleep between loops.
+///
+/// The caller works too, and waits only for tasks that have been claimed. So a loop ends even if no thread ever comes.
+@safe final class SpareThreads: @unchecked Sendable {
+    // Sendable: only the thread that has set `isBusy` uses `started` and `process`, and writes `task` and `taskCount`.
+    // A helper reads those two only between its claim of a task and its report to `unfinished`.
+
+    private static let shared = SpareThreads()
+
+    /// The most threads that work on one loop, with the caller.
+    private let limit = (try? Topology.ofThisMachine())?.affordableHelperCount ?? 1
+    private let isBusy = Atomic(false)
+    private var started = 0
+    /// The process that started the threads. The child of a `fork` has none of them.
+    private var process = getpid()
+    private var task: UnsafePointer<(Int) -> Void>? = nil
+    private var taskCount = 0
+    /// The tasks that nobody has claimed, as the bits of an Int64. It falls below 0 when threads come too late.
+    private let unclaimed = PaddedCounter()
+    private let unfinished = Futex(0)
+    private let generation = Futex(0)
+
+    /// Calls `task` once with each number below `tasks`.
+    ///
+    /// A pinned thread gets no help, because it belongs to a team that has the other cores.
+    static func run(tasks: Int, _ task: (Int) -> Void) {
+        if tasks > 1, Affinity.ofCallingThread().count > 1, shared.share(tasks, task) { return }
+        for number in 0..<tasks { task(number) }
+    }
+
+    /// Runs the tasks. Returns false at once if the threads are helping another caller.
+    private func share(_ tasks: Int, _ body: (Int) -> Void) -> Bool {
+        // Acquires the state of the previous caller: pairs with the releasing store below.
+        guard isBusy.compareExchange(expected: false, desired: true, ordering: .acquiring).exchanged else {
+            return false
+        }
+        defer { isBusy.store(false, ordering: .releasing) }
+        withoutActuallyEscaping(body) { body in
+            unsafe withUnsafePointer(to: body) { body in
+                unsafe task = body
+                taskCount = tasks
+                // Relaxed: published by `unclaimed`.
+                unsafe unfinished.word.pointee.store(UInt32(tasks), ordering: .relaxed)
+                // Releases the task: pairs with the acquire in `claim`.
+                unclaimed.value.store(UInt64(tasks), ordering: .releasing)
+                call(helpers: min(tasks, limit) - 1)
+                work()
+                awaitEnd()
+            }
+        }
+        return true
+    }
+
+    private func call(helpers: Int) {
+        if process != getpid() {
+            process = getpid()
+            started = 0
+        }
+        // Releases `unclaimed`: pairs with the acquiring load in `serve`.
+        unsafe generation.word.pointee.add(1, ordering: .releasing)
+        if started > 0 { unsafe Futex.wake(helpers, on: generation.word) }
+        while started < helpers {
+            var thread = pthread_t()
+            guard unsafe pthread_create(&thread, nil, { _ in SpareThreads.shared.serve() }, nil) == 0 else { return }
+            pthread_detach(thread)
+            started += 1
+        }
+    }
+
+    private func awaitEnd() {
+        var backoff = Backoff(threads: limit)
+        while true {
+            // Acquires the writes of the tasks: pairs with the release in `work`.
+            let left = unsafe unfinished.word.pointee.load(ordering: .acquiring)
+            if left == 0 { return }
+            if !backoff.pauseBriefly() { unfinished.wait(while: left) }
+        }
+    }
+
+    private func serve() -> Never {
+        unsafe relaxed_name_thread("relaxed-spare")
+        while true {
+            // Acquires `unclaimed`: pairs with the release in `call`.
+            let seen = unsafe generation.word.pointee.load(ordering: .acquiring)
+            work()
+            // The thread does not spin, because a team may need its core next.
+            generation.wait(while: seen)
+        }
+    }
+
+    /// Runs tasks until none is left to claim.
+    private func work() {
+        guard let first = claim() else { return }
+        let finished = runTasks(from: first)
+        // Releases the writes of the tasks: pairs with the acquiring load in `awaitEnd`.
+        if unsafe unfinished.word.pointee.subtract(finished, ordering: .releasing).newValue == 0 {
+            unfinished.wakeAll()
+        }
+    }
+
+    /// Returns the number of tasks that it ran. Not inlined: the thread must drop its reference to the task before it
+    /// reports to the caller.
+    @inline(never)
+    private func runTasks(from first: Int) -> UInt32 {
+        let body = unsafe task!.pointee
+        var finished: UInt32 = 1
+        body(first)
+        while let number = claim() {
+            body(number)
+            finished += 1
+        }
+        return finished
+    }
+
+    private func claim() -> Int? {
+        // Acquires the task: pairs with the releasing store in `share`.
+        let left = Int(truncatingIfNeeded: unclaimed.value.wrappingSubtract(1, ordering: .acquiring).oldValue)
+        return left > 0 ? taskCount - left : nil
+    }
+}
+
+extension Topology {
+    /// The most threads that may share reading or another pass over the data.
+    ///
+    /// Under `ulimit -v`, their stacks and the arenas of malloc get at most an eighth of the free addresses.
+    package var affordableHelperCount: Int {
+        max(1, min(defaultWorkerCount, (availableAddressBytes() ?? .max) / 8 / (72 << 20)))
+    }
+}
