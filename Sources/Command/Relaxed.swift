@@ -40,7 +40,8 @@ struct Relaxed: ParsableCommand {
     /// Runs the console's command line. Returns the exit code: 0 for success, 1 if the run failed, 2 for unusable
     /// arguments or input. For any other exit code the verb throws `ExitCode`.
     static func run(on console: any Console) -> Int32 {
-        boundConsole.withValue(console) { InputFiles().serve { run(Array(console.commandLine.dropFirst())) } }
+        let words = Array(console.commandLine.dropFirst())
+        return boundConsole.withValue(console) { StageClock().serve { InputFiles().serve { run(words) } } }
     }
 
     private static func run(_ words: [String]) -> Int32 {

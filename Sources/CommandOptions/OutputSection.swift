@@ -30,7 +30,7 @@ public final class OutputSection: OptionSection {
 
     public let details = flag(
         .details, "Print all results, not only a summary.",
-        .training.union(Set<Verb>.benchmarks).union([.benchCompare, .advise, .theory, .topology, .simulate]),
+        .training.union(Set<Verb>.benchmarks).union([.benchCompare, .advise, .theory, .topology, .simulate, .predict]),
         OptionTraits(soughtAs: ["verbose", "full", "v"]))
 
     public let out = file(

@@ -256,7 +256,7 @@ public struct PreparedRun: Sendable {
         try options.clock.processes?.group.broadcast(message)
         var result: TrainingResult
         do {
-            let training = try training(team: team, stop: stop)
+            let training = try Stage.preparing.time { try self.training(team: team, stop: stop) }
             if let checkpoint { training.checkpoint = { checkpoint(completed($0)) } }
             result = try training.run(progress: progress)
         }
@@ -264,9 +264,11 @@ public struct PreparedRun: Sendable {
             return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
         }
         if isStudied {
-            let ranks = try rankPlacement.map { try WorkerTeam(placement: $0) }
-            let study = try StalenessStudy(problem, workers: workers, options, team: team, ranks: ranks, stop: stop)
-            study.explain(&result.record)
+            try Stage.controls.time {
+                let ranks = try rankPlacement.map { try WorkerTeam(placement: $0) }
+                let study = try StalenessStudy(problem, workers: workers, options, team: team, ranks: ranks, stop: stop)
+                study.explain(&result.record)
+            }
         }
         result.record = completed(result.record)
         return result

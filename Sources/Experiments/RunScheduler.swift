@@ -105,11 +105,14 @@ final class RunScheduler {
                 untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, mostAtOnce) : 1))
             untuned.removeFirst(some.count)
             for seeds in some where runs[seeds.lowerBound].awaitsPilot && !stop.isRequested {
-                guard let result = try pilot.search(for: runs[seeds.lowerBound], mostAtOnce: mostAtOnce, stop: stop)
-                else { break }
+                let result = try Stage.pilot.time {
+                    try pilot.search(for: runs[seeds.lowerBound], mostAtOnce: mostAtOnce, stop: stop)
+                }
+                guard let result else { break }
                 for index in seeds { try runs[index].use(result, on: machine) }
             }
-            try tune(some.filter { runs[$0.lowerBound].tuner != nil }, call)
+            let tuned = some.filter { runs[$0.lowerBound].tuner != nil }
+            if !tuned.isEmpty { try Stage.tuning.time { try tune(tuned, call) } }
             try makeMissing(some.flatMap(\.self))
         }
         try makeMissing(Array(runs.indices))
@@ -158,7 +161,7 @@ final class RunScheduler {
         for job in jobs where mayStart(job, call) {
             if width > 1 && run(job).isIndependentOfLoad { together.append(job) } else { try makeAlone(job, call) }
         }
-        if together.count > 1 { try makeTogether(together, width: width, call) }
+        if together.count > 1 { try Stage.training.time { try makeTogether(together, width: width, call) } }
         if let job = together.first, together.count == 1 || call.stop.isRequested, mayStart(job, call) {
             try makeAlone(job, call)
         }

@@ -100,7 +100,7 @@ private struct RecordReader {
     /// The keys that are not figures. The first ones describe the process that wrote the file.
     private var known: Set = [
         "schema", "commandLine", "seed", "machine", "toolchain", "version", "startedAt", "processSeconds",
-        "processorSeconds",
+        "processorSeconds", "stageSeconds",
     ]
 
     init(_ decoder: any Decoder) throws { object = try decoder.container(keyedBy: FigureKey.self) }

@@ -201,8 +201,9 @@ package struct ExperimentPlan {
             run.needs.isInPlace || run.workers <= WorkerCount.usual
         else { return }
         var pilot = Pilot(on: machine, team: team)
-        let result = try pilot.search(
-            for: run, mostAtOnce: machine.defaultWorkerCount, stop: request.stop ?? StopRequest())
+        let result = try Stage.pilot.time {
+            try pilot.search(for: run, mostAtOnce: machine.defaultWorkerCount, stop: request.stop ?? StopRequest())
+        }
         guard let factor = result?.factor.rounded(), factor >= 4 else { return }
         add(
             ["small steps hide what staleness costs; \(Setting.stepSize) pilot takes \(Int(factor)) x auto"],

@@ -63,7 +63,7 @@ package final class DataReader {
         let file = DatasetFile(
             input.path, cache: plan.cache, countsFromZero: fromZero || plan.countsFromZero,
             labels: input.isSparseMatrix ? label(of: input, for: purpose) : nil)
-        let loaded = try file.load(team: team, from: input)
+        let loaded = try Stage.reading.time { try file.load(team: team, from: input) }
         notes += [loaded.cacheFailure.map { "\($0); the parsed rows are not cached" }, input.sharedIndexNote]
             .compactMap(\.self)
         if purpose == .training || purpose == .testing { notes += loaded.notes }
@@ -125,7 +125,7 @@ package final class DataReader {
     }
 
     private func columns(of input: DataInput, _ known: ColumnMap?, _ purpose: Purpose) throws -> File {
-        switch try table(input, like: known, for: purpose) {
+        switch try Stage.reading.time({ try table(input, like: known, for: purpose) }) {
         case .sparse(let table, _, _, let found):
             add(found, on: table.dataset.name)
             return File(
@@ -161,7 +161,8 @@ package final class DataReader {
         var options = RatingsReader.Options()
         (options.header, options.separator, options.decimal) = (plan.header ?? .automatic, plan.separator, plan.decimal)
         (options.columns, options.like, options.needsRatings) = (plan.ratingColumns, known, needsValues)
-        let loaded = try RatingsReader(team: team, options: options).read(input)
+        let reader = RatingsReader(team: team, options: options)
+        let loaded = try Stage.reading.time { () throws(InputError) in try reader.read(input) }
         add(loaded.notes, on: loaded.dataset.name)
         return loaded
     }

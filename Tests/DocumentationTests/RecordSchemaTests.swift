@@ -15,6 +15,7 @@ import Training
     private struct Times: Decodable {
         let processSeconds: Double?
         let processorSeconds: Double?
+        let stageSeconds: [String: Double]?
     }
     /// The figures for which there is no example that every build writes on every machine: those of `--clock mpi`,
     /// of the wall clock and of a user's own model, and those of defaults that depend on the cores.

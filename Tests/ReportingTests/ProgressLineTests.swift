@@ -1,6 +1,7 @@
 import Glibc
 import Testing
 
+@testable import Platform
 @testable import Reporting
 
 @Suite struct ProgressLineTests {
@@ -30,6 +31,18 @@ import Testing
             line.clear()
         }
         #expect(text == "")
+    }
+
+    @Test(arguments: [
+        (0.2, 0.5 as Double?, ""), (6, 0.25, "reading  25%  18.0 s left"), (2, nil, "reading  2.00 s so far"),
+    ])
+    func `only a long stage shows its progress`(seconds: Double, share: Double?, expected: String) {
+        let text = written(isShown: true) { line in
+            let shown = line
+            line = ProgressLine(isQuiet: true)
+            StageLine(shown).show(StageClock.Progress(stage: .reading, share: share, seconds: seconds))
+        }
+        #expect(expected.isEmpty ? text.isEmpty : text.contains(expected))
     }
 
     @Test func `a quiet line is not shown`() {

@@ -32,6 +32,7 @@ struct OutputPlan {
         self.given = given
         // Only process 0 writes. The folders need not exist on other machines.
         if Processes.isFollower { return }
+        if given.quiet == nil, console.host == nil, let clock = StageClock.current { StageLine.follow(clock) }
         var named = Self.outputs.map { (option: $0.description, path: given.text(of: $0.facts)) }
         if given.out == nil { named.append((Options.tools.figure.description, given.figure.map { $0 + ".svg" })) }
         for (option, path) in named where !areWritable {
@@ -72,6 +73,9 @@ struct OutputPlan {
 
     /// Prints `text`, which ends with a newline, if tables are shown.
     func show(_ text: @autoclosure () -> String) { if showsTables { console.show(text()) } }
+
+    /// With --details, prints where the command has spent its time.
+    func showStages() { if isDetailed { show(StagesTable.text()) } }
 
     /// Standard output for a table that grows during the runs; nil if tables are not shown.
     func running() -> RunningOutput? { showsTables ? RunningOutput() : nil }

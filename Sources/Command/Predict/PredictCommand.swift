@@ -61,7 +61,7 @@ struct PredictCommand: VerbCommand {
         let output = try OutputPlan(given, inputs: [model, data])
         let plan = try DataPlan(given, path: data)
         let workers = try given.workerCount()
-        let model = try SavedModel(contentsOf: model)
+        let model = try Stage.reading.time { try SavedModel(contentsOf: self.model) }
         if form == .probabilities, let loss = model.lossWithoutProbabilities {
             throw InputError(
                 at: "\(Options.tools.write)", found: "probabilities for a \(loss) model", expected: "labels or scores")
@@ -77,13 +77,18 @@ struct PredictCommand: VerbCommand {
         let team = try WorkerTeam(placement: placement)
         let found: Prediction
         if case .ratings(let model) = model {
-            if let top = given.top { return try list(top, of: input, by: model, plan, output, team) }
-            found = try predict(input, by: model, plan, team)
+            if let top = given.top {
+                try Stage.predicting.time { try list(top, of: input, by: model, plan, output, team) }
+                return output.showStages()
+            }
+            found = try Stage.predicting.time { try predict(input, by: model, plan, team) }
         } else {
-            found = try predict(input, by: model, DataReader(plan, team: team))
+            found = try Stage.predicting.time { try predict(input, by: model, DataReader(plan, team: team)) }
         }
         if let out = given.out {
-            try AtomicFile.write(text(of: found), to: console.file(out), option: "\(Options.output.out)")
+            try Stage.writing.time {
+                try AtomicFile.write(text(of: found), to: console.file(out), option: "\(Options.output.out)")
+            }
         }
         output.show(table(found).rendered())
         let record: JSONObject = [
@@ -91,6 +96,7 @@ struct PredictCommand: VerbCommand {
             "meanSquaredError": found.meanSquaredError, "classes": found.classes, "unknown": found.unknown,
         ]
         try output.writeJSON(record)
+        output.showStages()
     }
 
     /// In a CSV file, scores and probabilities stand below the names of their classes.

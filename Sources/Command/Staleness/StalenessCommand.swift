@@ -30,7 +30,9 @@ struct StalenessCommand: VerbCommand {
         let plans = try CheckedVariant.all(of: grid, data: data, variesWorkers: true)
         let (output, seeds) = (plans[0].output, plans[0].request.seeds)
         let environment = console.environment(seed: seeds[0])
-        var plan = try ExperimentPlan(plans.map(\.request), resuming: output.resumedRecord())
+        var plan = try Stage.preparing.time {
+            try ExperimentPlan(plans.map(\.request), resuming: output.resumedRecord())
+        }
         if Processes.isFollower { return try plan.follow(stop: console.stopRequest()) }
         try plan.noteSmallSteps()
         let making = try ExperimentRun(grid, plans, plan, environment: environment) { groups in

@@ -102,6 +102,7 @@ final class StalenessDisplay {
             (StalenessRemarks.batchSizes(of: records) + StalenessRemarks.tunedStepSizes(of: records)).wrapped())
         if isDetailed {
             running.show(TerminalDistributions(records).rendered(height: 3) + StalenessFindings(records).details)
+            running.show(StagesTable.text())
         } else {
             let (text, isWhole) = Self.conclusions(on: records, in: Self.screenLines - notes - running.lines - 1)
             var hidden = isWhole ? "who delayed whom" : "all findings"

@@ -35,7 +35,9 @@ struct TrainCommand: VerbCommand {
         let plans = try CheckedVariant.all(of: grid, data: data, variesWorkers: false)
         let (output, seeds) = (plans[0].output, plans[0].request.seeds)
         let environment = console.environment(seed: seeds[0])
-        var plan = try ExperimentPlan(plans.map(\.request), resuming: output.resumedRecord())
+        var plan = try Stage.preparing.time {
+            try ExperimentPlan(plans.map(\.request), resuming: output.resumedRecord())
+        }
         if Processes.isFollower { return try plan.follow(stop: console.stopRequest()) }
         let series = plan.series
         let isList = series.count > 1 || seeds.count > 1 || !grid.swept.isEmpty

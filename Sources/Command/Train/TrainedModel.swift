@@ -26,7 +26,8 @@ struct TrainedModel {
     func write(_ output: OutputPlan) -> [any Error] {
         let (given, names) = (output.given, Options.files)
         func write(_ option: DeclaredOption<String>, _ body: (_ path: String, _ option: String) throws -> Void) throws {
-            if let path = given.text(of: option.facts) { try body(console.file(path), "\(option)") }
+            guard let path = given.text(of: option.facts) else { return }
+            try Stage.writing.time { try body(console.file(path), "\(option)") }
         }
         let files: [() throws -> Void] = [
             { try write(names.modelOut) { try rows.write(result.parameters, to: $0, option: $1) } },

@@ -145,6 +145,7 @@ final class TrainingDisplay {
             for record in records where record.partition?.values.map({ shown.insert($0).inserted }) == true {
                 running.show(TrainingTables.workerValues(of: record))
             }
+            running.show(StagesTable.text())
         }
         running.end()
     }

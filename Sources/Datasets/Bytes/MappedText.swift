@@ -40,6 +40,7 @@ internal import Platform
     func nextRound() -> UnsafeBufferPointer<UInt8>? {
         let begin = round.upperBound
         if begin == byteCount { return nil }
+        Stage.advance(to: Double(begin) / Double(byteCount))
         round = begin..<wholeLines(from: begin, to: min(begin + roundBytes, byteCount))
         return unsafe UnsafeBufferPointer(start: base + begin, count: round.count)
     }

@@ -30,6 +30,7 @@ internal import Platform
     }
 
     func nextRound() throws(InputError) -> UnsafeBufferPointer<UInt8>? {
+        Stage.advance()
         if !isPrepared { prepareNext() }
         if let failure { throw failure }
         swap(&current, &next)

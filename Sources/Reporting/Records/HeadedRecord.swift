@@ -2,6 +2,7 @@
 
 internal import FoundationEssentials
 internal import Glibc
+internal import Platform
 
 /// A record and its environment as one JSON object, which has the keys of both.
 public struct HeadedRecord<Body: Encodable>: Encodable {
@@ -32,6 +33,8 @@ public struct ProcessTimes: Encodable, Sendable {
     public let processSeconds: Double?
     /// Processor time of all threads, in user and kernel mode.
     public let processorSeconds: Double
+    /// The real time of each stage of the command that this thread runs. Nil if the command has no stages.
+    let stageSeconds: [String: Double]?
 
     public init() {
         processSeconds = Self.secondsSinceStart()
@@ -39,6 +42,8 @@ public struct ProcessTimes: Encodable, Sendable {
         unsafe getrusage(RUSAGE_SELF.rawValue, &usage)
         func seconds(_ time: timeval) -> Double { Double(time.tv_sec) + Double(time.tv_usec) * 1e-6 }
         processorSeconds = seconds(usage.ru_utime) + seconds(usage.ru_stime)
+        let stages = (StageClock.current?.seconds ?? []).map { ($0.stage.rawValue, $0.seconds) }
+        stageSeconds = stages.count > 1 ? Dictionary(uniqueKeysWithValues: stages) : nil
     }
 
     private static func secondsSinceStart() -> Double? {

@@ -56,12 +56,18 @@ public struct ProgressLine: ~Copyable {
     }
 
     mutating func update(now: Double, _ state: @autoclosure () -> State) {
+        let elapsed = now - start
+        show(Self.text(state(), elapsed: elapsed), now: now)
+    }
+
+    /// Like `update`, with any text.
+    mutating func show(_ text: @autoclosure () -> String, now: Double = Self.now()) {
         guard isShown, now - lastShown >= 0.1 else { return }
         lastShown = now
         isOnScreen = true
         // Automatic wrapping is turned off, because the erase sequence would leave the first part of a wrapped line on
         // the screen.
-        Self.write("\(Self.erase)\u{1B}[?7l\(Self.text(state(), elapsed: now - start))\u{1B}[?7h", to: descriptor)
+        Self.write("\(Self.erase)\u{1B}[?7l\(text())\u{1B}[?7h", to: descriptor)
     }
 
     /// Erases the line.
@@ -84,7 +90,7 @@ public struct ProgressLine: ~Copyable {
 
     private static let erase = "\r\u{1B}[2K"
 
-    private static func now() -> Double { Double(monotonicNanoseconds()) * 1e-9 }
+    static func now() -> Double { Double(monotonicNanoseconds()) * 1e-9 }
 
     /// Ignores errors: a run continues without its progress line.
     private static func write(_ text: String, to descriptor: Int32) {

@@ -143,7 +143,7 @@ public final class TrainingRun {
     }
 
     private func evaluated(_ wanted: EvaluationFigures, ofKept: Bool) throws(InputError) -> ModelFigures {
-        try runner.figures(wanted, ofKept: ofKept)
+        try Stage.evaluating.time { () throws(InputError) in try runner.figures(wanted, ofKept: ofKept) }
     }
 
     /// Trains from the first evaluation to the end.
@@ -162,7 +162,7 @@ public final class TrainingRun {
                 break
             }
             timing?(true)
-            let end = try runner.train(segment: segment, of: segments, &state, progress)
+            let end = try Stage.training.time { try runner.train(segment: segment, of: segments, &state, progress) }
             timing?(false)
             segment += 1
             let seen = state.points.count

@@ -17,7 +17,7 @@ SAVED_AS = "savedIdentity"
 # The keys that describe the process that wrote the file.
 _HEAD = (
     *("schema", "version", "commandLine", "machine", "toolchain", "startedAt"),
-    *("seed", "processSeconds", "processorSeconds"),
+    *("seed", "processSeconds", "processorSeconds", "stageSeconds"),
 )
 
 

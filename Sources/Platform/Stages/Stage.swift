@@ -1,0 +1,33 @@
+// Names the stages of a command, and lets code say which one it is in. Only the thread that runs the command is timed.
+
+/// A part of a command's time. Its name is a key of `stageSeconds` in the record.
+package enum Stage: String, CaseIterable, Sendable {
+    case reading
+    /// Statistics, scales, the checks of the runs, and setting up their memory.
+    case preparing
+    case pilot
+    case tuning
+    case choosingWorkers
+    case training
+    case evaluating
+    /// The extra runs with which `staleness` tests the causes of what it has measured.
+    case controls
+    case predicting
+    case writing
+    /// The time outside all other stages.
+    case other
+
+    /// Whether the stage makes runs of its own. Their preparing, training and evaluating count as this stage.
+    var makesTrials: Bool { [.pilot, .tuning, .choosingWorkers, .controls].contains(self) }
+
+    /// Runs `body` as this stage. Stages within it get their own time, unless this stage makes trials.
+    package func time<Value, Failure>(_ body: () throws(Failure) -> Value) throws(Failure) -> Value {
+        guard let clock = StageClock.current else { return try body() }
+        clock.begin(self)
+        defer { clock.end() }
+        return try body()
+    }
+
+    /// Says that the current stage goes on, and which share of its work is done, if that is known.
+    package static func advance(to share: Double? = nil) { StageClock.current?.advance(to: share) }
+}

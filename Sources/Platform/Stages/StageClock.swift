@@ -1,0 +1,82 @@
+// Divides the time of a command among its stages. Only the thread that runs the command uses it.
+
+/// Counts the real time of each stage. Every moment belongs to exactly one stage, so the times add up to the whole.
+package final class StageClock: @unchecked Sendable {
+    // Sendable: a task-local value must be, but threads do not inherit it, so only one thread sees the clock.
+
+    /// How far a stage has come.
+    package struct Progress: Equatable {
+        package let stage: Stage
+        /// The share of the work that is done; nil if it is not known.
+        package let share: Double?
+        /// The seconds since the stage began.
+        package let seconds: Double
+    }
+
+    /// Gets the progress of the current stage, and nil when that stage ends or gives way to another.
+    package var observer: (Progress?) -> Void = { _ in }
+
+    private static let bound = TaskLocal<StageClock?>(wrappedValue: nil)
+    private let now: () -> UInt64
+    /// The stages that have begun and not ended, with their starting times. The last one is the current one.
+    private var open: [(stage: Stage, start: UInt64)]
+    /// The number of open stages within a stage that makes trials. They are not in `open`.
+    private var hidden = 0
+    private var lastChange: UInt64
+    private var nanoseconds: [Stage: UInt64] = [:]
+
+    /// Starts the clock. `now` returns nanoseconds.
+    package init(now: @escaping () -> UInt64 = monotonicNanoseconds) {
+        self.now = now
+        lastChange = now()
+        open = [(.other, lastChange)]
+    }
+
+    /// The clock of the command that this thread runs.
+    package static var current: StageClock? { bound.get() }
+
+    /// Runs `body`, whose stages on this thread count on this clock.
+    package func serve<Value>(_ body: () -> Value) -> Value { Self.bound.withValue(self, operation: body) }
+
+    /// The seconds so far of each stage that has begun, in the order of `Stage.allCases`.
+    package var seconds: [(stage: Stage, seconds: Double)] {
+        charge()
+        return Stage.allCases.compactMap { stage in nanoseconds[stage].map { (stage, Double($0) / 1e9) } }
+    }
+
+    private var innermost: (stage: Stage, start: UInt64) { open[open.count - 1] }
+
+    func begin(_ stage: Stage) {
+        if innermost.stage.makesTrials {
+            hidden += 1
+            return
+        }
+        charge()
+        observer(nil)
+        open.append((stage, lastChange))
+    }
+
+    func end() {
+        if hidden > 0 {
+            hidden -= 1
+            return
+        }
+        charge()
+        observer(nil)
+        open.removeLast()
+    }
+
+    func advance(to share: Double?) {
+        let (stage, start) = innermost
+        // Output may come at any time outside the stages, and would land on the line that shows progress.
+        guard stage != .other else { return }
+        observer(Progress(stage: stage, share: hidden > 0 ? nil : share, seconds: Double(now() - start) / 1e9))
+    }
+
+    /// Gives the time since the last change to the current stage.
+    private func charge() {
+        let moment = now()
+        nanoseconds[innermost.stage, default: 0] += moment - lastChange
+        lastChange = moment
+    }
+}
