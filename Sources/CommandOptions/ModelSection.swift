@@ -23,7 +23,7 @@ public final class ModelSection: OptionSection {
         .l2, "weight",
         """
         L2 regularisation: add (l2 / 2) |w|^2 to the loss. For ratings, w is the factors and biases that a rating \
-        uses. Default: 0; for ratings 0.1.
+        uses. Default: 0; for ratings 0.1 times their scale, which is 1 for stars.
         """, .problems, OptionTraits(rare: true, soughtAs: ["reg", "lambda", "alpha"]),
         expected: "a number of at least 0"
     ) { $0 >= 0 && Float($0).isFinite }

@@ -8,6 +8,10 @@
 // squares Zhou et al. 2008). The step of equation 1.11 for rating r_ui, with e = y_ui - r_ui:
 //
 //   p_u -= gamma (e q_i + l2 p_u)     q_i -= gamma (e p_u + l2 q_i)     b_u -= gamma (e + l2 b_u)     c_i -= gamma (e + l2 c_i)
+//
+// If ratings are s times as large as stars, the factors are sqrt(s) times as large, but the biases s times. No single
+// step size or penalty then suits both. So x can hold the biases in units of sqrt(s): y_ui = mu + sqrt(s) (b_u + c_i) +
+// <p_u, q_i>. With the penalty s l2 and the step size gamma / s, training then goes exactly as it does on stars.
 
 public import Datasets
 public import Kernels
@@ -26,7 +30,11 @@ public struct MatrixFactorisation: Sendable, Equatable {
     /// The standard deviation of the training ratings, from which the initial parameters and the step size are chosen.
     public let deviation: Float
     /// The strength of the L2 penalty, at least 0.
-    public let l2: Double
+    public private(set) var l2: Double
+    /// s, the size of the ratings relative to stars. It is 1 in a saved model.
+    package private(set) var scale: Float = 1
+    /// sqrt(s), the unit of the biases in x.
+    @usableFromInline package private(set) var biasUnit: Float = 1
 
     /// Throws if there are no factors, or too many for the model to fit into memory.
     public init(
@@ -60,6 +68,22 @@ public struct MatrixFactorisation: Sendable, Equatable {
         try self.init(
             users: ratings.users.count, items: ratings.items.count, factors: factors, mean: Float(mean),
             deviation: Float(deviation), l2: l2)
+    }
+
+    /// The same problem for ratings on another `scale`. The penalty follows the scale.
+    package func scaled(to scale: Float) -> MatrixFactorisation {
+        var shape = self
+        shape.l2 *= Double(scale / self.scale)
+        shape.scale = scale
+        shape.biasUnit = scale.squareRoot()
+        return shape
+    }
+
+    /// Returns `parameters` with the biases in the unit of `other`, which must have the same layout.
+    package func converting(_ parameters: [Float], to other: MatrixFactorisation) -> [Float] {
+        var converted = parameters
+        for j in userBiases..<parameterCount { converted[j] *= biasUnit / other.biasUnit }
+        return converted
     }
 
     public var parameterCount: Int { (users + items) * (factors + 1) }
@@ -117,7 +141,8 @@ public struct MatrixFactorisation: Sendable, Equatable {
         let (b, c) = unsafe (
             model + (shape.userBiases &+ Int(rating.user)), model + (shape.itemBiases &+ Int(rating.item))
         )
-        return unsafe product + (b.pointee.load(ordering: .relaxed) + c.pointee.load(ordering: .relaxed) + shape.mean)
+        let biases = unsafe b.pointee.load(ordering: .relaxed) + c.pointee.load(ordering: .relaxed)
+        return unsafe product + (shape.biasUnit * biases + shape.mean)
     }
 
     /// Adds share * gradient of one row, whose error is `derivative`, to `sums`, which has one number per parameter.
@@ -134,8 +159,9 @@ public struct MatrixFactorisation: Sendable, Equatable {
             unsafe sums[item + k] += e * a + decay * b
         }
         let (b, c) = unsafe (shape.userBiases + Int(rating.user), shape.itemBiases + Int(rating.item))
-        unsafe sums[b] += e + decay * Sum(model[b].load(ordering: .relaxed))
-        unsafe sums[c] += e + decay * Sum(model[c].load(ordering: .relaxed))
+        let ofBias = unsafe e * Sum(shape.biasUnit)
+        unsafe sums[b] += ofBias + decay * Sum(model[b].load(ordering: .relaxed))
+        unsafe sums[c] += ofBias + decay * Sum(model[c].load(ordering: .relaxed))
     }
 }
 
@@ -144,8 +170,8 @@ extension MatrixFactorisation {
     @inlinable public func prediction(user: UInt32, item: UInt32, at x: ParameterPointer) -> Float {
         let (hasUser, hasItem) = (user != Rating.unknown, item != Rating.unknown)
         var y = mean
-        if hasUser { unsafe y += x[userBiases + Int(user)].load(ordering: .relaxed) }
-        if hasItem { unsafe y += x[itemBiases + Int(item)].load(ordering: .relaxed) }
+        if hasUser { unsafe y += biasUnit * x[userBiases + Int(user)].load(ordering: .relaxed) }
+        if hasItem { unsafe y += biasUnit * x[itemBiases + Int(item)].load(ordering: .relaxed) }
         guard hasUser && hasItem else { return y }
         return unsafe y + factorProduct(x + Int(user) * factors, x + (itemFactors + Int(item) * factors), factors)
     }

@@ -44,9 +44,11 @@ struct RatingsTrainingData: TrainingRows {
     private static func problem(
         _ train: RatingsDataset, _ test: RatingsDataset?, _ plan: DataPlan, like model: RatingsModel?
     ) throws(InputError) -> RatingsProblem {
-        try RatingsProblem(
+        let problem = try RatingsProblem(
             factors: plan.factors ?? model?.shape.factors ?? 16, l2: plan.l2 ?? 0.1, train: train,
             test: test)
+        // A given penalty defines the objective, so nothing is scaled then.
+        return plan.l2 == nil && !plan.hasFormerDefaults ? problem.followingScale : problem
     }
 
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
@@ -60,16 +62,21 @@ struct RatingsTrainingData: TrainingRows {
         try model(parameters: parameters).write(to: path, option: option)
     }
 
+    /// The shape of a saved model, whose biases have the unit of the ratings.
+    private var savedShape: MatrixFactorisation { ratingsProblem.shape.scaled(to: 1) }
+
     private func model(parameters: [Float]) -> RatingsModel {
         RatingsModel(
-            shape: ratingsProblem.shape, parameters: parameters, users: train.users, items: train.items,
+            shape: savedShape, parameters: ratingsProblem.shape.converting(parameters, to: savedShape),
+            users: train.users, items: train.items,
             range: train.range)
     }
 
     /// Returns the initial parameters of a run that continues `model`. Users and items that the model does not have get
     /// the usual initial parameters, which `seed` determines.
     func start(from model: RatingsModel, seed: UInt64) -> [Float] {
-        model.parameters(for: self.model(parameters: problem.initialParameters(seed: seed)))
+        let saved = model.parameters(for: self.model(parameters: problem.initialParameters(seed: seed)))
+        return savedShape.converting(saved, to: ratingsProblem.shape)
     }
 
     private static func notes(on train: RatingsDataset, _ test: RatingsDataset?) -> [String] {
@@ -103,5 +110,8 @@ struct RatingsTrainingData: TrainingRows {
         return text
             + "model  \(shape.factors) factors and biases: \(Quantity.grouped(shape.parameterCount)) parameters, "
             + "l2 \(shape.l2)\n"
+            + (shape.scale == 1
+                ? ""
+                : "scale  \(Quantity.plain(Double(shape.scale))) times that of stars; l2 and the step size follow it\n")
     }
 }

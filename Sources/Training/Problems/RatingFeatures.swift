@@ -11,8 +11,8 @@ struct RatingFeatures: SparseFeatures {
     let data: RatingsDataset
 
     var tables: FeatureTables { FeatureTables(features: shape.users + shape.items, widths: [shape.factors, 1]) }
-    /// The squared norm of the other side's K factors is about sigma. Along the bias the curvature is 1.
-    var curvatures: [Float] { [shape.deviation / Float(shape.factors), 1].map { $0 + Float(shape.l2) } }
+    /// The squared norm of the other side's K factors is about sigma. Along the bias the curvature is the scale.
+    var curvatures: [Float] { [shape.deviation / Float(shape.factors), shape.scale].map { $0 + Float(shape.l2) } }
     /// 0, since each rating's loss includes its penalty.
     var penaltyCurvature: Float { 0 }
 
@@ -43,7 +43,8 @@ struct RatingFeatures: SparseFeatures {
             data = source.data
             shape = try MatrixFactorisation(
                 users: old.users, items: wide.features - old.users, factors: old.factors, mean: old.mean,
-                deviation: old.deviation, l2: old.l2)
+                deviation: old.deviation, l2: old.l2 / Double(old.scale)
+            ).scaled(to: old.scale)
             ratings = try PageBuffer(count: source.data.rowCount, hugePages: true)
         }
 

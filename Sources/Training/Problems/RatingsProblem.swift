@@ -35,6 +35,19 @@ public final class RatingsProblem: MinibatchProblem {
         self.counts = counts
     }
 
+    /// The same problem with a penalty, a step size and biases that follow the scale of the ratings.
+    package var followingScale: RatingsProblem {
+        RatingsProblem(shape.scaled(to: scaleOfRatings), train: train, test: test, counts: counts)
+    }
+
+    /// 1 for stars and for ratings with a similar spread, otherwise the power of two nearest to the standard deviation.
+    private var scaleOfRatings: Float {
+        let areStars = train.range.map { $0.lowerBound >= 0 && (4...5).contains($0.upperBound) } ?? false
+        let deviation = shape.deviation
+        if areStars || deviation > 0.5 && deviation < 2 || !deviation.isFinite { return 1 }
+        return (deviation * Float(2).squareRoot()).binade
+    }
+
     public var parameterCount: Int { shape.parameterCount }
     public var parameterShapes: [[Int]] {
         [[shape.users, shape.factors], [shape.items, shape.factors], [shape.users], [shape.items]]
@@ -43,9 +56,9 @@ public final class RatingsProblem: MinibatchProblem {
     public var dataChecksum: UInt64 { train.checksum }
     public var hasSparseGradients: Bool { true }
 
-    /// 1 / (5 (1 + sigma + l2)), where sigma is the standard deviation of the ratings. The curvature of one rating's
-    /// loss is 2 along the biases. Along the factors, it is their squared norms, each of which is about sigma.
-    public var automaticRowStepSize: Double { 1 / (5 * (1 + Double(shape.deviation) + shape.l2)) }
+    /// 1 / (5 (s + sigma + l2)), where s is the scale and sigma the standard deviation of the ratings. The curvature of
+    /// one rating's loss is 2 s along the biases. Along the factors, it is their squared norms, each of which is about sigma.
+    public var automaticRowStepSize: Double { 1 / (5 * (Double(shape.scale) + Double(shape.deviation) + shape.l2)) }
 
     /// 32 times the step size for a row. In a minibatch few ratings share a user or an item, so a coordinate's gradient
     /// is one rating's gradient divided by B.
@@ -90,12 +103,12 @@ extension RatingsProblem: InPlaceProblem {
     var sparseFeatures: (any SparseFeatures)? { RatingFeatures(shape: shape, data: train) }
 
     /// The curvature of a rating's loss along its own step.
-    private var rowCurvature: Double { Double(2 + 2 * shape.deviation + Float(shape.l2)) }
+    private var rowCurvature: Double { Double(2 * shape.scale + 2 * shape.deviation + Float(shape.l2)) }
 
     /// The largest such curvature. To fit a rating, the squares of both factors grow to its distance from the mean.
     var steepestRating: Double {
         let farthest = (0..<rowCount).reduce(Float(0)) { unsafe max($0, abs(train.rows[$1].value - shape.mean)) }
-        return 2 + 2 * Double(farthest)
+        return 2 * Double(shape.scale) + 2 * Double(farthest)
     }
 
     /// The curvature is largest along the parameters of the user or the item with the most ratings.
@@ -114,7 +127,7 @@ extension RatingsProblem: InPlaceProblem {
                 let share = Float(count) / Float(rowCount)
                 let own = unsafe curvatures.pointer + factors + row * shape.factors
                 unsafe own.update(repeating: share * (sigma / Float(shape.factors) + l2), count: shape.factors)
-                unsafe curvatures.pointer[biases + row] = share * (1 + l2)
+                unsafe curvatures.pointer[biases + row] = share * (shape.scale + l2)
             }
         }
         add(counts.users, factors: 0, biases: shape.userBiases)
@@ -238,7 +251,7 @@ extension RatingsProblem: InPlaceProblem {
     }
 
     @inline(__always) private func moveBiases(_ row: Int, _ derivatives: UnsafePointer<Float>, _ stepSize: Float) {
-        let (scale, decay) = unsafe (-stepSize * derivatives[0], -stepSize * penalty)
+        let (scale, decay) = unsafe (-stepSize * shape.biasUnit * derivatives[0], -stepSize * penalty)
         func move(_ bias: ParameterPointer, _ read: Float?) {
             let b = unsafe bias.pointee.load(ordering: .relaxed)
             unsafe bias.pointee.store(b + scale.addingProduct(decay, read ?? b), ordering: .relaxed)

@@ -95,4 +95,36 @@ struct RatingsTrainingDataTests {
         let outcome = try workspace.relaxed(line)
         #expect(outcome.code == 2 && outcome.errorLines.count == 1 && outcome.errors.contains(message))
     }
+
+    /// Trains on ratings of 2 and 4 stars times `scale`. Returns the output and the saved model's predictions in stars.
+    private func stars(scale: Double, _ options: String) throws -> (output: String, predictions: [Double]) {
+        let rows = (0..<120).map { row in
+            let (user, item) = (row / 10, row % 10)
+            let isLiked = (user % 2 == item % 2) != (user == 0 && item % 2 == 1 || user == 1 && item % 2 == 1)
+            return "u\(user),i\(item),\(scale * (isLiked ? 4 : 2))\n"
+        }
+        try workspace.write("scaled.csv", "user,item,rating\n" + rows.joined())
+        let trained = try workspace.relaxed("train scaled.csv --factors 2 --workers 1 --model-out model \(options)")
+        #expect(trained.code == 0, "\(trained.errors)")
+        #expect(try workspace.relaxed("predict model scaled.csv --out scores").code == 0)
+        let scores = try workspace.text("scores").split(separator: "\n").compactMap { Double($0) }
+        try #require(scores.count == rows.count)
+        return (trained.output, scores.map { $0 / scale })
+    }
+
+    @Test(arguments: [0.25, 32, 1.0 / 128], ["sgd", "asgd", "minibatch-sgd --batch-size 8"])
+    func `ratings on another scale give the model of the stars`(scale: Double, algorithm: String) throws {
+        let options = "--algorithm \(algorithm) --epochs 8"
+        let (usual, scaled) = try (stars(scale: 1, options), stars(scale: scale, options))
+        #expect(!usual.output.contains("that of stars") && scaled.output.contains("times that of stars"))
+        #expect(zip(usual.predictions, scaled.predictions).allSatisfy { abs($0 - $1) < 1e-3 })
+
+        let continued = try stars(scale: scale, "--algorithm sgd --epochs 1 --step-size 1e-9 --model-in model")
+        #expect(zip(continued.predictions, scaled.predictions).allSatisfy { abs($0 - $1) < 1e-3 })
+    }
+
+    @Test func `a given penalty is not scaled`() throws {
+        let output = try stars(scale: 32, "--algorithm sgd --epochs 1 --l2 0.1").output
+        #expect(output.contains("l2 0.1\n") && !output.contains("that of stars"))
+    }
 }

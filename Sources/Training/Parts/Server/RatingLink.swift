@@ -44,7 +44,8 @@ internal import Objectives
         (current, next) = unsafe (next, ratings[sampler.nextRow()])
         let count = shape.factors
         let product = unsafe factorProduct(atomics(copy), atomics(copy + count), count)
-        error = unsafe product + (copy[2 &* count] + copy[2 &* count &+ 1] + shape.mean) - current.value
+        let biases = unsafe copy[2 &* count] + copy[2 &* count &+ 1]
+        error = product + (shape.biasUnit * biases + shape.mean) - current.value
         worker.note(finite: error.isFinite)
     }
 
@@ -86,8 +87,9 @@ internal import Objectives
         let (user, item, count) = (Int(current.user), Int(current.item), shape.factors)
         unsafe move(x + user &* count, from: copy, along: copy + count, size)
         unsafe move(x + (shape.itemFactors &+ item &* count), from: copy + count, along: copy, size)
-        unsafe x[shape.userBiases &+ user].addProduct(-size, weight * (error + penalty * copy[2 &* count]))
-        unsafe x[shape.itemBiases &+ item].addProduct(-size, weight * (error + penalty * copy[2 &* count &+ 1]))
+        let ofBias = error * shape.biasUnit
+        unsafe x[shape.userBiases &+ user].addProduct(-size, weight * (ofBias + penalty * copy[2 &* count]))
+        unsafe x[shape.itemBiases &+ item].addProduct(-size, weight * (ofBias + penalty * copy[2 &* count &+ 1]))
     }
 
     /// Steps the factors `x`, which were read as `own`, along the gradient that the factors `other` give them.
