@@ -24,6 +24,13 @@ struct Spellings {
             || bytes.count < 6 && ["true", "false"].contains { $0.utf8.elementsEqual(bytes) { $0 == $1 | 0x20 } }
     }
 
+    /// Whether a text is a whole number as programs write it: `7` or `-7`, but not `007`.
+    static func isWholeNumber(_ text: some Collection<UInt8>) -> Bool {
+        let digits = text.dropFirst(text.first == UInt8(ascii: "-") ? 1 : 0)
+        guard let first = digits.first, digits.allSatisfy({ $0 &- 48 < 10 }) else { return false }
+        return first != UInt8(ascii: "0") || text.count == 1
+    }
+
     private static func spaced(_ text: String) -> String {
         let words = text.split { $0 == "\u{A0}" || $0 == "\u{202F}" }
         return words.isEmpty ? text : words.joined(separator: " ")

@@ -21,6 +21,8 @@ public final class DataInput {
 
     /// The number of bytes that are examined to recognise the format. They usually hold more than the first line.
     private static let headBytes = 16 << 10
+    /// The most bytes that are examined, if the lines are long or many comments precede them.
+    private static let mostHeadBytes = 1 << 20
 
     /// Opens `path`, or standard input for `-`. By default, the format is recognised from the first bytes.
     ///
@@ -57,15 +59,32 @@ public final class DataInput {
             head = try HeadDecoder(text, byteCount: Self.headBytes)
             isConverted = true
         }
-        self.decoder = head
         self.isPlainFile = isPlainFile && !isConverted
         let mark = try ByteOrderMark.length(in: head.head, name: file.name)
         if format == nil, let other = ForeignFormat.name(head: head.head.dropFirst(mark)) {
             throw InputError(
                 at: file.name, found: other, expected: "CSV, LIBSVM or NumPy data; \(ForeignFormat.remedy)")
         }
-        let usual = isSparseMatrix ? .libsvm : DataFormat(head: Array(head.head.dropFirst(mark)), name: name)
-        self.format = format ?? usual
+        if let known = format ?? (isSparseMatrix ? .libsvm : nil) {
+            self.format = known
+        } else {
+            self.format = try Self.format(of: &head, after: mark, name: name)
+        }
+        self.decoder = head
+    }
+
+    /// Recognises the format from the bytes after `mark`. Makes `head` longer if it has too few lines for that.
+    private static func format(of head: inout HeadDecoder, after mark: Int, name: String) throws(InputError)
+        -> DataFormat
+    {
+        var byteCount = headBytes
+        while true {
+            let found = DataFormat.recognised(
+                head: Array(head.head.dropFirst(mark)), isWhole: head.head.count < byteCount, name: name)
+            if found.isCertain || byteCount >= mostHeadBytes { return found.format }
+            byteCount *= 4
+            head = try HeadDecoder(head, byteCount: byteCount)
+        }
     }
 
     /// The path, or `standard input`, for messages.

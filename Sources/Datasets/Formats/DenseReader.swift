@@ -51,8 +51,11 @@ public struct DenseReader: Sendable {
         /// The names of all columns in the file of `like` (`DenseDataset.fileColumns`), for a file without column names.
         public var likeColumns: [String]?
         /// Whether every row of a CSV file is needed, as for predictions. If a label is missing, the file is then read
-        /// without any labels. By default, rows without a label are left out.
+        /// without any labels. A line such as `,,` is a row of missing values, unless only such lines follow. By default,
+        /// rows without a label or without any value are left out.
         public var needsEveryRow = false
+        /// Whether `1005.0` is the category `1005`. With `like`, its columns decide.
+        var joinsWholeNumbers = true
         /// What groups the rows: a column by name or number, even an ignored one. For arrays it can also be a place like
         /// those of `label`, with one number for each row.
         package var groups: String?

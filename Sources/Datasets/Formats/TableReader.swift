@@ -27,7 +27,7 @@ package struct TableReader {
     /// Whether the model cannot use dense rows.
     package var needsSparseRows = false
     package var needsLabels = false
-    /// Whether hashing takes `TRUE` and `True` for one code. Sweeps of earlier versions did not.
+    /// Whether `1005` and `1005.0` are one code, and for hashing also `TRUE` and `True`. Sweeps of earlier versions did not.
     package var joinsSpellings = true
     var dense: DenseReader
     var mostCodes = TableEncoding.mostCodes
@@ -42,11 +42,13 @@ package struct TableReader {
         guard input.format == .csv, dense.options.like == nil else { return .dense(try dense.read(input)) }
         let start = monotonicNanoseconds()
         var options = dense.options
+        options.joinsWholeNumbers = joinsSpellings
         if case .like(let encoding) = form {
             // One category makes the reader take all fields of a column as texts.
             options.like = encoding.columns.map {
                 $0.scale == nil
-                    ? DenseColumn(column: $0.name, category: "") : DenseColumn(name: $0.name, isDayFirst: $0.isDayFirst)
+                    ? DenseColumn(column: $0.name, category: "", joinsWholeNumbers: $0.joinsWholeNumbers == true)
+                    : DenseColumn(name: $0.name, isDayFirst: $0.isDayFirst)
             }
             (options.likeColumns, options.usualLabel) = (encoding.fileColumns, encoding.label)
         }

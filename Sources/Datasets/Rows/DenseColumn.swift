@@ -17,6 +17,9 @@ public struct DenseColumn: Codable, Sendable, Equatable {
     public let kind: Kind
     /// The order in dates such as `1/2/2024`; nil if the column has none.
     private(set) var isDayFirst: Bool?
+    /// True if the category is a whole number such as `1005`, which may also be written `1005.0`. Models without this
+    /// key tell the two apart.
+    private(set) var joinsWholeNumbers: Bool?
 
     init(name: String, isDayFirst: Bool?) { (self.name, kind, self.isDayFirst) = (name, .numeric, isDayFirst) }
 
@@ -28,6 +31,11 @@ public struct DenseColumn: Codable, Sendable, Equatable {
     /// The indicator of a category of a text column.
     public init(column: String, category: String) {
         self.init(name: "\(column)=\(category)", kind: .indicator(column: column, category: category))
+    }
+
+    init(column: String, category: String, joinsWholeNumbers: Bool) {
+        self.init(column: column, category: category)
+        self.joinsWholeNumbers = joinsWholeNumbers ? true : nil
     }
 
     /// `count` columns of one kind without names.

@@ -5,7 +5,8 @@ public import Platform
 /// The scaling of each column, or of the targets of a regression: (value - offset) / scale. Before that, `fill` replaces missing values.
 ///
 /// It is fitted to the training rows alone and saved with the model, so that other rows are scaled in the same way. With every method, a missing
-/// value becomes the mean of the column's training rows, which is 0 after standardisation.
+/// value becomes the mean of the column's training rows, which is 0 after standardisation. But if training rows lack a category, that
+/// may have a meaning, such as "no garage". Its indicators are then all 0, so that the model can learn it.
 @_documentation(visibility: internal)
 public struct Standardisation: Codable, Sendable, Equatable {
     /// Which columns are scaled to mean 0 and standard deviation 1.
@@ -67,7 +68,10 @@ public struct Standardisation: Codable, Sendable, Equatable {
             case (.byKind, .indicator), (.none, _): break
             }
         }
-        self.init(offsets: offsets, scales: scales, fills: means)
+        let fills = zip(dataset.columns, statistics).map { column, own -> Double in
+            if case .indicator = column.kind, own.missing > 0 { 0 } else { own.mean }
+        }
+        self.init(offsets: offsets, scales: scales, fills: fills)
     }
 
     package init(fitting dataset: DenseDataset, scaling: ColumnScaling) throws(InputError) {

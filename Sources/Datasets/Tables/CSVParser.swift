@@ -26,7 +26,7 @@ internal import Glibc
     /// Fills rows from `firstRow` on and returns their number.
     ///
     /// A field that is not a plain number becomes NaN and marks its column in `textColumns`. The fields of marked columns are not parsed.
-    /// The bytes of each record whose label is missing are added to `unlabelled`.
+    /// The bytes of each record whose label is missing, and of each empty row, are added to `unlabelled`.
     func parse(
         into target: CSVTarget, firstRow: Int, textColumns: inout [Bool], remainders: inout [LabelRemainder],
         unlabelled: inout [Range<Int>]
@@ -36,10 +36,17 @@ internal import Glibc
         let slots = unsafe target.slots
         let last = slots.count - 1
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
+        let emptyRows = unsafe syntax.emptyRows
         var row = firstRow
-        while unsafe cursor.startRecord() {
+        while unsafe cursor.startRecord(keeping: emptyRows) {
             let start = unsafe cursor.p
             let values = unsafe target.values + row * target.width
+            if unsafe cursor.skipEmptyRow() {
+                unsafe values.update(repeating: .nan, count: target.width)
+                unsafe unlabelled.append(start - base..<cursor.p - base)
+                row += 1
+                continue
+            }
             var isUnlabelled = false
             for column in 0...last {
                 let slot = slots[column]
@@ -98,8 +105,13 @@ internal import Glibc
         let slots = unsafe target.slots
         let separator = unsafe syntax.separator
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
+        let emptyRows = unsafe syntax.emptyRows
         var row = firstRow
-        while unsafe cursor.startRecord() {
+        while unsafe cursor.startRecord(keeping: emptyRows) {
+            if unsafe cursor.skipEmptyRow() {
+                row += 1
+                continue
+            }
             let values = unsafe target.values + row * target.width
             for column in slots.indices {
                 let start = unsafe cursor.p
@@ -138,8 +150,13 @@ internal import Glibc
         let slots = unsafe target.slots
         let separator = unsafe syntax.separator
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
+        let emptyRows = unsafe syntax.emptyRows
         var row = firstRow
-        while unsafe cursor.startRecord() {
+        while unsafe cursor.startRecord(keeping: emptyRows) {
+            if unsafe cursor.skipEmptyRow() {
+                row += 1
+                continue
+            }
             for column in slots.indices {
                 let start = unsafe cursor.p
                 let field = unsafe try cursor.field()

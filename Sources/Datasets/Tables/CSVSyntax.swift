@@ -15,10 +15,12 @@ struct CSVSyntax {
     private let missing: Set<[UInt8]>
     /// The numbers among `missing`.
     let missingNumbers: [Double]
+    let emptyRows: EmptyRows
 
     private static let never: UInt8 = 0xFF
 
-    init(separator: UInt8, decimal: DecimalMark?, missing: [String]) {
+    init(separator: UInt8, decimal: DecimalMark?, missing: [String], emptyRows: EmptyRows = .skipped) {
+        self.emptyRows = emptyRows
         self.separator = separator
         self.decimal = decimal
         point = (decimal ?? .point).byte
@@ -94,6 +96,18 @@ struct CSVFault: Error {
         return unsafe ["na", "n/a", "nan", "null", "?"].contains(String(decoding: text, as: UTF8.self).lowercased())
     }
 
+    /// The field `1005` if this one is `1005.0`, `1005.00` or `1005,0`; otherwise nil. Programs write whole numbers
+    /// like that once their column has a gap. `007.0` is not such a number, and `1.000` may be a thousand.
+    var withoutZeroFraction: CSVField? {
+        guard unsafe text.last == UInt8(ascii: "0") else { return nil }
+        let whole = unsafe text.prefix { $0 != UInt8(ascii: ".") && $0 != UInt8(ascii: ",") }
+        let zeros = unsafe text.dropFirst(whole.count + 1)
+        guard unsafe (1...2).contains(zeros.count) && zeros.first == UInt8(ascii: "0"),
+            unsafe Spellings.isWholeNumber(whole)
+        else { return nil }
+        return unsafe CSVField(text: UnsafeBufferPointer(rebasing: whole))
+    }
+
     /// The text without the blanks around it.
     static func trimmed(_ text: UnsafeBufferPointer<UInt8>) -> UnsafeBufferPointer<UInt8> {
         let isBlank = { isSpace($0) || $0 == UInt8(ascii: "\n") }
@@ -112,6 +126,8 @@ struct CSVFault: Error {
     let end: UnsafePointer<UInt8>
     let separator: UInt8
     var p: UnsafePointer<UInt8>
+    /// The number of bytes in the record at `p` if it is an empty row; otherwise 0.
+    var emptyRowBytes = 0
 
     /// Whether a field ends at `q`. Moves `q` past a carriage return before a newline.
     @inline(__always) static func endsField(
@@ -127,28 +143,40 @@ struct CSVFault: Error {
         return false
     }
 
-    /// Skips lines that have only blanks and separators; returns false at the end of the text.
-    mutating func startRecord() -> Bool {
+    /// Skips lines that have only blanks and separators; returns false at the end of the text. It stops at those
+    /// that are `emptyRows`, and the caller must then call `skipEmptyRow`.
+    mutating func startRecord(keeping emptyRows: EmptyRows = .skipped) -> Bool {
         while unsafe p < end {
             let byte = unsafe p[0]
-            if byte == UInt8(ascii: "\n") {
-                unsafe p += 1
-            } else if unsafe byte != separator && !isSpace(byte) || !skipBareLine() {
+            if unsafe byte != separator && byte != UInt8(ascii: "\n") && !isSpace(byte) { return true }
+            guard let line = unsafe Self.bareLine(p, end, separator) else { return true }
+            if unsafe emptyRows.includes(line, separator: separator) {
+                unsafe emptyRowBytes = line.count
                 return true
             }
+            unsafe p += line.count
         }
         return false
     }
 
-    /// Skips a line without any value, such as spreadsheets write below a table; returns false if the line has one.
-    @inline(never) private mutating func skipBareLine() -> Bool {
+    /// Moves past the record if it is an empty row; returns whether it is.
+    @inline(__always) mutating func skipEmptyRow() -> Bool {
+        if unsafe emptyRowBytes == 0 { return false }
+        unsafe p += emptyRowBytes
+        unsafe emptyRowBytes = 0
+        return true
+    }
+
+    /// The line at `p` with its newline, if it has no value, such as spreadsheets write below a table.
+    @inline(never) private static func bareLine(
+        _ p: UnsafePointer<UInt8>, _ end: UnsafePointer<UInt8>, _ separator: UInt8
+    ) -> UnsafeBufferPointer<UInt8>? {
         var q = unsafe p
         while unsafe q < end && q[0] != UInt8(ascii: "\n") {
-            if unsafe q[0] != separator && !isSpace(q[0]) { return false }
+            if unsafe q[0] != separator && !isSpace(q[0]) { return nil }
             unsafe q += 1
         }
-        unsafe p = unsafe q < end ? q + 1 : q
-        return true
+        return unsafe UnsafeBufferPointer(start: p, count: q - p + (q < end ? 1 : 0))
     }
 
     /// Moves to the next field or record; returns true if the field before was the last of its record.

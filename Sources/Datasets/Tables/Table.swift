@@ -35,15 +35,22 @@ internal import Platform
         guard form.sample.lines.contains(where: { !$0.isBare }) else {
             throw InputError(at: name, found: "no rows", expected: options.expected)
         }
-        let head: TableHead
+        var head: TableHead
         do throws(CSVFault) {
             head = unsafe try TableHead(whole, form, options: options)
         } catch {
             throw unsafe InputError(error, in: whole, of: name)
         }
-        let (end, endNote) = head.end()
+        let (lastLine, endNote) = head.end()
+        var end = lastLine
+        var emptyNote: String?
+        if options.keepsEmptyRows {
+            head.includeEmptyRows(of: form.sample)
+            let rows = min(head.dataStart, end)..<end
+            (end, emptyNote) = unsafe EmptyRows.trimming(rows, of: whole, separator: form.syntax.separator)
+        }
         unsafe text = unsafe UnsafeBufferPointer(rebasing: whole[..<end])
-        notes = head.notes + [endNote].compactMap(\.self)
+        notes = head.notes + [emptyNote, endNote].compactMap(\.self)
         self.form = form
         self.head = head
         self.name = name

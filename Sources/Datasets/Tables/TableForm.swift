@@ -48,7 +48,10 @@ struct TableForm {
             }
         fieldCount = hasDoubleColons ? (count + 1) / 2 : count
         let evidence = unsafe Self.decimal(in: text, sample, separator)
-        syntax = CSVSyntax(separator: separator, decimal: options.decimal ?? evidence.mark, missing: options.missing)
+        let kept: EmptyRows = fieldCount == 1 ? .withEmptyLines : .withSeparator
+        syntax = CSVSyntax(
+            separator: separator, decimal: options.decimal ?? evidence.mark, missing: options.missing,
+            emptyRows: options.keepsEmptyRows ? kept : .skipped)
         isDecimalKnown = options.decimal != nil || evidence.isKnown
         if options.decimal == nil && evidence.mark == .comma {
             notes.append(

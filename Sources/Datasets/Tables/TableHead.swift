@@ -86,6 +86,14 @@ internal import Platform
         if fieldCount > 1, names?.last?.isEmpty ?? true { hasEmptyEnd = endsWithSeparator() }
     }
 
+    /// Makes the rows begin at the lines without values that are directly above the first values. Below a title,
+    /// such lines are only a margin.
+    mutating func includeEmptyRows(of sample: TextSample) {
+        guard names != nil || notes.isEmpty else { return }
+        let above = sample.lines.prefix { $0.range.lowerBound < dataStart }
+        if let first = above.reversed().prefix(while: \.isBare).last { dataStart = first.range.lowerBound }
+    }
+
     /// The names without white space around them, except where only that tells two apart.
     private static func trimming(_ names: [String]) -> [String] {
         let counts = Dictionary(names.map { ($0.withoutMargins, 1) }, uniquingKeysWith: +)

@@ -14,6 +14,8 @@ struct TableOptions {
     var decimal: DecimalMark?
     /// Additional fields that mean a missing value.
     var missing: [String] = []
+    /// Whether lines without values are rows, except at the end, so that line k of predictions belongs to row k.
+    var keepsEmptyRows = false
 
     // MARK: Set by the format
 

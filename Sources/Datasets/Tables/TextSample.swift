@@ -85,8 +85,15 @@ struct TextSample {
         return line
     }
 
+    /// Removes the last line if it reaches `end`, where the text was cut. It stays if it is the only row.
+    mutating func removeLine(endingAt end: Int) {
+        guard lines.last?.range.upperBound == end, lines.dropLast().contains(where: { !$0.isBare && !$0.isComment })
+        else { return }
+        lines.removeLast()
+    }
+
     /// The lines that may be rows or column names.
-    private var rows: [Line] {
+    var rows: [Line] {
         let lines = lines.filter { !$0.isBare }
         let rows = lines.filter { !$0.isComment }
         // If all lines begin with `#` or `%`, they are not comments but data, such as colours or tags.
@@ -120,7 +127,7 @@ struct TextSample {
             }
             return (best.separator, fields)
         }
-        return Self.mostAgreed(rows)
+        return unsafe Self.mostAgreed(rows) ?? Self.blanksBetweenNumbers(rows, text)
     }
 
     /// Whether `::` separates the fields. `found` is the result of `separator`.
@@ -169,6 +176,22 @@ struct TextSample {
                 unsafe WrittenNumber(UnsafeBufferPointer(rebasing: word), decimal: .comma) != nil
             }
         }
+    }
+
+    /// Blanks, if they split most rows into equally many numbers. The reader then names the line that has another count.
+    private static func blanksBetweenNumbers(_ rows: [Line], _ text: UnsafeBufferPointer<UInt8>)
+        -> (separator: FieldSeparator, fields: Int)?
+    {
+        let blanks = FieldSeparator.blanks.rawValue
+        let usual = rows.map { $0.counts[blanks] }.sorted()[rows.count / 2]
+        guard usual > 0, let row = rows.last(where: { $0.counts[blanks] == usual }) else { return nil }
+        func isNumber(_ bytes: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
+            unsafe WrittenNumber(CSVField.trimmed(UnsafeBufferPointer(rebasing: bytes)), decimal: .point) != nil
+        }
+        // `1 036` is a single number.
+        let line = unsafe text[row.range]
+        return unsafe !isNumber(line) && line.split(whereSeparator: isSpace).allSatisfy(isNumber)
+            ? (.blanks, usual + 1) : nil
     }
 
     private static func mostAgreed(_ rows: [Line]) -> (separator: FieldSeparator, fields: Int)? {

@@ -1,7 +1,7 @@
 // Parses dates and times of day, as ISO 8601 and spreadsheets write them. Any thread may use it.
 
 /// Such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `20240229T130500`, `29.02.2024`, `29-Feb-24`,
-/// `February 29, 2024`, `2/29/24 1:05 PM` or `13:05`.
+/// `February 29, 2024`, `2/29/24 1:05 PM` or `13:05`. A month such as `2024-02` stands for its first day.
 struct WrittenDate {
     /// Days since 1970 began, or since midnight. A time without a zone counts as UTC.
     private(set) var days = 0.0
@@ -19,6 +19,13 @@ struct WrittenDate {
         }
         guard let seconds = takeTime(), let zone = hasDate ? takeZone() : 0, rest.isEmpty else { return nil }
         days += (seconds - Double(zone)) / 86_400
+    }
+
+    /// Whether a text stands for a missing date: `NaT` of pandas, or zeros such as `0000-00-00 00:00:00` of MySQL.
+    static func isPlaceholder(_ text: [UInt8]) -> Bool {
+        if text.count == 3 { return "nat".utf8.elementsEqual(text) { $0 == $1 | 0x20 } }
+        return text.count >= 8 && text.allSatisfy { "0-/.: TZ".utf8.contains($0) }
+            && text.split { $0 != UInt8(ascii: "0") }.count >= 3
     }
 
     private mutating func take(_ mark: String) -> Bool {
@@ -39,6 +46,8 @@ struct WrittenDate {
         let whole = rest
         if let day = takeDateWithName() { return day }
         rest = whole
+        if let day = takeMonthAndYear(), rest.isEmpty { return day }
+        rest = whole
         let year = take(digits: 4...4)
         // Without a time, eight digits are a number.
         if let year, rest.dropFirst(4).first == UInt8(ascii: "T"), let both = take(digits: 4...4) {
@@ -48,8 +57,9 @@ struct WrittenDate {
             let second = take(digits: 1...2), take(mark)
         else { return nil }
         if let year { return take(digits: 1...2).flatMap { Self.day(year, second, $0) } }
-        // With other marks, a short year would make dates of versions and codes.
-        guard let written = take(digits: 4...4) ?? (mark == "/" ? take(digits: 2...2) : nil) else { return nil }
+        // In other forms, a short year would make dates of versions and codes, such as 1.2.10.
+        let mayBeShort = mark == "/" || mark == "." && whole.count - rest.count == "29.02.".utf8.count
+        guard let written = take(digits: 4...4) ?? (mayBeShort ? take(digits: 2...2) : nil) else { return nil }
         let last = Self.year(written)
         return isDayFirst || mark == "." ? Self.day(last, second, first) : Self.day(last, first, second)
     }
@@ -68,6 +78,19 @@ struct WrittenDate {
             return nil
         }
         return takeYear(mayBeShort: false).flatMap { Self.day($0, month, day) }
+    }
+
+    /// `2024-02`, `2024/02`, `02/2024`, `Feb 2024` or `Feb-2024`. `Feb-24` may also be a day.
+    private mutating func takeMonthAndYear() -> Int? {
+        let whole = rest
+        if let year = takeYear(mayBeShort: false) {
+            guard take("-") || take("/"), let month = take(digits: 2...2) else { return nil }
+            return Self.day(year, month, 1)
+        }
+        rest = whole
+        let number = take(digits: 1...2)
+        guard let month = number ?? takeMonth(), number == nil ? take(" ") || take("-") : take("/") else { return nil }
+        return takeYear(mayBeShort: false).flatMap { Self.day($0, month, 1) }
     }
 
     private mutating func takeMonth() -> Int? {
@@ -119,59 +142,5 @@ struct WrittenDate {
         }
         _ = take(":")
         return sign * (3_600 * hours + 60 * (take(digits: 2...2, upTo: 59) ?? 0))
-    }
-}
-
-/// The texts of a column, if all are dates or all are times of day.
-struct DateColumn {
-    /// The days of each text in either order; nil if a text rules the order out.
-    private let monthFirst, dayFirst: [Double]?
-    private let hasDate: Bool
-
-    /// Whether both orders are possible, and give different days.
-    var isAmbiguous: Bool { monthFirst != nil && dayFirst != nil && monthFirst != dayFirst }
-
-    /// The days of each text, their order if it matters, and what follows the column's name in a note. `trained` is
-    /// the order in the training rows, which decides ambiguous dates.
-    func read(dayFirst trained: Bool?) -> (days: [Double], isDayFirst: Bool?, remark: String) {
-        let own = monthFirst == dayFirst ? nil : isAmbiguous ? trained ?? false : monthFirst == nil
-        var remark = hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day"
-        if let own, let trained {
-            remark += "; the \(own ? "day" : "month") comes first, \(own == trained ? "as" : "unlike") in training"
-        } else if isAmbiguous {
-            remark += "; the month is taken to come first, so write them as 2024-12-31 if it does not"
-        }
-        return ((own == true ? dayFirst : monthFirst) ?? [], trained ?? own, remark)
-    }
-
-    init?(_ table: CategoryTable) {
-        func read(isDayFirst: Bool) -> (days: [Double], hasDate: Bool)? {
-            var (days, hasDate) = ([Double](), false)
-            for k in 0..<table.count {
-                guard let own = unsafe WrittenDate(Array(table.fields[k].text), isDayFirst: isDayFirst),
-                    k == 0 || own.hasDate == hasDate
-                else { return nil }
-                days.append(own.days)
-                hasDate = own.hasDate
-            }
-            return (days, hasDate)
-        }
-        let readings = [false, true].map(read)
-        guard table.count > 0, let first = readings[0] ?? readings[1] else { return nil }
-        (monthFirst, dayFirst, hasDate) = (readings[0]?.days, readings[1]?.days, first.hasDate)
-    }
-}
-
-extension CategoryTable {
-    /// The first text that is no date, if the column begins with dates. `base` is the start of the file's text.
-    func faultAmongDates(base: UnsafePointer<UInt8>) -> CSVFault? {
-        for k in 0..<count {
-            let text = unsafe Array(fields[k].text)
-            guard [false, true].allSatisfy({ WrittenDate(text, isDayFirst: $0) == nil }) else { continue }
-            let position = unsafe fields[k].text.baseAddress! - base
-            return k == 0
-                ? nil : CSVFault(position: position, found: quoted(text), expected: "a date, as in the rows above")
-        }
-        return nil
     }
 }

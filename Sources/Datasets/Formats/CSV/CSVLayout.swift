@@ -20,6 +20,8 @@ struct CSVLayout {
     private(set) var categories: [[String]?]
     /// Whether the day comes first, by the number of each column for which that is known.
     var isDayFirst: [Int: Bool] = [:]
+    /// Columns in which `1005.0` is the code `1005`.
+    let joiningWholeNumbers: Set<Int>
     /// Columns that may be row numbers: those without a name, or with a name such as `id`.
     let possibleRowNumbers: Set<Int>
     /// Whether the header leaves the first column unnamed, as pandas and R do for the index of a data frame.
@@ -131,6 +133,13 @@ struct CSVLayout {
         }
         hasIndexColumn = ["", "Unnamed: 0"].contains(head.names?.first)
         possibleRowNumbers = options.like == nil ? Set(called) : []
+        let joining = options.like.map { like in
+            like.compactMap { known -> Int? in
+                guard known.joinsWholeNumbers == true, case .indicator(let source, _) = known.kind else { return nil }
+                return column(source)
+            }
+        }
+        joiningWholeNumbers = Set(joining ?? (options.joinsWholeNumbers ? features : []))
         for known in options.like ?? [] where known.isDayFirst != nil {
             if let k = column(known.name) { isDayFirst[k] = known.isDayFirst }
         }

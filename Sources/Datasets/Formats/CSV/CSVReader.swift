@@ -30,7 +30,8 @@ struct CSVReader {
     ) throws(InputError) -> (rows: Rows, notes: [String]) {
         let known = TableOptions(
             expected: "rows of fields separated by commas, semicolons or tabs", hasNames: options.header.hasNames,
-            separator: options.separator, decimal: decimal, missing: options.missing)
+            separator: options.separator, decimal: decimal, missing: options.missing,
+            keepsEmptyRows: options.needsEveryRow)
         let table = unsafe try Table(file, name: name, options: known)
         defer { withExtendedLifetime(table) {} }
         var layout = try CSVLayout(table, name: name, options: options)
@@ -59,12 +60,13 @@ struct CSVReader {
             )
         }
         let unlabelled = chunks.flatMap(\.unlabelled)
+        let hadLabel = layout.label != nil
         let rest = unsafe try handle(
             unlabelled, in: table.text, rowCount: chunks.map(\.rows.count).reduce(0, +), &layout, &notes)
         defer { withExtendedLifetime(rest) {} }
         let text = unsafe rest?.text ?? table.text
         let slots = layout.slots
-        if !unlabelled.isEmpty {
+        if hadLabel && !unlabelled.isEmpty {
             // The first pass has judged the types of the columns by fields that no longer count.
             unsafe target = CSVTarget(slots: slots, width: width, values: values.pointer, labels: labels.pointer)
             unsafe try parse(text, &chunks, layout, target)
@@ -100,6 +102,7 @@ struct CSVReader {
         chunks = []
         fields.removeRowNumbers(leftOut: rest == nil ? 0 : unlabelled.count)
         fields.convertDates()
+        fields.joinWholeNumbers()
         return (try make(fields), notes + fields.notes)
     }
 
@@ -109,7 +112,11 @@ struct CSVReader {
         _ unlabelled: [Range<Int>], in text: UnsafeBufferPointer<UInt8>, rowCount: Int, _ layout: inout CSVLayout,
         _ notes: inout [String]
     ) throws(InputError) -> EditedText? {
-        guard !unlabelled.isEmpty, let label = layout.label else { return nil }
+        if unlabelled.isEmpty { return nil }
+        guard let label = layout.label else {
+            notes.append(unsafe "kept: " + EditedText.describe(unlabelled, lacking: "values", in: text))
+            return nil
+        }
         let rows = unsafe EditedText.describe(unlabelled, lacking: "label", in: text)
         if options.needsEveryRow {
             notes.append("\(rows), so all rows are read without labels")
@@ -221,19 +228,24 @@ struct CSVReader {
             let tally = chunks.reduce(into: FieldTally()) { $0 += $1.tallies[place] }
             let usual = layout.syntax.decimal
             let verdict = tally.verdict(column: layout.names[column], usual: usual)
+            func amongDates() -> CSVFault? {
+                unsafe texts[column]?.table.faultAmongDates(
+                    column: layout.names[column], isNumeric: options.like != nil, base: text.baseAddress!)
+            }
             if case .numbers(let mark, let note) = verdict {
                 marks[column] = mark
                 notes.append(note)
             } else if options.like != nil {
                 if column != layout.label, let odd = tally.odd(usual: usual) {
-                    let amongDates = unsafe texts[column]?.table.faultAmongDates(base: text.baseAddress!)
                     faults.append(
-                        amongDates
+                        amongDates()
                             ?? CSVFault(
                                 position: odd.position, found: quoted(odd.text),
                                 expected: "a number, as in the training data"))
                 }
             } else if case .mistake(let fault) = verdict {
+                faults.append(fault)
+            } else if column != layout.label, let fault = amongDates() {
                 faults.append(fault)
             }
         }

@@ -14,8 +14,14 @@ struct NumberProfile {
     /// down to a power of 2.
     var hasHeavyTail: Bool { nonzeros > 0 && max(greatest, -least) > 32 * exp2(Double(exponents) / Double(nonzeros)) }
 
+    /// Whether the numbers are whole, but not flags.
+    var hasSeveralWholeNumbers: Bool { areWhole && greatest - least > 1 }
+
     /// Whether the numbers are whole, but neither flags nor like counts.
-    var mayBeCodes: Bool { areWhole && greatest - least > 1 && !(greatest > 10 && hasSmallCount) }
+    var mayBeCodes: Bool { hasSeveralWholeNumbers && !(greatest > 10 && hasSmallCount) }
+
+    /// Whether the numbers are whole, too large for grades or ages, and mostly not 0.
+    var mayBeIdentifiers: Bool { hasSeveralWholeNumbers && least >= 0 && greatest > 100 && isCentred }
 
     var isEmpty: Bool { count == 0 }
 
@@ -42,6 +48,20 @@ struct NumberProfile {
                 own.areWhole && later.areWhole, own.hasSmallCount || later.hasSmallCount
             )
         }
+    }
+
+    /// The profile of each feature in a few hundred rows from all over the table. That is enough for a hint.
+    static func sampled(_ fields: TableFields) -> [NumberProfile] {
+        let (width, values) = unsafe (fields.width, fields.values.pointer)
+        let features = (0..<width).filter { fields.texts(ofFeature: $0) == nil }
+        var profiles = Array(repeating: NumberProfile(), count: width)
+        // An odd step meets both kinds of rows in a table in which they alternate.
+        for row in stride(from: 0, to: fields.rowCount, by: fields.rowCount / 256 | 1) {
+            for k in features where unsafe !values[row * width + k].isNaN {
+                unsafe profiles[k].add(values[row * width + k])
+            }
+        }
+        return profiles
     }
 
     /// The scales that give the stored values a mean square of 1. They get the mean 0, too, unless most are 0.

@@ -34,13 +34,16 @@ extension TableFields {
         let profiles = NumberProfile.all(of: self)
         let heavy = (0..<width).filter { profiles[$0].hasHeavyTail }.map(name(ofFeature:))
         if scaling == .logarithmic { notes += ColumnScaling.note(onLogarithmsOf: heavy) }
-        noteIntegerCodes(profiles)
+        noteIntegerCodes(isLog: true, profiles: profiles)
         let columns = NumberProfile.scales(profiles, of: self, scaling).enumerated().map { k, scale in
             // A column without any value has no codes. Later files may then have anything in it.
             let codes = profiles[k].isEmpty ? TableEncoding.Codes(texts(ofFeature: k)?.table.codes ?? NameTable()) : nil
+            // Hashing also takes codes that are not in this file.
+            let mayBeWhole = codes != nil && (hashed != nil || texts(ofFeature: k)?.hasWholeNumbers == true)
             return TableEncoding.Column(
                 name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil,
-                isDayFirst: isDayFirst(feature: k))
+                isDayFirst: isDayFirst(feature: k),
+                joinsWholeNumbers: mayBeWhole && joinsWholeNumbers(feature: k) ? true : nil)
         }
         var joined: [String]?
         if let positive, let classNames, classNames.count > 2 { joined = try classNames.twoClasses(positive: positive) }

@@ -39,6 +39,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         let scale: Scale?
         let codes: Codes?
         let isDayFirst: Bool?
+        /// True if `1005.0` is the code `1005`. Models without this key tell the two apart.
+        var joinsWholeNumbers: Bool?
 
         var featureCount: Int { scale != nil ? 1 : codes?.table.count ?? 0 }
     }

@@ -74,6 +74,19 @@ final class TableFields {
         }
     }
 
+    /// Whether `1005.0` is the code `1005` in feature k.
+    func joinsWholeNumbers(feature k: Int) -> Bool { layout.joiningWholeNumbers.contains(layout.features[k]) }
+
+    /// Makes one text of `1005` and `1005.0` in the features that join them.
+    func joinWholeNumbers() {
+        var columns = layout.features.filter(layout.joiningWholeNumbers.contains).compactMap { column in
+            texts[column].map { (number: column, texts: $0) }
+        }
+        if columns.isEmpty { return }
+        team.share(&columns) { _, column in column.texts.joinWholeNumbers() }
+        for column in columns { texts[column.number] = column.texts }
+    }
+
     /// Replaces each text with its entry in `places`, which has an array for each feature with texts.
     func renumber(_ places: [[Double]?]) {
         let features = places.indices.filter { places[$0] != nil }
@@ -115,11 +128,13 @@ final class TableFields {
                     + "the training data do not have, such as \(TextLines.shown(table.strings[first])); their indicators are all 0"
             )
         }
-        let columns = (0..<width).flatMap { k in
+        let columns = (0..<width).flatMap { k -> [DenseColumn] in
             let name = name(ofFeature: k)
-            return categories[k].map { $0.map { DenseColumn(column: name, category: $0) } } ?? [
-                DenseColumn(name: name, isDayFirst: isDayFirst(feature: k))
-            ]
+            guard let own = categories[k] else { return [DenseColumn(name: name, isDayFirst: isDayFirst(feature: k))] }
+            let joins = joinsWholeNumbers(feature: k)
+            return own.map {
+                DenseColumn(column: name, category: $0, joinsWholeNumbers: joins && Spellings.isWholeNumber($0.utf8))
+            }
         }
         let counts = categories.map { $0?.count }
         var taken = try PageBuffer<Double>(count: 0)
@@ -140,16 +155,6 @@ final class TableFields {
             let quantities = layout.named.contains(column) ? nil : Self.note(onQuantities: own, in: name)
             notes += [Self.note(onSimilar: own, in: name), quantities].compactMap(\.self)
         }
-        if texts.values.contains(where: \.areHexCodes) { noteIntegerCodes(NumberProfile.all(of: self)) }
-    }
-
-    /// Adds a note on the columns whose numbers may be codes.
-    func noteIntegerCodes(_ profiles: [NumberProfile]) {
-        let names = (0..<width).filter { profiles[$0].mayBeCodes && !dateColumns.contains(layout.features[$0]) }.map(
-            name(ofFeature:))
-        if names.isEmpty { return }
-        notes.append(
-            "some columns have whole numbers, which are read as quantities; if they are codes, add "
-                + "\(Setting.category) \(names.prefix(40).joined(separator: ","))" + (names.count > 40 ? ",…" : ""))
+        noteIntegerCodes(isLog: texts.values.contains(where: \.areHexCodes))
     }
 }

@@ -24,6 +24,21 @@ struct TextColumn {
         return Dictionary(uniqueKeysWithValues: zip(columns, merged))
     }
 
+    /// Counts each text such as `1005.0` as the whole number that it is.
+    mutating func joinWholeNumbers() {
+        guard unsafe table.fields.contains(where: { unsafe $0.withoutZeroFraction != nil }) else { return }
+        var joined = CategoryTable()
+        let places = (0..<table.count).map { k in
+            let field = unsafe table.fields[k]
+            return unsafe UInt32(joined.number(of: field.withoutZeroFraction ?? field, times: table.counts[k]).number)
+        }
+        numbers = numbers.map { $0.map { places[Int($0)] } }
+        table = joined
+    }
+
+    /// Whether any text is a whole number.
+    var hasWholeNumbers: Bool { unsafe table.fields.contains { unsafe Spellings.isWholeNumber($0.text) } }
+
     /// The texts in the order of their UTF-8 bytes. Throws if they are too many for dense rows or for classes.
     func categories(of column: String, in file: String) throws(InputError) -> [String] {
         let limit = CategoryTable.limit

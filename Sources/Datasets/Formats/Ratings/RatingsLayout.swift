@@ -10,9 +10,9 @@ struct RatingsLayout {
     /// The separator, and the decimal mark of the ratings.
     let syntax: CSVSyntax
     /// The role of each field, up to the last one that is used.
-    let roles: [Role]
+    private(set) var roles: [Role]
     /// The columns of the user, the item and the rating: their names, or their numbers in a file without names.
-    let columnNames: [String]
+    private(set) var columnNames: [String]
     /// Notes for the user on how the ratings are read.
     private(set) var notes: [String] = []
 
@@ -22,7 +22,8 @@ struct RatingsLayout {
     static func tableOptions(_ options: RatingsReader.Options) -> TableOptions {
         TableOptions(
             expected: expected, hasNames: options.header.hasNames, separator: options.separator,
-            decimal: options.decimal, needsSeveralValues: true, allowsExtraFields: true, pairsColons: true,
+            decimal: options.decimal, keepsEmptyRows: options.needsEveryRow, needsSeveralValues: true,
+            allowsExtraFields: true, pairsColons: true,
             areNames: { areNames($0, wanted: options.columns) })
     }
 
@@ -69,12 +70,23 @@ struct RatingsLayout {
         // Only the ratings show the decimal mark, because names may look like numbers.
         let shown = columns.count == 3 ? table.decimal(ofColumn: columns[2]) : (mark: .point, isDoubtful: false)
         let decimal = options.decimal ?? shown.mark ?? .comma
-        syntax = CSVSyntax(separator: table.form.syntax.separator, decimal: decimal, missing: [])
+        syntax = CSVSyntax(
+            separator: table.form.syntax.separator, decimal: decimal, missing: [],
+            emptyRows: table.form.syntax.emptyRows)
         if options.decimal == nil && shown.isDoubtful {
             notes.append(
                 "commas in ratings are read as \(decimal == .comma ? "decimal marks" : "thousands separators"); "
                     + "\(Setting.decimal) \(decimal.other.rawValue) changes that")
         }
+    }
+
+    var hasRatings: Bool { columnNames.count == 3 }
+
+    /// Ignores the column with the ratings.
+    mutating func removeRatings() {
+        roles = roles.map { $0 == .rating ? .ignored : $0 }
+        while roles.last == .ignored { roles.removeLast() }
+        columnNames = Array(columnNames.prefix(2))
     }
 
     /// The indices of the user, the item and, if there is one, the rating.

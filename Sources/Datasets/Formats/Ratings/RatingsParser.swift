@@ -13,7 +13,7 @@ import Platform
 
     /// Fills `rows` and returns their number. `users` and `items` number the names.
     ///
-    /// Adds the bytes of each line whose rating is missing to `unrated`. Its row has the value NaN.
+    /// Adds the bytes of each line whose rating is missing, and of each empty row, to `unrated`. Its row has the value NaN.
     func parse(
         into rows: UnsafeMutablePointer<Rating>, users: inout NameTable, items: inout NameTable,
         unrated: inout [Range<Int>]
@@ -24,8 +24,16 @@ import Platform
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
         var row = 0
         var (lastKey, lastUser): (UInt64, UInt32) = (0, 0)
-        lines: while unsafe cursor.startRecord() {
+        let emptyRows = unsafe layout.syntax.emptyRows
+        lines: while unsafe cursor.startRecord(keeping: emptyRows) {
             var q = unsafe cursor.p
+            if unsafe cursor.skipEmptyRow() {
+                // No model has the empty name.
+                unsafe rows[row] = Rating(user: UInt32(users.insert("")), item: UInt32(items.insert("")), value: .nan)
+                unsafe unrated.append(q - base..<cursor.p - base)
+                row += 1
+                continue
+            }
             var rating = Rating(user: 0, item: 0, value: .nan)
             for role in roles {
                 switch role {
@@ -196,6 +204,7 @@ import Platform
         _ field: CSVField, at place: UnsafePointer<UInt8>, _ kind: String, _ names: inout NameTable
     ) throws(CSVFault) -> UInt32 {
         if unsafe field.text.isEmpty {
+            if unsafe layout.syntax.emptyRows != .skipped { return UInt32(names.insert("")) }
             throw unsafe fault(place, "an empty field", "the name of \(kind == "user" ? "a" : "an") \(kind)")
         }
         unsafe try checkText(field, at: place)

@@ -21,6 +21,9 @@ public struct RatingsReader: Sendable {
         /// Whether the file must have a column of ratings. If so, lines with a missing rating are left out. If not, every line
         /// becomes a row, so a missing rating in such a column is refused.
         public var needsRatings = true
+        /// Whether each line with separators must become a row, as for predictions. A missing user or item is then
+        /// unknown, and if a rating is missing, the file is read without any.
+        package var needsEveryRow = false
         /// The users and items of the training data. By default, every user and item in the file counts as known.
         public var like: (users: NameTable, items: NameTable)?
 
@@ -94,7 +97,7 @@ public struct RatingsReader: Sendable {
     private func read(_ table: Table, name: String) throws(InputError) -> Result {
         defer { withExtendedLifetime(table) {} }
         let text = unsafe table.text
-        let layout = try RatingsLayout(table, name: name, options: options)
+        var layout = try RatingsLayout(table, name: name, options: options)
         let chunkBytes = chunkBytes ?? max(1 << 16, text.count / (team.count == 1 ? 1 : 4 * team.count) + 1)
         let (parts, room) = try table.chunks(ofBytes: chunkBytes, team: team)
         var chunks = parts.map { Chunk(text: $0) }
@@ -103,7 +106,13 @@ public struct RatingsReader: Sendable {
         unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
         let unrated = chunks.flatMap(\.text.unlabelled)
         var notes = table.notes + layout.notes
-        if let first = unrated.first {
+        if !unrated.isEmpty && options.needsEveryRow {
+            let rows = unsafe EditedText.describe(unrated, lacking: layout.hasRatings ? "rating" : "values", in: text)
+            notes.append(layout.hasRatings ? "\(rows), so all rows are read without ratings" : "kept: \(rows)")
+            layout.removeRatings()
+            chunks = chunks.map { Chunk(text: $0.text) }
+            unsafe try parse(text, &chunks, layout, into: ratings.pointer, name)
+        } else if let first = unrated.first {
             guard options.needsRatings else {
                 let fault = CSVFault(
                     position: first.lowerBound, found: "a row without a rating",
@@ -124,7 +133,7 @@ public struct RatingsReader: Sendable {
         let dataset = RatingsDataset(
             name: name, users: names.users, items: names.items, unknown: names.unknown, ratings: ratings,
             columnNames: layout.columnNames)
-        return (dataset, unrated.count, notes)
+        return (dataset, options.needsEveryRow ? 0 : unrated.count, notes)
     }
 
     private func parse(

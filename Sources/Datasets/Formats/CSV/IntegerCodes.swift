@@ -1,0 +1,42 @@
+// Finds the columns of a table whose whole numbers may be codes. The reading thread uses it.
+
+internal import Platform
+
+extension TableFields {
+    /// The last words in the names of columns with codes.
+    private static let codeWords: Set = ["id", "code", "key", "zip", "zipcode", "postcode", "sku", "user", "item"]
+    /// In a table with fewer rows, codes cannot repeat often enough to be learned.
+    private static let leastRowsForCodes = 100
+    /// Wider tables of whole numbers have pixels or counts.
+    private static let mostColumnsOfCodes = 100
+
+    /// Adds a note on the columns whose numbers may be codes.
+    ///
+    /// In a log, which has other codes, any whole numbers but counts are suspect. Other tables have many quantities that
+    /// are whole, such as years. There, a column must be named like a code, or the table must have nothing else.
+    func noteIntegerCodes(isLog: Bool, profiles: [NumberProfile]? = nil) {
+        guard isLog || rowCount >= Self.leastRowsForCodes else { return }
+        let numeric = (0..<width).filter { texts(ofFeature: $0) == nil && !dateColumns.contains(layout.features[$0]) }
+        let profiles = profiles ?? NumberProfile.sampled(self)
+        let areAllWhole =
+            width <= Self.mostColumnsOfCodes && numeric.allSatisfy { profiles[$0].areWhole }
+            && numeric.count + layout.features.count(where: layout.named.contains) == width
+        let names = numeric.filter { k in
+            let profile = profiles[k]
+            return isLog && profile.mayBeCodes || areAllWhole && profile.mayBeIdentifiers
+                || profile.hasSeveralWholeNumbers && Self.isCalledCode(name(ofFeature: k))
+        }.map(name(ofFeature:))
+        if names.isEmpty { return }
+        notes.append(
+            "some columns have whole numbers, which are read as quantities; if they are codes, add "
+                + "\(Setting.category) \(names.prefix(40).joined(separator: ","))" + (names.count > 40 ? ",…" : ""))
+    }
+
+    /// Whether a name is like `store_id`, `movieId`, `userid` or `ZIP code`, but not like `paid`.
+    private static func isCalledCode(_ name: String) -> Bool {
+        guard let last = name.split(whereSeparator: { !$0.isLetter }).last else { return false }
+        let word = last.lowercased()
+        return codeWords.contains(word) || word.hasSuffix("id") && codeWords.contains(String(word.dropLast(2)))
+            || ["Id", "ID", "Code"].contains { last.hasSuffix($0) && last.dropLast($0.count).last?.isLowercase == true }
+    }
+}

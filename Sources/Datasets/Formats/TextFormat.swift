@@ -1,0 +1,93 @@
+// Tells LIBSVM text, tables and ratings apart by their first lines. Any thread may use it.
+
+/// The format of a text, by the majority of its first lines. So a title or an unusual row does not decide it.
+struct TextFormat {
+    let format: DataFormat
+    /// Whether the bytes had enough whole rows, or were the whole text. Otherwise more bytes may change `format`.
+    let isCertain: Bool
+
+    private static let leastRows = 25
+
+    /// Examines the first bytes of a text. Unless they are all of it, they may end anywhere.
+    init(head: [UInt8], isWhole: Bool, isNamedTable: Bool) {
+        guard Self.isText(head) else {
+            format = isNamedTable ? .csv : .libsvm
+            isCertain = true
+            return
+        }
+        (format, isCertain) = unsafe head.withUnsafeBufferPointer { head in
+            var sample = unsafe TextSample(head)
+            if !isWhole { sample.removeLine(endingAt: head.count) }
+            let rows = sample.lines.count { !$0.isBare && !$0.isComment }
+            let isCertain = isWhole || rows >= Self.leastRows
+            // The start of a line says enough about it, however wide the rows are.
+            let lines = sample.rows.map { unsafe Array(head[$0.range.prefix(256)]) }
+            if !lines.isEmpty && 2 * lines.count(where: Self.isRating) >= lines.count { return (.ratings, isCertain) }
+            if isNamedTable { return (.csv, true) }
+            let isTable = unsafe !Self.areSparse(lines) && sample.separator(in: head) != nil
+            return (isTable ? .csv : .libsvm, isCertain)
+        }
+    }
+
+    private static func isText(_ head: [UInt8]) -> Bool {
+        // The last character may be incomplete here.
+        let letters = head.prefix(512)
+        let isUnicode = (0...3).contains { String(validating: letters.dropLast($0), as: UTF8.self) != nil }
+        return !head.contains(0) && (isUnicode || 2 * letters.count(where: { $0 >= 0x80 }) <= letters.count)
+    }
+
+    /// Whether `::` ends the first field of a line. In a later field of a table, it is part of a text.
+    private static func isRating(_ line: [UInt8]) -> Bool {
+        TextSample.hasDoubleColons(line.prefix { !"\t,;|".utf8.contains($0) })
+    }
+
+    /// Whether at least half of the lines are `LABEL INDEX:VALUE …`. A label without features says nothing.
+    private static func areSparse(_ lines: [[UInt8]]) -> Bool {
+        var sparse = 0
+        var others = 0
+        for line in lines where abs(sparse - others) < leastRows {
+            let tokens = line.prefix { $0 != UInt8(ascii: "#") }.split(whereSeparator: isSpace)
+                .filter { !$0.starts(with: "qid:".utf8) }
+            if isSparse(tokens) {
+                sparse += 1
+            } else if tokens.count != 1 || !isNumber(tokens[0]) {
+                others += 1
+            }
+        }
+        return sparse > 0 && sparse >= others
+    }
+
+    private typealias Token = ArraySlice<UInt8>
+
+    private static func isNumber(_ token: Token) -> Bool { Double(String(decoding: token, as: UTF8.self)) != nil }
+
+    /// Whether a line is `LABEL INDEX:VALUE …`, possibly with another token, such as a weight, before the first pair.
+    private static func isSparse(_ tokens: [Token]) -> Bool {
+        guard let first = tokens.indices.dropFirst().prefix(2).first(where: { isPair(tokens[$0], behind: tokens[0]) })
+        else { return false }
+        // A date and a time, such as `2023-05-04 10:00`, look like a label and a pair.
+        let isDate = { (token: Token) in
+            !token.contains(UInt8(ascii: ","))
+                && "-/.".utf8.contains { mark in token.dropFirst().count { $0 == mark } > 1 }
+        }
+        if tokens.prefix(2).contains(where: { !$0.contains(UInt8(ascii: ":")) && isDate($0) }) { return false }
+        // So does a time after a word, or before other fields: `7,lunch at 12:30` and `7 12:30 0.5`.
+        let timed = tokens[first...].filter { $0.contains(UInt8(ascii: ":")) }
+        guard timed.allSatisfy({ WrittenDate(Array($0), isDayFirst: false) != nil }) else { return true }
+        return isNumber(tokens[0]) && timed.count == tokens.count - first
+    }
+
+    /// Whether a token is INDEX:VALUE.
+    ///
+    /// If the label is a number, a VALUE with a decimal comma counts, too, so that the LIBSVM reader reports the comma
+    /// as an error. In all other tokens with a comma, the comma ends a field of CSV, for example a time of day.
+    private static func isPair(_ token: Token, behind label: Token) -> Bool {
+        let isDigit = { (byte: UInt8) in byte &- 48 < 10 }
+        guard token.first.map(isDigit) == true, token.contains(UInt8(ascii: ":")) else { return false }
+        if !token.contains(UInt8(ascii: ",")) { return true }
+        let value = token.drop(while: isDigit).dropFirst()
+        let fraction = value.drop(while: isDigit)
+        return !value.isEmpty && fraction.first == UInt8(ascii: ",") && fraction.dropFirst().allSatisfy(isDigit)
+            && isNumber(label)
+    }
+}

@@ -1,0 +1,102 @@
+// Decides whether the texts of a column are dates, and in which order. Any thread may use it.
+
+internal import Platform
+
+/// The texts of a column, if all are dates or all are times of day. Placeholders such as `NaT` are missing values.
+struct DateColumn {
+    /// The days of each text in either order, with nil for a placeholder; nil if a text rules the order out.
+    private let monthFirst, dayFirst: [Double?]?
+    private let hasDate: Bool
+    /// The number of fields that are placeholders, and the first of them.
+    private let placeholders: (count: Int, first: String)?
+
+    /// Whether both orders are possible, and give different days.
+    var isAmbiguous: Bool { monthFirst != nil && dayFirst != nil && monthFirst != dayFirst }
+
+    /// The days of each text, their order if it matters, and what follows the column's name in a note. `trained` is
+    /// the order in the training rows, which decides ambiguous dates.
+    func read(dayFirst trained: Bool?) -> (days: [Double], isDayFirst: Bool?, remark: String) {
+        let own = monthFirst == dayFirst ? nil : isAmbiguous ? trained ?? false : monthFirst == nil
+        var remark = hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day"
+        if let own, let trained {
+            remark += "; the \(own ? "day" : "month") comes first, \(own == trained ? "as" : "unlike") in training"
+        } else if isAmbiguous {
+            remark += "; the month is taken to come first, so write them as 2024-12-31 if it does not"
+        }
+        if let (count, first) = placeholders {
+            remark +=
+                count == 1 ? "; one field, \(first), is missing" : "; \(count) fields such as \(first) are missing"
+        }
+        let days = (own == true ? dayFirst : monthFirst) ?? []
+        return (days.map { $0 ?? .nan }, trained ?? own, remark)
+    }
+
+    init?(_ table: CategoryTable) {
+        let readings = [false, true].map { DateReading(table, isDayFirst: $0, allowsOthers: false) }
+        guard table.count > 0, let first = readings[0] ?? readings[1] else { return nil }
+        monthFirst = readings[0]?.days
+        dayFirst = readings[1]?.days
+        hasDate = first.hasDate ?? true
+        let gaps = first.days.indices.filter { first.days[$0] == nil }
+        placeholders = gaps.first.map { k in (gaps.reduce(0) { $0 + table.counts[$1] }, table.names[k]) }
+    }
+}
+
+/// The texts of a column, read as dates in one order of day and month.
+private struct DateReading {
+    /// Nil for each text that is not a date.
+    private(set) var days: [Double?] = []
+    /// The numbers of the texts that are neither dates nor placeholders.
+    private(set) var others: [Int] = []
+    /// False for times of day; nil if there are neither dates nor times.
+    private(set) var hasDate: Bool?
+
+    /// Nil as soon as the texts are clearly not dates, so that a column of a million codes costs nothing.
+    init?(_ table: CategoryTable, isDayFirst: Bool, allowsOthers: Bool) {
+        for k in 0..<table.count {
+            let text = unsafe Array(table.fields[k].text)
+            if let date = WrittenDate(text, isDayFirst: isDayFirst), date.hasDate == hasDate ?? date.hasDate {
+                days.append(date.days)
+                hasDate = date.hasDate
+                continue
+            }
+            days.append(nil)
+            if WrittenDate.isPlaceholder(text) { continue }
+            others.append(k)
+            if !allowsOthers || others.count > 20 + k / 2 { return nil }
+        }
+    }
+}
+
+extension CategoryTable {
+    /// Up to this many different dates are useful as categories, so a word among them is no mistake.
+    private static let mostDatesAsCategories = 20
+
+    /// The first text that is not a date, if the column is one of dates. `base` is the start of the file's text.
+    ///
+    /// With `isNumeric`, the column had numbers or dates in training, and any date above the text shows which.
+    func faultAmongDates(column: String, isNumeric: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
+        let readings = [false, true].compactMap { DateReading(self, isDayFirst: $0, allowsOthers: true) }
+        guard let best = readings.min(by: { $0.others.count < $1.others.count }), let odd = best.others.first else {
+            return nil
+        }
+        let text = unsafe quoted(Array(fields[odd].text))
+        let position = unsafe fields[odd].text.baseAddress! - base
+        if isNumeric {
+            guard best.days[..<odd].contains(where: { $0 != nil }) else { return nil }
+            return CSVFault(position: position, found: text, expected: "a date, as in the rows above")
+        }
+        let dates = best.days.indices.filter { best.days[$0] != nil }
+        let dated = dates.reduce(0) { $0 + counts[$1] }
+        let present = best.others.reduce(dated) { $0 + counts[$1] }
+        // A word such as `open` may be frequent, but it is only one of the different texts.
+        let areMost = Double(dated) >= FieldTally.numericShare * Double(present) || dates.count > 20 * best.others.count
+        guard areMost, dates.count > Self.mostDatesAsCategories else { return nil }
+        let kind = best.hasDate == true ? "date" : "time"
+        return CSVFault(
+            position: position,
+            found: "\(text) in column \"\(column)\", where \(dated) of \(present) fields are \(kind)s",
+            expected: "a \(kind) like the others (\(Setting.missing) WORD reads a word as a missing value, "
+                + "\(Setting.category) \(column) reads the whole column as categories)")
+    }
+}

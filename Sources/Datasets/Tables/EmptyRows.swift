@@ -1,0 +1,33 @@
+// Decides which lines without any value are rows of a table. Any thread may use it.
+
+/// The lines without any value that count as rows, with all their values missing.
+enum EmptyRows {
+    /// No such line, as in training.
+    case skipped
+    /// Lines such as `,,`.
+    case withSeparator
+    /// Empty lines, too: in a table of one column, they are its missing values.
+    case withEmptyLines
+
+    /// Whether a line that has only blanks and separators is a row.
+    func includes(_ line: UnsafeBufferPointer<UInt8>, separator: UInt8) -> Bool {
+        if self == .skipped { return false }
+        if unsafe line.contains(separator) { return true }
+        return unsafe self == .withEmptyLines
+            && line.allSatisfy { $0 == UInt8(ascii: "\r") || $0 == UInt8(ascii: "\n") }
+    }
+
+    /// The end of the last row in `rows` that has a value, and a note on the empty rows below it. Spreadsheets write
+    /// those for cells that are only formatted.
+    static func trimming(
+        _ rows: Range<Int>, of text: UnsafeBufferPointer<UInt8>, separator: UInt8
+    ) -> (end: Int, note: String?) {
+        func isValue(_ byte: UInt8) -> Bool { byte != separator && byte != UInt8(ascii: "\n") && !isSpace(byte) }
+        let last = unsafe text[rows].lastIndex(where: isValue)
+        let end = last.map { unsafe min(rows.upperBound, endOfLine(in: text, from: $0)) } ?? rows.lowerBound
+        let count = unsafe text[end...].split(separator: UInt8(ascii: "\n")).count { line in
+            unsafe line.contains(separator) && !line.contains(where: isValue)
+        }
+        return (end, count == 0 ? nil : "left out: \(count) empty row\(count == 1 ? "" : "s") at the end")
+    }
+}
