@@ -105,6 +105,22 @@ import Testing
         #expect(error?.found == "no usable CPU (online 0, affinity 4, control group any)")
     }
 
+    @Test(arguments: [("0-1", "24-25", [24, 25]), ("0-3", "2-3,24-25", [2, 3, 24, 25]), ("0-1", "25-26", [25])])
+    func `the affinity counts where a container renumbers the online CPUs`(
+        online: String, allowed: String, usable: [Int]
+    ) throws {
+        let machine = try DescribedMachine()
+        for cpu in [0, 1, 2, 3, 24, 25, 26] {
+            try machine.cpu(cpu, package: 0, core: cpu, siblings: "\(cpu)")
+            try machine.write("sys/devices/system/cpu/cpu\(cpu)/online", cpu == 26 ? "0" : "1")
+        }
+        try machine.write("sys/devices/system/cpu/online", online)
+        try machine.write("proc/self/status", "Cpus_allowed_list:\t\(allowed)")
+        let topology = try machine.topology()
+        #expect(topology.usableCPUs == usable)
+        #expect(try Placement(.compact, workers: usable.count, on: topology).workers.map(\.cpu) == usable)
+    }
+
     @Test func `no root is not taken for that of this machine`() {
         let error = #expect(throws: InputError.self) { try Topology(machineRoot: "") }
         #expect(error?.description.hasPrefix("the described machine: found an empty path, expected a folder") == true)

@@ -82,6 +82,7 @@ import Testing
         let error = #expect(throws: InputError.self) { _ = try WorkerTeam(placement: placement) }
         #expect(error?.place == "worker 0")
         #expect(error?.found.hasPrefix("CPU 8000 refused by the kernel") == true)
+        #expect(error?.description.contains("--placement none") == true)
     }
 
     @Test func `a body calls its caller back while it goes on, and what it has written is there`() throws {

@@ -126,16 +126,24 @@ public struct Topology: Sendable, Equatable, Codable {
 
     private init(files: MachineFiles, isThisMachine: Bool, place: String) throws(InputError) {
         let reader = SysfsReader(files)
-        guard let cpus = reader.cpus() else {
+        let status = reader.processStatus()
+        // The kernel's own answer has only CPUs that run, whatever a container shows of sysfs.
+        let own = isThisMachine ? Set(Affinity.ofCallingThread()) : []
+        let affinity = own.isEmpty ? status.cpus : own
+        guard let cpus = reader.cpus() ?? (own.isEmpty ? nil : (present: own, online: own)) else {
             throw InputError(
                 at: place, found: "no readable folder sys/devices/system/cpu",
                 expected: Self.machineFolder)
         }
-        let online = cpus.online
+        // LXC renumbers the list of online CPUs from 0, while the affinity keeps the host's numbers.
+        let unlisted = (affinity ?? []).filter { cpu in
+            cpus.present.contains(cpu) && !cpus.online.contains(cpu)
+                && files.integer("/sys/devices/system/cpu/cpu\(cpu)/online") == 1
+        }
+        let online = cpus.online.union(unlisted).union(own)
         let limits = ControlGroup(of: files)
-        let status = reader.processStatus()
-        let affinity = isThisMachine ? Set(Affinity.ofCallingThread()) : status.cpus
-        let usable = [affinity, limits.cpus].compactMap { $0 }.reduce(online) { $0.intersection($1) }
+        let inAll = [affinity, limits.cpus].compactMap { $0 }.reduce(online) { $0.intersection($1) }
+        let usable = inAll.isEmpty ? own : inAll
         guard !usable.isEmpty else {
             throw InputError(
                 at: place,

@@ -69,7 +69,9 @@ public final class WorkerTeam: Sendable {
             if let node = worker.memoryNode { NUMA.preferCallingThread(node: node) }
         }
         if let (rank, refusal) = refusals.withLock({ $0 }).min(by: { $0.key < $1.key }) {
-            throw InputError(at: "worker \(rank)", found: refusal, expected: "a CPU on which this process may run")
+            throw InputError(
+                at: "worker \(rank)", found: refusal,
+                expected: "a CPU on which this process may run; \(Setting.placement) none runs without pinning")
         }
     }
 
