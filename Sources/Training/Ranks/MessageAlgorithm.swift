@@ -42,8 +42,8 @@ public protocol MessageAlgorithm: TrainingAlgorithm {
     /// every worker. A worker's stop request reaches the server with the worker's messages.
     var serverEnds: Bool { get }
 
-    /// Whether the step size follows each worker's own number of steps, because the steps of all workers have no common
-    /// order. Default: false; the step size then follows the updates of the model.
+    /// Whether the schedule of the step size counts the steps of one worker. A fast or slow worker then follows the mean
+    /// count of all workers. Default: false; the schedule then counts the updates of the model.
     var countsOwnSteps: Bool { get }
 
     /// What the ranks send in a step. The time of a step and the memory of messages in flight are predicted from it, and

@@ -19,6 +19,8 @@ final class RankSchedule: Sendable {
     private let stepSize: StepSize
     /// See `MessageAlgorithm.countsOwnSteps`.
     let countsOwnSteps: Bool
+    /// The initial pace of each worker; nil unless workers count their own steps between the updates of the run.
+    let pace: WorkerPace?
     /// The number of steps per epoch that the step size follows.
     private let scheduledSteps: Int
     /// The number of warm-up steps, during which the step size grows to its scheduled value.
@@ -66,6 +68,9 @@ final class RankSchedule: Sendable {
         (epochs, secondsLimit) = (plan.steps.epochs, options.maxSeconds)
         (stepCount, segmentCount) = (UInt64(plan.steps.total), plan.steps.segmentCount(perEpoch: segments))
         countsOwnSteps = algorithm.countsOwnSteps
+        pace =
+            countsOwnSteps && countsUpdates
+            ? WorkerPace(stepsPerUpdate: algorithm.gradientsPerUpdate, workers: workers) : nil
         scheduledSteps = countsOwnSteps ? max(1, stepsPerEpoch * algorithm.gradientsPerUpdate / workers) : stepsPerEpoch
         steps = plan.steps
         let (rule, perMinibatch) = (options.stepRule, countsOwnSteps ? 1 : steps.perMinibatch)
@@ -170,12 +175,13 @@ final class RankSchedule: Sendable {
 
     /// gamma of this rank's next step, which is step t of those that the schedule follows.
     @inline(__always) mutating func size(of t: UInt64) -> Float {
-        if t < steps.upperBound, let constant { return constant }
+        if steps.contains(t), let constant { return constant }
         return changedSize(of: t)
     }
 
     @inline(never) private mutating func changedSize(of t: UInt64) -> Float {
-        if t >= steps.upperBound {
+        // A `WorkerPace` can also correct t downwards.
+        if !steps.contains(t) {
             // All ranks get here at about the same time, so none counts a reference.
             let (next, end) = unsafe schedule!._withUnsafeGuaranteedRef { $0.schedule(at: t) }
             (current, steps) = (next, t..<end)

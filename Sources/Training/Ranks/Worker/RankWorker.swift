@@ -56,6 +56,8 @@ public final class RankWorker: @unchecked Sendable {
 
     private(set) var run: RunHandle!
     private var stepSizes = StepSizes()
+    /// Nil if the step size follows t.
+    private var pace: WorkerPace?
     /// Steps that this rank has begun, and how many of these it has ended.
     private var begun: UInt64 = 0
     var ended: UInt64 = 0
@@ -127,6 +129,7 @@ public final class RankWorker: @unchecked Sendable {
     func begin(_ schedule: RankSchedule, over communicator: Communicator, at seconds: Double) {
         run = RunHandle(schedule, communicator, isServer: isServer, at: seconds)
         stepSizes = StepSizes(schedule)
+        pace = schedule.pace
         pauses.begin(schedule)
         recorder.begin(run)
         isLogged = communicator.isLogged
@@ -175,7 +178,7 @@ public final class RankWorker: @unchecked Sendable {
             horizon = run.horizon(at: begun)
             if begun >= horizon { return nil }
         }
-        stepSize = stepSizes.size(of: run.countsOwnSteps ? begun : t)
+        stepSize = stepSizes.size(of: pace?.place(after: begun, updates: t) ?? t)
         if let faults {
             isStopped = faults.isStopped(rank, round: begun)
             if isStopped { noteAbsence(at: begun) }

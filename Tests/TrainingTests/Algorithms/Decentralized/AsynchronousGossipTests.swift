@@ -14,8 +14,8 @@ import Testing
     /// rational ratio, and only one is an integer.
     private static func factors(_ n: Int) -> [Double] { (0..<n).map { Double($0 + 11).squareRoot() - 2 } }
 
-    /// The step size of a worker's step number `step`, from 0. It does not depend on how many steps other workers have made.
-    private static func stepSize(_ step: UInt64) -> Double { gamma / (1 + 0.1 * Double(step)) }
+    /// The step size at a place of the schedule, which counts the mean steps of a worker from 0.
+    private static func stepSize(_ place: UInt64) -> Double { gamma / (1 + 0.1 * Double(place)) }
 
     /// Messages take no time, so updates happen in the order in which gradients finish.
     private func runUnevenly(
@@ -50,17 +50,21 @@ import Testing
             var (done, updates) = ([UInt64](repeating: 0, count: n), 0)
             // How often other workers have averaged with a worker between its read and its step.
             var (changes, tau) = ([Int](repeating: 0, count: n), 0)
+            var paces = [WorkerPace](repeating: WorkerPace(stepsPerUpdate: 1, workers: n), count: n)
+            var seen = done
             let seconds = replay(n) { rank in
+                let size = Self.stepSize(paces[rank].place(after: done[rank], updates: seen[rank]))
                 let neighbours = graph.targets(of: rank, round: Int(done[rank]) % graph.period)
                 let j = ADPSGD.partner(of: rank, step: done[rank], among: neighbours, seed: 1)
                 tau += changes[rank]
                 (changes[rank], changes[j]) = (0, changes[j] + 1)
                 let mean = zip(x[rank], x[j]).map { ($0 + $1) / 2 }
                 x[j] = mean
-                x[rank] = zip(mean, g(of: rank, at: read[rank])).map { $0 - Self.stepSize(done[rank]) * $1 }
+                x[rank] = zip(mean, g(of: rank, at: read[rank])).map { $0 - size * $1 }
                 read[rank] = x[rank]
                 done[rank] += 1
                 updates += 1
+                seen[rank] = UInt64(updates)
                 return updates < n * Self.steps
             }
             expect(models, x, "\(name) N = \(n)")
@@ -81,8 +85,11 @@ import Testing
             var centre = x[0]
             var (done, updates) = ([Int](repeating: 0, count: n), 0)
             let wanted = Self.steps * max(1, Int((Double(n) / Double(period)).rounded()))
+            var paces = [WorkerPace](repeating: WorkerPace(stepsPerUpdate: period, workers: n), count: n)
+            var seen = [UInt64](repeating: 0, count: n)
             _ = replay(n) { rank in
-                let (gradient, size) = (g(of: rank, at: x[rank]), Self.stepSize(UInt64(done[rank])))
+                let gradient = g(of: rank, at: x[rank])
+                let size = Self.stepSize(paces[rank].place(after: UInt64(done[rank]), updates: seen[rank]))
                 done[rank] += 1
                 if done[rank].isMultiple(of: period) {
                     let elastic = zip(x[rank], centre).map { 0.8 / Double(n) * ($0 - $1) }
@@ -91,6 +98,7 @@ import Testing
                         centre[i] += elastic[i]
                     }
                     updates += 1
+                    seen[rank] = UInt64(updates)
                 }
                 for i in gradient.indices { x[rank][i] -= size * gradient[i] }
                 return updates < wanted
