@@ -18,6 +18,14 @@ import Testing
         #expect(sizes([.sgd, .gradientAggregation]) == [1, 64])
     }
 
+    @Test(arguments: ["svrg,dsgd", "saga,asgd,gradient-aggregation"])
+    func `the order of a list does not change the batch size`(list: String) throws {
+        let algorithms = try Algorithm.list(parsing: list)
+        for order in [algorithms, algorithms.reversed()] {
+            #expect(order.allSatisfy { $0.facts.batchSize(among: order) == 64 })
+        }
+    }
+
     @Test(arguments: [DataFormat.libsvm, .csv, .ratings])
     func `asgd has the same default step size as sgd for every data format`(format: DataFormat) {
         #expect(Algorithm.asgd.facts.stepSize(on: format) == Algorithm.sgd.facts.stepSize(on: format))

@@ -13,7 +13,7 @@ public struct BackupWorkers: StatefulAlgorithm {
         name: "backup-workers", summary: "each step uses the gradients of the fastest workers only",
         section: "Chen et al. 2016", theorem: .stochasticGradient,
         settings: [
-            SettingFacts("take", default: nil, "m, how many of the N workers a step uses. Default: all but a tenth")
+            SettingFacts("take", default: nil, "m, how many of the N workers a step uses. Default: N - max(1, N / 10)")
         ],
         options: Set<AlgorithmOption>.steps.union([.clock]), isRacing: true
     ).with(rule: "x -= gamma (mean of the g_n(x) that arrive first)")
@@ -22,7 +22,7 @@ public struct BackupWorkers: StatefulAlgorithm {
     private let fastest: FastestWorkers
 
     public init(_ settings: inout NamedSettings, for run: RunPlan) throws(InputError) {
-        let standard = run.workers - run.workers / 10
+        let standard = max(1, run.workers - max(1, run.workers / 10))
         take = try settings.integer("take", default: standard, in: 1...run.workers)
         fastest = FastestWorkers(run)
     }

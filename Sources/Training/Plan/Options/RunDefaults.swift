@@ -117,13 +117,11 @@ extension AlgorithmFacts {
     /// Whether each update uses a single row by default.
     var stepsAlongRows: Bool { automaticStep == .forRows && batchSize == 1 }
 
-    /// The default batch size when `algorithms` are compared. If one of them is data-parallel, all use its batch size, so that their updates use
+    /// The default batch size when `algorithms` are compared. If some are data-parallel, all use the largest batch size of those, so that their updates use
     /// equally many rows. Otherwise, and for algorithms without `--batch-size`, it is the algorithm's own default.
     public func batchSize(among algorithms: [Algorithm]) -> Int {
-        guard options.contains(.batchSize), let other = algorithms.first(where: { $0.facts.isDataParallel }) else {
-            return batchSize
-        }
-        return other.facts.batchSize
+        guard options.contains(.batchSize) else { return batchSize }
+        return algorithms.filter(\.facts.isDataParallel).map(\.facts.batchSize).max() ?? batchSize
     }
 
     /// The default step size on data of this format.

@@ -51,6 +51,16 @@ import Testing
 
     // MARK: backup-workers
 
+    @Test(arguments: [(1, 1), (2, 1), (8, 7), (20, 18)])
+    func `by default a tenth of the workers are backups, and at least one`(workers: Int, take: Int) throws {
+        let problem = TargetProblem(rows: 8 * workers, width: 2)
+        let results = try ["backup-workers", "backup-workers:take=\(take)"].map { algorithm in
+            try run(problem, algorithm, workers: workers) { $0.clock.straggler = .constant(rank: 0, factor: 10) }.run()
+        }
+        #expect(results[0].parameters == results[1].parameters)
+        #expect(results[0].record.seconds == results[1].record.seconds)
+    }
+
     @Test(arguments: 1...6, [FabricClock.native, .virtual(cost), .wall(free)])
     func `waiting for all workers gives the same model as data-parallel SGD`(workers: Int, clock: FabricClock) throws {
         let problem = TargetProblem(rows: 20 * workers + workers / 2, width: 7)
