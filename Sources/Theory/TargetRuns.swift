@@ -21,7 +21,7 @@ public struct TargetRuns {
     public private(set) var targetLoss: Double
     private var found: [String: Outcome] = [:]
 
-    /// When a run reached the target loss. Between two evaluations, the loss is interpolated linearly.
+    /// When a run reached the target loss. Searches interpolate the loss linearly between two evaluations.
     public struct Progress: Sendable, Encodable {
         public let updates: Double
         /// Seconds of virtual time.
@@ -134,7 +134,7 @@ public struct TargetRuns {
             return found != nil ? .usable : isSlow ? .tooSmall : .tooLarge
         }
         // The search evaluates rarely, and linear interpolation then overestimates the time to the target. So repeat
-        // the best run with a finer evaluation schedule.
+        // the best run, and time it as `relaxed train` does.
         if let rough = best {
             best =
                 try self.progress(
@@ -178,6 +178,8 @@ public struct TargetRuns {
 
     /// Trains with one step size until the target loss, or until `isOver` returns true for the run's updates and
     /// seconds. In the latter case, `isSlow` tells whether the loss had decreased.
+    ///
+    /// With `evaluationsPerEpoch`, the result is the run's own time to the target, which `relaxed train` also reports.
     private func progress(
         _ candidate: Candidate, workers: Int, _ stepSize: Double, clock: ClockOptions, collective: String?,
         evaluationsPerEpoch: Int? = nil, isOver: (Double, Double) -> Bool, _ show: (TrainingProgress) -> Void
@@ -197,14 +199,14 @@ public struct TargetRuns {
             )
         }
         let (last, before) = (points[end], points[max(0, end - 1)])
-        let share = end == 0 ? 1 : (before.loss - targetLoss) / (before.loss - last.loss)
+        let share = end == 0 || evaluationsPerEpoch != nil ? 1 : (before.loss - targetLoss) / (before.loss - last.loss)
         func between(_ a: Double, _ b: Double) -> Double { a + share * (b - a) }
         let updates = between(Double(before.updates), Double(last.updates))
         let epochs = max(between(before.epoch, last.epoch), 1e-9)
         let progress = Progress(
             updates: updates, seconds: between(before.seconds, last.seconds),
             secondsPerIteration: record.exchange?.secondsPerIteration ?? 0, stepSize: stepSize,
-            evaluationsPerEpoch: Int(max(1, min(50 / epochs, updates / epochs).rounded(.up))))
+            evaluationsPerEpoch: evaluationsPerEpoch ?? Int(max(1, min(50 / epochs, updates / epochs).rounded(.up))))
         return isOver(progress.updates, progress.seconds) ? (nil, true) : (progress, false)
     }
 
@@ -220,7 +222,8 @@ public struct TargetRuns {
         options.targetLoss = targetLoss.isFinite ? targetLoss : nil
         options.evaluationsPerEpoch =
             evaluationsPerEpoch ?? max(1, min(5, problem.rowCount / (workers * batchSize)))
-        (options.trainLoss, options.staleness, options.probing) = (.never, .off, .off)
+        (options.trainLoss, options.staleness) = (.never, .off)
+        options.probing = evaluationsPerEpoch == nil ? .off : .forTarget
         return try TrainingRun(problem: problem, workers: workers, team: team, options: options, stop: stop)
             .run(progress: progress).record
     }

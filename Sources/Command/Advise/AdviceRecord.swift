@@ -186,7 +186,7 @@ struct AdviceRecord: AdviceText, JSONRecord {
     /// The advice with data: the candidate that reaches the loss first.
     private func advice(target: Double) -> String {
         let (chosen, loss) = (lines[advised], Quantity.number(target))
-        let seconds = chosen.secondsToTarget.map { run?.seconds ?? $0 }
+        let seconds = chosen.secondsToTarget
         let name = (chosen.isSynchronous ? "stay synchronous: " : "") + chosen.title
         var text =
             seconds.map { "Advice: \(name), a loss of \(loss) after \(Quantity.seconds($0))." }

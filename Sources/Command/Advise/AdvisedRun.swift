@@ -54,6 +54,9 @@ struct AdvisedRun {
             set(run.epochs, "\(4 * (given.epochs ?? 2))")
             set(run.targetLoss, Quantity.plain(target, digits: 6))
             set(run.evaluationsPerEpoch, "\(free.evaluationsPerEpoch)")
+            if candidate.exchangeOptions.sendsZeros && problem?.hasSparseGradients == true {
+                set(Options.exchange.denseMessages, "")
+            }
         } else if header.targetLoss != nil {
             return nil
         } else {

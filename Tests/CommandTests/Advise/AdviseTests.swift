@@ -95,6 +95,19 @@ import Testing
         #expect(seconds == promise.commandSeconds)
     }
 
+    @Test(arguments: ["local-sgd:period=16", "gradient-aggregation"])
+    func `the table and the printed command have one time to the loss`(algorithm: String) throws {
+        // Each row has 2 of 200 features, so that messages without zeros would be shorter.
+        let rows = (0..<480).map { row in "\(row % 3 == 0 ? 1 : -1) \(1 + row % 6):1 \(7 + row * 37 % 194):1\n" }
+        try workspace.write("data", rows.joined())
+        let found = try advice(
+            "data --algorithm \(algorithm) --workers 2 --batch-size 2 --epochs 1 --compute 30us --bandwidth 100Mbps")
+        struct Promise: Decodable { let commandSeconds: Double }
+        let promised = try decode(Promise.self, workspace.text("advice.json")).commandSeconds
+        let inTable = try #require(found.candidates[found.advised].measuredSeconds)
+        #expect(abs(inTable / promised - 1) < 1e-6)
+    }
+
     @Test func `ranges give a line for each place`() throws {
         let outcome = try workspace.relaxed(
             "advise --parameters 1e6 --compute 1ms --workers 4-5 --bandwidth 1Gbps-10Gbps --codec-time none --csv places.csv"
