@@ -10,6 +10,7 @@ package struct StalenessFindings {
 
     package init(_ records: [RunRecord]) {
         let studied = records.filter { $0.gradientError != nil || $0.controls != nil }
+        let wasBusy = RunWarnings.wasBusy(duringAnyOf: records)
         // By name, because the terminal and the record have their runs in different orders.
         series = Set(studied.map(\.variantName)).sorted().map { name in
             let own = studied.filter { $0.variantName == name }
@@ -17,7 +18,7 @@ package struct StalenessFindings {
             let most = own.map(\.settings.workers).max()
             return StudiedSeries(
                 runs: own.filter { $0.settings.workers == most },
-                singles: records.filter { $0.settings.workers == 1 && $0.variantName == name })
+                singles: records.filter { $0.settings.workers == 1 && $0.variantName == name }, wasBusy: wasBusy)
         }
     }
 

@@ -11,6 +11,8 @@ struct StudiedSeries {
     let runs: [RunRecord]
     /// The same algorithm with one worker.
     let singles: [RunRecord]
+    /// Whether any run of the study saw a busy machine. The controls do not measure that themselves.
+    let wasBusy: Bool
 
     var name: String { runs[0].variantName }
     var gradientError: Double? { Estimate(any: runs.compactMap(\.gradientError?.value))?.mean }
@@ -41,7 +43,7 @@ struct StudiedSeries {
     /// Where the time went, why, and what helps. Empty without controls.
     var onTime: [String] {
         guard let controls else { return [] }
-        if RunWarnings.wasBusy(during: runs) {
+        if wasBusy {
             return ["The machine was too busy to tell where the time of \(name) went."]
         }
         let shares = controls.shares

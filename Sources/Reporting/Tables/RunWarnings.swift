@@ -35,6 +35,9 @@ enum RunWarnings {
         return Estimate(any: shares)?.mean ?? 0 >= largeInterruptedShare
     }
 
+    /// Whether any single run saw a busy machine.
+    static func wasBusy(duringAnyOf runs: [RunRecord]) -> Bool { runs.contains { wasBusy(during: [$0]) } }
+
     /// Why the seeds of a contestant may say nothing about its method.
     static func doubts(on runs: [RunRecord]) -> [String] {
         let whole = runs.filter { $0.status != .diverged && $0.status != .interrupted }
@@ -117,7 +120,7 @@ enum RunWarnings {
 
     /// The lines on defaults that could decide a comparison of algorithms.
     static func unfairDefaults(of runs: [RunRecord]) -> [String] {
-        [untunedSteps(of: runs), slowRing(in: runs)].compactMap(\.self)
+        [untunedSteps(of: runs), slowRing(in: runs), UnlikeMessages(of: runs).text].compactMap(\.self)
     }
 
     /// A ring takes 2 (N - 1) latencies. On a small model that is a needless handicap against algorithms without one.

@@ -25,7 +25,7 @@ package enum StalenessRemarks {
     }
 
     private static func interruptions(_ records: [RunRecord]) -> String? {
-        records.contains { RunWarnings.wasBusy(during: [$0]) } ? "in some runs, " + RunWarnings.busyMachine : nil
+        RunWarnings.wasBusy(duringAnyOf: records) ? "in some runs, " + RunWarnings.busyMachine : nil
     }
 
     /// A worker that waits for the server's port has not read the model yet, so its wait adds nothing to tau.

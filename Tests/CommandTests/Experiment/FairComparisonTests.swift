@@ -54,6 +54,26 @@ import Testing
         }
     }
 
+    @Test(arguments: [
+        ("gradient-aggregation,asgd --bandwidth 1Mbps", "--dense-messages and asgd:servers=4"),
+        ("gradient-aggregation,asgd --bandwidth 1Mbps --dense-messages", "asgd:servers=4"),
+        ("dsgd,gradient-aggregation --bandwidth 1Mbps", "--dense-messages"),
+        ("gradient-aggregation,asgd:servers=4 --bandwidth 1Mbps --dense-messages", ""),
+        ("gradient-aggregation,asgd --bandwidth 100Gbps", ""),
+    ])
+    func `defaults for messages that change the times stand beside the verdict`(options: String, remedy: String) throws
+    {
+        try workspace.write("data", (0..<40).map { "\($0 % 2) \(1 + $0 % 2):1 \(3 + 10 * $0):1\n" }.joined())
+        let outcome = try workspace.relaxed(
+            "train data --workers 4 --epochs 1 --batch-size 2 \(Self.virtual) --json runs.json --algorithm \(options)")
+        #expect(outcome.code == 0, "\(outcome.errors)")
+        for output in [outcome.output, try workspace.relaxed("report runs.json --out -").output] {
+            let text = output.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+            #expect(text.contains("nequal messages") == !remedy.isEmpty, "\(outcome.output)")
+            #expect(remedy.isEmpty || text.contains("; try \(remedy)"), "\(outcome.output)")
+        }
+    }
+
     @Test func `each codec of an algorithm has its own remark`() throws {
         try workspace.write("data", sampleRows(200))
         let list = "choco-sgd:codec=identity,choco-sgd:codec=sign"

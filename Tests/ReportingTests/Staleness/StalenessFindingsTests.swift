@@ -84,6 +84,18 @@ import Testing
             ])
     }
 
+    @Test(arguments: [("asgd", 4), ("hogwild", 2)])
+    func `a busy machine in any other run of the study leaves no cause either`(algorithm: String, workers: Int) throws {
+        let studied = try hogwild([10, 10, 10, 100], remedy: 90e6, hot: [(nil, 1)])
+        var other = try run(algorithm, workers: workers)
+        #expect(StalenessFindings([other, studied]).sentences.contains { $0.hasPrefix("Cause:") })
+        other.staleness.parts?.interruption.meanUpdates = 3
+        #expect(
+            StalenessFindings([other, studied]).sentences == [
+                "The machine was too busy to tell where the time of hogwild went."
+            ])
+    }
+
     @Test(arguments: [(1.005, ", at no cost in loss."), (1.25, ", but ended at loss 1.25000 instead of 1.00000.")])
     func `a remedy does not hide its loss`(loss: Double, ending: String) throws {
         var run = try hogwild([10, 10, 10, 100])

@@ -1,0 +1,60 @@
+// Says where compared times depend on the defaults for messages, and not only on the methods. Any thread may use it.
+
+import Measurement
+import Platform
+
+/// The runs of a comparison that lose time because of a default that their rivals do not have.
+struct UnlikeMessages {
+    /// Messages that take a smaller share of a run's time decide no comparison.
+    private static let smallestShare = 0.1
+
+    private let runs: [RunRecord]
+    /// The runs that spend much of their time on sending dense vectors.
+    private let dense: [RunRecord]
+
+    init(of runs: [RunRecord]) {
+        self.runs = runs.filter { $0.settings.workers > 1 && $0.exchange?.secondsPerMegabyte != nil }
+        dense = self.runs.filter { $0.exchange?.codec == nil && Self.shareOfSending($0) >= Self.smallestShare }
+    }
+
+    /// The differences, and the options that remove them; nil if there are none.
+    var text: String? {
+        let parts = [onZeros, onServer].compactMap(\.self)
+        if parts.isEmpty { return nil }
+        return "unequal messages: " + parts.map(\.fact).joined(separator: "; ") + "; try "
+            + parts.map(\.option).listed("and")
+    }
+
+    private var onZeros: (fact: String, option: String)? {
+        let names = Set(dense.map(\.settings.algorithmName))
+        // A sweep of one algorithm shows the difference in its own column.
+        let sparse = runs.filter { $0.exchange?.codec == "nonzeros" && !names.contains($0.settings.algorithmName) }
+        guard !dense.isEmpty, let name = sparse.map(\.settings.algorithmName).min() else { return nil }
+        let others = names.count > 2 ? "\(names.count) others" : names.sorted().listed("and")
+        return ("\(name) omits zeros, unlike \(others)", "\(Setting.denseMessages)")
+    }
+
+    /// Only `asgd` can divide its model among servers.
+    private var onServer: (fact: String, option: String)? {
+        let served = runs.filter { $0.settings.algorithmName == "asgd" }
+        let hasDefault = served.allSatisfy { $0.settings.algorithmSettings?["servers"] == "1" }
+        let hasRival = runs.contains { !Self.hasServer($0) && $0.exchange?.messagesPerIteration ?? 0 > 0 }
+        guard hasDefault, hasRival,
+            let workers = dense.filter({ $0.settings.algorithmName == "asgd" }).map(\.settings.workers).max()
+        else { return nil }
+        return ("asgd sends everything through one server", "asgd:servers=\(workers)")
+    }
+
+    private static func hasServer(_ run: RunRecord) -> Bool {
+        ["server", "parameter-server", "fastest-workers"].contains(run.exchange?.collective ?? "")
+    }
+
+    /// The share of the time in which a port sends. A single server sends half of all bytes.
+    private static func shareOfSending(_ run: RunRecord) -> Double {
+        guard let exchange = run.exchange, let perMegabyte = exchange.secondsPerMegabyte,
+            exchange.secondsPerIteration > 0
+        else { return 0 }
+        let senders = hasServer(run) ? 2 : run.settings.workers
+        return perMegabyte * exchange.bytesPerIteration / 1e6 / Double(senders) / exchange.secondsPerIteration
+    }
+}
