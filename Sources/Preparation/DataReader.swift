@@ -154,13 +154,15 @@ package final class DataReader {
 
     /// With `known`, users and items get its numbers.
     package func ratings(
-        _ input: DataInput, like known: (users: NameTable, items: NameTable)? = nil, needsValues: Bool = true
+        _ input: DataInput, like known: (users: NameTable, items: NameTable)? = nil, needsValues: Bool = true,
+        needsEveryRow: Bool = false
     )
         throws(InputError) -> RatingsReader.Loaded
     {
         var options = RatingsReader.Options()
         (options.header, options.separator, options.decimal) = (plan.header ?? .automatic, plan.separator, plan.decimal)
         (options.columns, options.like, options.needsRatings) = (plan.ratingColumns, known, needsValues)
+        options.needsEveryRow = needsEveryRow
         let reader = RatingsReader(team: team, options: options)
         let loaded = try Stage.reading.time { () throws(InputError) in try reader.read(input) }
         add(loaded.notes, on: loaded.dataset.name)

@@ -54,7 +54,10 @@ extension PredictCommand {
             throw InputError(at: "\(Options.tools.write) \(write)", "cannot be used with a model of ratings")
         }
         let reader = DataReader(plan, team: team)
-        let data = try reader.ratings(input, like: (model.users, model.items), needsValues: false).dataset
+        // Line k of the predictions belongs to row k of the file.
+        let needsEveryRow = given.out != nil && given.top == nil
+        let known = (model.users, model.items)
+        let data = try reader.ratings(input, like: known, needsValues: false, needsEveryRow: needsEveryRow).dataset
         for note in reader.notes { given.note(note) }
         return data
     }

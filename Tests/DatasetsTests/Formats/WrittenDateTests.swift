@@ -15,13 +15,20 @@ import Testing
             ["1/2/70 6:00 PM", "1970-01-02 07:30:00.0+01:30", "12:00 AM", "31.12.1969"].map(days) == [
                 1.75, 1.25, 0, -1,
             ])
-        #expect(["2023-02-29", "2024-12-32", "1.2.10", "12:61", "2024-01", "", "2024-01-01x"].compactMap(days) == [])
+        #expect(["2023-02-29", "2024-12-32", "1.2.10", "12:61", "2024-13", "", "2024-01-01x"].compactMap(days) == [])
+    }
+
+    @Test func `a month is its first day, and a year between points may be short`() {
+        let dates = ["1970-02", "1970/02", "02/1970", "2/1970", "Feb 1970", "February 1970", "Feb-1970", "01.02.70"]
+        #expect(dates.map(days) == dates.map { _ in 31 } && days("29.02.24 12:00") == 19_782.5)
+        let others = ["1970-2", "1970-00", "1234-02", "13/1970", "2-1970", "1970-02 12:00", "29.02.23", "1.02.70"]
+        #expect(others.compactMap(days) == [])
     }
 
     @Test func `months may have names`() {
         let dates = ["2 Feb 1970", "02-FEB-70", "February 2, 1970", "Feb. 2 1970", "02feb1970", "Feb 2, 1970 12:00 AM"]
         #expect(dates.map(days) == dates.map { _ in 32 } && days("1 Sept 1970") == 243)
-        let others = ["Feb 1970", "Feb-70", "2 Feb", "30 Feb 1970", "2 Ma 1970", "2 Market 1970", "May", "2 Feb 197"]
+        let others = ["Feb 197", "Feb-70", "2 Feb", "30 Feb 1970", "2 Ma 1970", "2 Market 1970", "May", "2 Feb 197"]
         let codes = ["DEC-1-1001", "11DEC9876", "MAR1-10", "Marc 1 2012", "-Mar 1 2024", "May 1-15", "1-May 15"]
         #expect((others + codes).compactMap(days) == [])
     }

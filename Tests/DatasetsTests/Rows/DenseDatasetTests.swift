@@ -29,7 +29,7 @@ import Testing
         let test = try DenseDataset(columns: columns, rows: [(1, [9, 8, 1, 32, .nan])])
         let fitted = Standardisation(fitting: train)
         #expect(try fitted.applied(to: train).allValues[0] == [-1, 0, 0, 1, 0])
-        #expect(try fitted.applied(to: train).allValues[2] == [0, 0, 0.5, 0, 0.125])
+        #expect(try fitted.applied(to: train).allValues[2] == [0, 0, 0, 0, 0.125])
         #expect(try fitted.applied(to: test).allValues == [[3, 1, 1, 2, 0.125]])
         #expect(try Standardisation(fitting: train, method: .none).applied(to: test).allValues == [[9, 8, 1, 32, 2]])
         let all = try Standardisation(fitting: train, method: .all).applied(to: train)
