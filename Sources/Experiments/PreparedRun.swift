@@ -70,6 +70,7 @@ public struct PreparedRun: Sendable {
     private var pilot: PilotResult?
     /// The first step size without a pilot; nil for `auto`.
     private let safeStepSize: Double?
+    private let shareOfPilot: Double?
 
     // MARK: Preparing
 
@@ -140,6 +141,7 @@ public struct PreparedRun: Sendable {
         (self.problem, self.options, self.workers, self.identity) = (problem, options, workers, identity)
         (self.needs, placement, isTuned) = (needs, team, request.tunesStepSize)
         (safeStepSize, pilotsMomentum) = (options.stepSize.start, request.pilotsMomentum)
+        shareOfPilot = request.shareOfPilot
         label = request.label ?? options.algorithm.description
         (swept, varied) = (request.swept, request.swept.merging(request.ownOptions) { swept, _ in swept })
     }
@@ -195,12 +197,26 @@ public struct PreparedRun: Sendable {
         return run
     }
 
+    /// The run that the pilot tries. A saved model may have seen the rows that a pilot holds out, so by default the
+    /// trials start from a new model.
+    var forPilot: PreparedRun {
+        var run = self
+        if shareOfPilot != nil { run.options.startParameters = nil }
+        return run
+    }
+
+    /// The first step size if the pilot has found `piloted`. Nil stands for `auto`.
+    private func firstStepSize(piloted: Double?) -> Double? {
+        guard let shareOfPilot else { return piloted ?? safeStepSize }
+        return StepSize.rounded(shareOfPilot * (piloted ?? needs.stepSize))
+    }
+
     mutating func use(_ result: PilotResult, on machine: Topology) throws(InputError) {
-        self = starting(at: result.stepSize ?? safeStepSize, momentum: result.momentum)
+        self = starting(at: firstStepSize(piloted: result.stepSize), momentum: result.momentum)
         (pilot, awaitsPilot) = (result, false)
         pilot?.wasDiscarded = nil
         // The estimate of the fastest N depends on the step size.
-        guard result.stepSize != nil, let old = workerChoice, old.estimates != nil,
+        guard options.stepSize.start != safeStepSize, let old = workerChoice, old.estimates != nil,
             let choice = try WorkerCountTrial.choose(
                 for: problem, options: options, cores: old.cores, place: { .unpinned(workers: $0) })
         else { return }
@@ -225,9 +241,10 @@ public struct PreparedRun: Sendable {
                 return try evaluator.evaluate(x.span, .training, gradient: &gradient).train?.loss ?? .nan
             }
             let start = options.startParameters ?? problem.initialParameters(seed: options.seed)
-            guard try loss(result.parameters) > loss(start) else { return nil }
+            // A saved model may be at the optimum already, and then the noise of the steps raises its loss a little.
+            guard try loss(result.parameters) > loss(start) * (shareOfPilot == nil ? 1 : 1.1) else { return nil }
         }
-        var run = starting(at: safeStepSize)
+        var run = starting(at: firstStepSize(piloted: nil))
         run.pilot?.wasDiscarded = true
         return run
     }
@@ -251,7 +268,7 @@ public struct PreparedRun: Sendable {
     ) throws -> TrainingResult {
         // The other processes wait for this, and then call `follow`.
         var message = ControlMessage(place)
-        message.add(pilot?.stepSize)
+        message.add(pilot == nil ? nil : options.stepSize.start)
         message.add(pilot?.momentum)
         try options.clock.processes?.group.broadcast(message)
         var result: TrainingResult

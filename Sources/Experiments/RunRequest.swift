@@ -50,6 +50,8 @@ public struct RunRequest {
     package var coresToChooseFrom: Int?
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
+    /// For a saved model: the share that the run takes of the step size which a pilot finds for a new model.
+    package var shareOfPilot: Double?
     /// The problem with held-out training rows, if several requests share it.
     package var heldOut: (any MinibatchProblem)?
 
@@ -101,6 +103,7 @@ public struct RunRequest {
             identity[.stepSize] =
                 (options.stepSize.start == nil ? "" : "pilot from ") + options.stepSize.description(calling: "pilot")
         }
+        if hasPilot, let shareOfPilot { identity[.stepSize]? += " x \(StepSize.rounded(shareOfPilot))" }
         if pilotsMomentum { identity[.optimizer] = "pilot" }
         if survey != nil { identity[.stepSize] = "theory" }
         return identity

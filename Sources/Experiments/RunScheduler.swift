@@ -106,7 +106,7 @@ final class RunScheduler {
             untuned.removeFirst(some.count)
             for seeds in some where runs[seeds.lowerBound].awaitsPilot && !stop.isRequested {
                 let result = try Stage.pilot.time {
-                    try pilot.search(for: runs[seeds.lowerBound], mostAtOnce: mostAtOnce, stop: stop)
+                    try pilot.search(for: runs[seeds.lowerBound].forPilot, mostAtOnce: mostAtOnce, stop: stop)
                 }
                 guard let result else { break }
                 for index in seeds { try runs[index].use(result, on: machine) }

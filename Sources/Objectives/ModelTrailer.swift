@@ -12,6 +12,8 @@ package struct ModelTrailer: Sendable, Equatable {
         package var scales: FeatureScales?
         /// True if the features are the columns of an array.
         package var isArray: Bool?
+        /// Nil for models of other programs and of earlier versions.
+        package var history: TrainingHistory?
     }
 
     package var countsFromZero = false
@@ -28,10 +30,11 @@ package struct ModelTrailer: Sendable, Equatable {
     package func text() throws -> String {
         let encoder = JSONEncoder()
         encoder.outputFormatting = .sortedKeys
-        var text = countsFromZero ? Self.zeroBasedLine + "\n" : ""
+        var text = ""
         if details != Details() {
             text += Self.detailsPrefix + String(decoding: try encoder.encode(details), as: UTF8.self) + "\n"
         }
+        if countsFromZero { text += Self.zeroBasedLine + "\n" }
         if let table { text += Self.tablePrefix + String(decoding: try table.json(), as: UTF8.self) + "\n" }
         return text
     }
@@ -45,7 +48,8 @@ package struct ModelTrailer: Sendable, Equatable {
         guard line.hasPrefix(Self.detailsPrefix) else { return false }
         guard
             let found = try? JSONDecoder().decode(
-                Details.self, from: Data(line.trimmingPrefix(Self.detailsPrefix).utf8))
+                Details.self, from: Data(line.trimmingPrefix(Self.detailsPrefix).utf8)),
+            found.history?.isValid != false
         else { throw InputError(at: place, found: "a damaged preparation", expected: "the line that train wrote") }
         details = found
         return true

@@ -12,6 +12,8 @@ public struct RatingsModel: Sendable {
     public let items: NameTable
     /// The lowest and the highest training rating; nil if the model's file does not have them.
     public let range: ClosedRange<Float>?
+    /// Nil for models of earlier versions. Their files also lack the deviation of the ratings.
+    package var history: TrainingHistory?
 
     public init(
         shape: MatrixFactorisation, parameters: [Float], users: NameTable, items: NameTable,
@@ -77,6 +79,30 @@ public struct RatingsModel: Sendable {
         return x
     }
 
+    /// Returns the parameters with which training continues in `grown`, a shape with more users and items after this
+    /// model's. `seed` determines the random factors of new ones.
+    ///
+    /// New users and items start with factors of 0, so that they are predicted as they were while unknown. But factors
+    /// of 0 on both sides of a rating have no gradient. So those that are not `linked` to an old one start at random.
+    package func parameters(in grown: MatrixFactorisation, linked: (users: [Int], items: [Int]), seed: UInt64)
+        -> [Float]
+    {
+        var x = grown.initialParameters(seed: seed)
+        for (numbers, start) in [(linked.users, 0), (linked.items, grown.itemFactors)] {
+            for number in numbers {
+                for k in 0..<grown.factors { x[start + number * grown.factors + k] = 0 }
+            }
+        }
+        for (old, start) in [
+            (0..<shape.itemFactors, 0), (shape.itemFactors..<shape.userBiases, grown.itemFactors),
+            (shape.userBiases..<shape.itemBiases, grown.userBiases),
+            (shape.itemBiases..<shape.parameterCount, grown.itemBiases),
+        ] {
+            x.replaceSubrange(start..<start + old.count, with: parameters[old])
+        }
+        return x
+    }
+
     /// Returns the prediction y_ui for each rating, or for each pair of a user and an item.
     public func predictions(for data: RatingsDataset) -> [Float] {
         predictions(data.rowCount) { (data[$0].user, data[$0].item) }
@@ -102,7 +128,7 @@ extension RatingsModel {
     ///
     /// - Tensors: the matrices `users.factors` and `items.factors`, with one row per user or item, and the vectors `users.bias` and `items.bias`.
     /// - Metadata: the format and its version, the kind, the mean of the ratings, their range if known, and the names of `users` and `items`, one per
-    ///   line.
+    ///   line. Further training also finds the deviation of the ratings and the model's history there.
     public func safeTensors() -> SafeTensors {
         func names(_ table: NameTable) -> String { (0..<table.count).map { table[$0] }.joined(separator: "\n") }
         func tensor(_ shape: [Int], from start: Int) -> SafeTensors.Tensor {
@@ -114,6 +140,10 @@ extension RatingsModel {
             "users": names(users), "items": names(items),
         ]
         if let range { (metadata["least"], metadata["greatest"]) = ("\(range.lowerBound)", "\(range.upperBound)") }
+        if let history {
+            metadata[TrainingHistory.key] = history.json
+            metadata["deviation"] = "\(shape.deviation)"
+        }
         return SafeTensors(
             metadata: metadata,
             tensors: [
@@ -162,9 +192,12 @@ extension RatingsModel {
             }
             parameters += tensor.values.map { Float($0) }
         }
+        let deviation = file.metadata["deviation"].flatMap(Float.init).flatMap { $0.isNormal && $0 > 0 ? $0 : nil }
         self.init(
-            shape: try MatrixFactorisation(users: users.count, items: items.count, factors: factors, mean: mean),
+            shape: try MatrixFactorisation(
+                users: users.count, items: items.count, factors: factors, mean: mean, deviation: deviation ?? 1),
             parameters: parameters, users: users, items: items, range: Self.range(in: file))
+        if deviation != nil { history = TrainingHistory(json: file.metadata[TrainingHistory.key]) }
     }
 
     /// The range of the training ratings; nil for models of earlier versions, which do not have it.

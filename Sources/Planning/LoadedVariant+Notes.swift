@@ -18,7 +18,9 @@ extension LoadedVariant {
             let servers = runs.map { max(0, $0.ranks - ($0.options.algorithm.facts.isSerial ? 1 : $0.workers)) }
             notes += cost.notes(workers: run.workers, servers: servers.max() ?? 0)
         }
-        notes += partitionNotes(on: runs) + [batchSizeNote(runs), guessNote(runs)].compactMap(\.self)
+        notes +=
+            partitionNotes(on: runs)
+            + [batchSizeNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(\.self)
         if runs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
             notes.append(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; \(Setting.order) shuffled trains better"
@@ -62,9 +64,10 @@ extension LoadedVariant {
     }
 
     /// Says that a falling default step size has started again with `--model-in`, and how to continue it instead. Nil
-    /// if it has not.
+    /// if it has not, and for other rows than the model's: the end of the old schedule is far too small to learn them.
     package func restartNote(_ run: PreparedRun, _ record: RunRecord) -> Note? {
-        guard record.modelIn != nil, request.step == nil, request.tuning == nil, let last = record.points.last,
+        guard rows.continuation?.isRepeated == true, !hasPilot, request.step == nil, request.tuning == nil,
+            let last = record.points.last,
             last.epoch > 0,
             let start = (try? StepSize(parsing: record.settings.stepSize))?.start
         else { return nil }

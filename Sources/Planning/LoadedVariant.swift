@@ -112,11 +112,13 @@ package struct LoadedVariant {
             rows.problem, rows: rowsOfAllProcesses, dividesUpdates: fixesRows && algorithms[0].facts.isDataParallel)
     }
 
-    /// A saved model has seen the rows that a pilot would hold out, so by default it continues without one.
     var hasPilot: Bool {
         if case .pilot = request.step { return true }
-        return request.step == nil && plain != nil && request.tuning == nil && request.parts.isEmpty && start == nil
+        return request.step == nil && plain != nil && request.tuning == nil && request.parts.isEmpty
     }
+
+    /// Nil unless the plain command chooses the step size for a saved model.
+    var pilotedContinuation: Continuation? { hasPilot && request.step == nil ? rows.continuation : nil }
 
     /// Momentum helps some networks, and makes others overfit. With the squared loss, it brings `auto` close to divergence.
     private var pilotsMomentum: Bool {
@@ -193,6 +195,7 @@ package struct LoadedVariant {
         (run.tunesByHeldOutRows, run.heldOut) = (request.tuning?.byHeldOutRows == true, heldOut)
         (run.namesSchedule, run.pilotsStepSize, run.pilotsMomentum) = (request.step != nil, hasPilot, pilotsMomentum)
         run.survey = request.stepsByTheory ? survey : nil
+        run.shareOfPilot = pilotedContinuation?.stepShare
         if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
         (run.label, run.swept, run.ownOptions) = (request.names.label, request.names.swept, request.names.own)
         return run

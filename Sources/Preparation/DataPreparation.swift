@@ -11,6 +11,8 @@ public struct DataPreparation: Sendable {
     package var columns: ColumnMap
     package var labels: LabelMap
     var scales: Scales
+    /// Nil for models of other programs and of earlier versions.
+    var history: TrainingHistory?
 
     public var loss: ModelLoss { labels.loss }
     public var scaling: ColumnScaling { scales.scaling }
@@ -55,7 +57,8 @@ extension DataPreparation {
                     joinsLabels: notes[Key.joinsLabels].flatMap { Bool($0) } ?? model.formerlyJoined(positive)),
                 scales: Scales(
                     scaling: notes[Key.scaling].flatMap(ColumnScaling.init) ?? .byKind, inputs: model.standardisation,
-                    targets: model.targetStandardisation))
+                    targets: model.targetStandardisation),
+                history: TrainingHistory(json: notes[TrainingHistory.key]))
         }
     }
 
@@ -65,7 +68,7 @@ extension DataPreparation {
             ? .sparseArray(count: features) : .features(fromZero: trailer.countsFromZero)
         self.init(
             columns: trailer.table.map { .sparseTable($0) } ?? plain, labels: labels,
-            scales: Scales(features: trailer.details.scales))
+            scales: Scales(features: trailer.details.scales), history: trailer.details.history)
     }
 
     /// What follows the weights of a model of sparse rows.
@@ -73,6 +76,7 @@ extension DataPreparation {
         var trailer = ModelTrailer()
         (trailer.countsFromZero, trailer.table) = (columns.countsFromZero ?? false, columns.encoding)
         (trailer.details.positive, trailer.details.scales) = (labels.positive, scales.features)
+        trailer.details.history = history
         if case .sparseArray = columns { trailer.details.isArray = true }
         return trailer
     }
@@ -88,6 +92,7 @@ extension DataPreparation {
         model.notes[Key.firstFeature] = columns.countsFromZero.map { $0 ? "0" : "1" }
         model.notes[Key.positive] = labels.positive?.joined(separator: ",")
         model.notes[Key.joinsLabels] = labels.positive == nil ? nil : "\(labels.joinsLabels)"
+        model.notes[TrainingHistory.key] = history?.json
         return model
     }
 }

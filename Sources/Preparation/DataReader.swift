@@ -2,6 +2,7 @@
 
 package import Datasets
 package import Platform
+internal import Reporting
 
 package final class DataReader {
     /// What a file is read for.
@@ -79,6 +80,10 @@ package final class DataReader {
             if rows.countsFromZero && !fromZero {
                 throw InputError(
                     at: input.path, found: "a feature 0", expected: "features from 1, as in the training data")
+            }
+            if purpose == .training, let count, rows.featureCount > count {
+                let new = Quantity.plural(rows.featureCount - count, "feature")
+                add(["new, and left out because a network keeps its inputs: the last \(new)"], on: rows.name)
             }
             let dense = try rows.asDense(columns: count, hasLabels: hasLabels)
             columns = .denseFeatures(fromZero: fromZero, count: dense.columnCount)

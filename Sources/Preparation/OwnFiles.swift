@@ -3,6 +3,7 @@
 internal import Datasets
 internal import FoundationEssentials
 internal import Messaging
+internal import Objectives
 internal import Platform
 internal import Reporting
 
@@ -72,6 +73,19 @@ struct OwnFiles {
         let rows = Set(all.joined()).map { (label: Float($0), features: [(UInt32, Float)]()) }
         let union = try SparseDataset(name: reader.plan.path ?? "", rows: rows + rows)
         return DataReader.File(rows: .sparse(union), columns: file.columns, hasLabels: true)
+    }
+
+    /// The history of a new model that is trained on the `rows` of all processes.
+    func history(of rows: StoredRows) throws -> TrainingHistory {
+        let own =
+            switch rows {
+            case .dense(let rows): (rows.rowCount, try rows.fingerprint(\.checksum))
+            case .sparse(let rows): (rows.rowCount, try rows.fingerprint(\.checksum))
+            }
+        guard let group else { return TrainingHistory(rows: own.0, fingerprint: own.1) }
+        return TrainingHistory(
+            rows: try group.share(ControlMessage(own.0)).reduce(0) { $0 + $1.first(Int.self) },
+            fingerprint: try group.share(ControlMessage(own.1)).reduce(0) { $0 &+ $1.first(UInt64.self) })
     }
 
     /// The notes of all processes, each once.

@@ -22,6 +22,7 @@ public struct PreparedData {
     public let notes: [String]
     package let format: DataFormat?
     package let groups: RowGroups?
+    package let continuation: Continuation?
     package let readSeconds: Double
     /// Nil unless the test rows are held out.
     let holdOut: HoldOut?
@@ -40,13 +41,15 @@ public struct PreparedData {
     init(_ input: DataInput, _ reader: DataReader, like start: StartingModel?) throws {
         let (begin, plan, known, files) = (monotonicNanoseconds(), reader.plan, start?.preparation, OwnFiles(reader))
         var file = try files.read(input, like: known?.columns)
+        try start?.giveFeatures(to: &file, of: input, reader)
         let union = try files.allLabels(of: file)
         let labels = try files.agreed {
             try known?.labels.naming(plan.positive, in: union ?? file)
                 ?? LabelMap(fitting: union ?? file, loss: plan.loss, positive: plan.positive)
         }
         var train = try labels.applied(to: file.rows)
-        var test = try Self.readTest(like: &file, isNumbered: !input.isSparseMatrix, reader).map(labels.applied)
+        let isNumbered = !input.isSparseMatrix || start != nil
+        var test = try Self.readTest(like: &file, isNumbered: isNumbered, reader).map(labels.applied)
         reader.notes += [train, test].compactMap { $0?.dense?.missingNote }
         holdOut = test == nil ? plan.holdOut : nil
         if let holdOut { (train, test) = try train.split(holdOut, seed: plan.seed, groups: &file.groups) }
@@ -62,7 +65,13 @@ public struct PreparedData {
         let scales = try files.agreed {
             try known?.scales ?? Scales(fitting: train, file.columns, loss: labels.loss, reader)
         }
-        preparation = DataPreparation(columns: file.columns, labels: labels, scales: scales)
+        let own = try files.history(of: train)
+        continuation = start.map {
+            Continuation(on: own, after: known?.history, newShare: $0.newShare(of: train), isFactorisation: false)
+        }
+        preparation = DataPreparation(
+            columns: file.columns, labels: labels, scales: scales,
+            history: start == nil ? own : own.following(known?.history))
         (self.train, self.test) = try (scales.applied(to: train), test.map(scales.applied))
         problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
         (notes, format, groups) = (try files.notes(), input.format, file.groups)

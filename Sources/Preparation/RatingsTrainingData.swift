@@ -11,6 +11,12 @@ struct RatingsTrainingData: TrainingRows {
     private var ratingsProblem: RatingsProblem
     private let train: RatingsDataset
     private let test: RatingsDataset?
+    /// The lowest and the highest rating of all files so far.
+    private let range: ClosedRange<Float>?
+    private let history: TrainingHistory
+    /// Nil unless a saved model is continued.
+    private let growth: RatingsDataset.Growth?
+    let continuation: Continuation?
     let readSeconds: Double
     let notes: [String]
 
@@ -25,58 +31,82 @@ struct RatingsTrainingData: TrainingRows {
         if let loss = plan.loss, loss != .squared {
             throw InputError(at: .objective, found: loss.rawValue, expected: "squared, the only loss for ratings")
         }
-        let all = try reader.ratings(input).dataset
+        let (rest, held) = try reader.ratings(input).dataset.split(
+            plan.test == nil ? plan.holdOut : nil, seed: plan.seed, after: model.map { ($0.users, $0.items) })
+        train = rest
         if let path = plan.test {
-            train = all
-            test = try reader.ratings(plan.openUnchecked(path, as: .ratings), like: (all.users, all.items)).dataset
-        } else if case .every(let k) = plan.holdOut {
-            (train, test) = try all.split(holdingOutEvery: k)
-        } else if case .share(let share) = plan.holdOut {
-            (train, test) = try all.split(holdingOut: share, seed: plan.seed)
+            test = try reader.ratings(plan.openUnchecked(path, as: .ratings), like: (rest.users, rest.items)).dataset
         } else {
-            (train, test) = (all, nil)
+            test = held
         }
-        ratingsProblem = try Self.problem(train, test, plan, like: model)
+        let bounds = [rest.range, model?.range].compactMap(\.self).flatMap { [$0.lowerBound, $0.upperBound] }.sorted()
+        range = bounds.isEmpty ? nil : bounds[0]...bounds[bounds.count - 1]
+        let own = TrainingHistory(rows: rest.rowCount, fingerprint: try rest.fingerprint(\.checksum))
+        if let model {
+            let found = rest.growth(users: model.shape.users, items: model.shape.items)
+            reader.add(Self.notes(on: found, of: model, to: rest), on: rest.name)
+            growth = found
+            history = own.following(model.history)
+            continuation = Continuation(on: own, after: model.history, newShare: found.newShare, isFactorisation: true)
+        } else {
+            growth = nil
+            history = own
+            continuation = nil
+        }
+        ratingsProblem = try Self.problem(train, test, within: range, plan, like: model)
         readSeconds = Double(monotonicNanoseconds() - start) / 1e9
         notes = reader.notes + Self.notes(on: train, test)
     }
 
     private static func problem(
-        _ train: RatingsDataset, _ test: RatingsDataset?, _ plan: DataPlan, like model: RatingsModel?
+        _ train: RatingsDataset, _ test: RatingsDataset?, within range: ClosedRange<Float>?, _ plan: DataPlan,
+        like model: RatingsModel?
     ) throws(InputError) -> RatingsProblem {
-        let problem = try RatingsProblem(
+        var problem = try RatingsProblem(
             factors: plan.factors ?? model?.shape.factors ?? 16, l2: plan.l2 ?? 0.1, train: train,
             test: test)
+        if let model { problem = try problem.keepingScale(of: model) }
         // A given penalty defines the objective, so nothing is scaled then.
-        return plan.l2 == nil && !plan.hasFormerDefaults ? problem.followingScale : problem
+        return plan.l2 == nil && !plan.hasFormerDefaults ? problem.followingScale(within: range) : problem
     }
 
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self {
         try plan.check(.ratings, of: train.name)
         var rows = self
-        rows.ratingsProblem = try Self.problem(train, test, plan, like: start?.ratings)
+        rows.ratingsProblem = try Self.problem(train, test, within: range, plan, like: start?.ratings)
         return rows
     }
 
     func write(_ parameters: [Float], to path: String, option: String) throws {
-        try model(parameters: parameters).write(to: path, option: option)
+        var model = RatingsModel(
+            shape: savedShape, parameters: ratingsProblem.shape.converting(parameters, to: savedShape),
+            users: train.users, items: train.items, range: range)
+        model.history = history
+        try model.write(to: path, option: option)
     }
 
     /// The shape of a saved model, whose biases have the unit of the ratings.
     private var savedShape: MatrixFactorisation { ratingsProblem.shape.scaled(to: 1) }
 
-    private func model(parameters: [Float]) -> RatingsModel {
-        RatingsModel(
-            shape: savedShape, parameters: ratingsProblem.shape.converting(parameters, to: savedShape),
-            users: train.users, items: train.items,
-            range: train.range)
+    /// Returns the initial parameters of a run that continues `model`. `seed` determines those that are random.
+    func start(from model: RatingsModel, seed: UInt64) -> [Float] {
+        let saved = model.parameters(in: savedShape, linked: growth?.linked ?? ([], []), seed: seed)
+        return savedShape.converting(saved, to: ratingsProblem.shape)
     }
 
-    /// Returns the initial parameters of a run that continues `model`. Users and items that the model does not have get
-    /// the usual initial parameters, which `seed` determines.
-    func start(from model: RatingsModel, seed: UInt64) -> [Float] {
-        let saved = model.parameters(for: self.model(parameters: problem.initialParameters(seed: seed)))
-        return savedShape.converting(saved, to: ratingsProblem.shape)
+    /// Says which users and items are new, and which of the model's are absent.
+    private static func notes(on growth: RatingsDataset.Growth, of model: RatingsModel, to train: RatingsDataset)
+        -> [String]
+    {
+        func list(_ users: Int, _ items: Int) -> String? {
+            let parts = [(users, "user"), (items, "item")].filter { $0.0 > 0 }.map { Quantity.plural($0.0, $0.1) }
+            return parts.isEmpty ? nil : parts.joined(separator: " and ")
+        }
+        let new = list(train.users.count - model.users.count, train.items.count - model.items.count)
+        return [
+            new.map { "new, and added to the model: \($0)" },
+            list(growth.absent.users, growth.absent.items).map { "not in this file, and kept in the model: \($0)" },
+        ].compactMap(\.self)
     }
 
     private static func notes(on train: RatingsDataset, _ test: RatingsDataset?) -> [String] {
@@ -95,8 +125,10 @@ struct RatingsTrainingData: TrainingRows {
 
     func describe() -> String {
         let shape = ratingsProblem.shape
+        let absent = growth?.absent ?? (users: 0, items: 0)
         var text = "train  \(baseName(train.name).printable): \(Quantity.grouped(train.rowCount)) ratings by "
-        text += "\(Quantity.grouped(shape.users)) users of \(Quantity.grouped(shape.items)) items\n"
+        text += "\(Quantity.grouped(shape.users - absent.users)) users of "
+        text += "\(Quantity.grouped(shape.items - absent.items)) items\n"
         if let test {
             text += "test   \(baseName(test.name).printable): \(Quantity.grouped(test.rowCount)) ratings"
             let unknown = test.unknown

@@ -5,9 +5,13 @@ package import Datasets
 internal import Measurement
 internal import Objectives
 package import Platform
+internal import Reporting
 internal import Training
 
 /// A model that an earlier run or another program saved, in any format that `predict` reads.
+///
+/// The continued model knows everything that this one knows. Its numbering, classes, scales and hashing stay. It grows
+/// by numbered features, users and items, because these can be appended without moving any others.
 package struct StartingModel {
     package let path: String
     private let model: SavedModel
@@ -36,8 +40,12 @@ package struct StartingModel {
     /// Returns the initial parameters, in the order of the training problem. `seed` initialises the users and items
     /// that the model does not have.
     package func parameters(for rows: any TrainingRows, seed: UInt64) -> [Float] {
-        func scaled(_ plain: [Float], outputs: Int) -> [Float] {
-            preparation?.scales.features?.unfolded(plain, outputs: outputs) ?? plain
+        /// New features have weights of 0, before the intercepts.
+        func scaled(_ saved: [Float], outputs: Int) -> [Float] {
+            var plain = saved
+            let added = repeatElement(Float(0), count: max(0, rows.problem.parameterCount - saved.count))
+            plain.insert(contentsOf: added, at: saved.count - (hasIntercept ? outputs : 0))
+            return preparation?.scales.features?.unfolded(plain, outputs: outputs) ?? plain
         }
         return switch model {
         case .linear(let model): scaled(model.weights + (model.intercept.map { [$0] } ?? []), outputs: 1)
@@ -96,22 +104,76 @@ package struct StartingModel {
         }
     }
 
-    /// Throws if the data do not have as many features or outputs as the model. Their classes were already checked when
-    /// the data were read.
+    /// Throws if dense rows do not have as many inputs or outputs as the network. Their classes were already checked
+    /// when the data were read.
     package func check(_ rows: any TrainingRows) throws(InputError) {
-        func require(_ own: String, _ found: String, _ unit: String = "") throws(InputError) {
-            if own == found { return }
-            throw InputError(at: place, found: "a model with \(own)\(unit)", expected: "\(found), like the data")
-        }
-        let features = "\(rows.problem.summary.train.features)"
+        guard let network else { return }
+        let (inputs, outputs) = (rows.problem.summary.train.features, rows.networkRecord?.outputs ?? 0)
+        if inputs == network.inputs && outputs == network.outputs { return }
+        throw InputError(
+            at: place, found: "a model with \(network.inputs) inputs and \(network.outputs) outputs",
+            expected: "\(inputs) inputs and \(outputs) outputs, like the data")
+    }
+
+    // MARK: Features of sparse rows
+
+    /// Nil unless the model is for sparse rows.
+    private var featureCount: Int? {
         switch model {
-        case .linear(let model): try require("\(model.weights.count)", features, " features")
-        case .softmax(let model): try require("\(model.features)", features, " features")
-        case .dense(let model):
-            try require(
-                "\(model.network.inputs) inputs and \(model.network.outputs) outputs",
-                "\(features) inputs and \(rows.networkRecord?.outputs ?? 0) outputs")
-        case .ratings: break
+        case .linear(let model): model.weights.count
+        case .softmax(let model): model.features
+        case .dense, .ratings: nil
         }
+    }
+
+    /// The share of the nonzeros that belong to features which the model lacks.
+    func newShare(of rows: StoredRows) -> Double {
+        guard let rows = rows.sparse, let featureCount else { return 0 }
+        return Double(rows.nonzeroCount(beyond: featureCount)) / Double(max(1, rows.nonzeroCount))
+    }
+
+    /// Gives sparse rows all features of the model, and says what they add. Throws if they are numbered in another way.
+    func giveFeatures(to file: inout DataReader.File, of input: DataInput, _ reader: DataReader) throws(InputError) {
+        guard let rows = file.rows.sparse, let count = featureCount, let columns = preparation?.columns else { return }
+        if case .features(let fromZero) = columns {
+            if !input.isSparseMatrix { try checkNumbering(of: rows, fromZero: fromZero, count: count, reader) }
+            if rows.featureCount > count {
+                let (first, last) = (count + (fromZero ? 0 : 1), rows.featureCount - (fromZero ? 1 : 0))
+                let new = first == last ? "feature \(first)" : "features \(first) to \(last)"
+                reader.add(["new, and added to the model: \(new)"], on: rows.name)
+            }
+        } else if rows.featureCount > count {
+            throw InputError(
+                at: rows.name, found: "\(rows.featureCount) features",
+                expected: "at most \(count), because the model \(path) was trained on \(columns.source)")
+        }
+        if rows.featureCount < count {
+            let absent = Quantity.plural(count - rows.featureCount, "feature")
+            reader.add(["not in this file, and kept in the model: the last \(absent)"], on: rows.name)
+        }
+        if input.format == .csv, let hashed = columns.encoding?.hashedFeatures {
+            let features = Quantity.plural(hashed, "feature")
+            reader.add(["any new codes are hashed into the model's \(features), and are learned there"], on: rows.name)
+        }
+        file.rows = .sparse(rows.widened(to: max(count, rows.featureCount)))
+        file.columns = columns
+    }
+
+    private func checkNumbering(of rows: SparseDataset, fromZero: Bool, count: Int, _ reader: DataReader)
+        throws(InputError)
+    {
+        if rows.countsFromZero && !fromZero {
+            throw InputError(
+                at: rows.name, found: "features that count from 0", expected: "features from 1, as in the model \(path)"
+            )
+        }
+        // A file without feature 0 cannot show how it counts, unless it is shifted by exactly one.
+        guard fromZero, !reader.plan.countsFromZero, !rows.usesFirstFeature else { return }
+        if rows.featureCount == count + 1 {
+            throw InputError(
+                at: rows.name, found: "no feature 0, but a feature \(count), as if they count from 1",
+                expected: "features from 0, as in the model \(path) (\(Setting.zeroBased) says that they do)")
+        }
+        reader.add(["no row has feature 0; features are taken to count from 0, as in the model"], on: rows.name)
     }
 }

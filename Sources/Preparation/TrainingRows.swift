@@ -28,6 +28,8 @@ package protocol TrainingRows {
     var networkRecord: RunRecord.Network? { get }
     /// The groups of `--partition by:COLUMN` if they were read with the rows. Default: nil, for those of the problem.
     var groups: RowGroups? { get }
+    /// How the rows relate to those of the saved model that they continue. Default: nil, for a new model.
+    var continuation: Continuation? { get }
     /// The same rows with the model that `plan` or `start` describes. The loss stays the same. Throws if the
     /// plan does not suit the rows.
     func withModel(of plan: DataPlan, like start: StartingModel?) throws -> Self
@@ -42,6 +44,7 @@ extension TrainingRows {
     package var hasTest: Bool { problem.summary.test != nil }
     package var networkRecord: RunRecord.Network? { nil }
     package var groups: RowGroups? { nil }
+    package var continuation: Continuation? { nil }
     package var mayPredictClasses: Bool { lossName != nil && lossName != ModelLoss.squared.rawValue }
 
     /// The groups that get a worker each; nil unless the plan has `--partition by:COLUMN`.

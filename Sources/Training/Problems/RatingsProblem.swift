@@ -35,14 +35,25 @@ public final class RatingsProblem: MinibatchProblem {
         self.counts = counts
     }
 
-    /// The same problem with a penalty, a step size and biases that follow the scale of the ratings.
-    package var followingScale: RatingsProblem {
-        RatingsProblem(shape.scaled(to: scaleOfRatings), train: train, test: test, counts: counts)
+    /// The same problem with the mean and the deviation of the ratings that `model` was first trained on. Those of a
+    /// later file can be far off, since it may be small.
+    package func keepingScale(of model: RatingsModel) throws(InputError) -> RatingsProblem {
+        // Earlier versions did not save the deviation. On the usual scales, it is about a quarter of the range.
+        let guess = model.range.map { $0.upperBound / 4 - $0.lowerBound / 4 } ?? 0
+        let kept = try MatrixFactorisation(
+            users: shape.users, items: shape.items, factors: shape.factors, mean: model.shape.mean,
+            deviation: model.history != nil ? model.shape.deviation : max(shape.deviation, guess), l2: shape.l2)
+        return RatingsProblem(kept, train: train, test: test, counts: counts)
+    }
+
+    /// The same problem with a penalty, a step size and biases that follow the scale of ratings within `range`.
+    package func followingScale(within range: ClosedRange<Float>?) -> RatingsProblem {
+        RatingsProblem(shape.scaled(to: scaleOfRatings(within: range)), train: train, test: test, counts: counts)
     }
 
     /// 1 for stars and for ratings with a similar spread, otherwise the power of two nearest to the standard deviation.
-    private var scaleOfRatings: Float {
-        let areStars = train.range.map { $0.lowerBound >= 0 && (4...5).contains($0.upperBound) } ?? false
+    private func scaleOfRatings(within range: ClosedRange<Float>?) -> Float {
+        let areStars = range.map { $0.lowerBound >= 0 && (4...5).contains($0.upperBound) } ?? false
         let deviation = shape.deviation
         if areStars || deviation > 0.5 && deviation < 2 || !deviation.isFinite { return 1 }
         return (deviation * Float(2).squareRoot()).binade

@@ -89,7 +89,7 @@ struct StartingModelTests {
 
     @Test func `a model that does not fit is refused before training`() throws {
         try workspace.write("data", sampleRows(40))
-        try workspace.write("wide", sampleRows(40) + "1 21:1\n")
+        try workspace.write("zero", sampleRows(40) + "1 0:1\n")
         try workspace.write("groups", sampleRows(40, negative: "2"))
         try workspace.write("data.csv", tableRows(40))
         try workspace.write("other.csv", tableRows(40).replacing("cheap", with: "free"))
@@ -98,7 +98,7 @@ struct StartingModelTests {
             "data.csv --label class --ignore price --hidden 3 --algorithm csgd --batch-size 4 --workers 1 "
                 + "--epochs 1 --model-out network")
         for (words, fragments) in [
-            ("wide --model-in linear", ["--model-in linear: found a model with 20 features, expected 21"]),
+            ("zero --model-in linear", ["zero: found features that count from 0, expected features from 1"]),
             ("groups --model-in linear", ["groups: found labels 1, 2, expected the model's labels 1 and -1"]),
             ("data --model-in linear --objective hinge", ["found a model with logistic loss, expected hinge"]),
             ("data --model-in linear --no-intercept", ["found a model with an intercept, expected no intercept"]),

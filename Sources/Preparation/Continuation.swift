@@ -1,0 +1,67 @@
+// Decides how much a file may change a model that was trained before. Any thread may use this plain value.
+
+internal import Datasets
+internal import Objectives
+internal import Platform
+internal import Reporting
+
+/// How the training rows relate to those that a saved model has learned from.
+///
+/// At the step size of a new model, a few rows would overwrite what many have taught. At the small step size with which
+/// the last run ended, a large file would teach nothing. So the step size follows the file's share of all rows so far,
+/// like the weight of a new term in a running mean.
+package struct Continuation: Sendable {
+    /// The rows that a model without a history is taken to have seen, unless the file has more.
+    private static let assumedRows = 50_000
+    /// A second run on the same rows can only overfit or converge further.
+    private static let shareForRepeatedFile = 0.25
+
+    /// The step size as a share of the one that a new model would get on these rows, at most 1.
+    package let stepShare: Double
+    /// Whether the model was trained on these rows before.
+    package let isRepeated: Bool
+    private let reason: String
+
+    /// - Parameters:
+    ///   - file: The history that a new model would get from the training rows.
+    ///   - newShare: The share of the file's values that belong to features, users or items that the model lacks. Their
+    ///     parameters start untrained, so they need large steps however much the model has seen.
+    ///   - isFactorisation: Factors overfit a file much sooner than weights do, so they get half the step size.
+    init(on file: TrainingHistory, after earlier: TrainingHistory?, newShare: Double, isFactorisation: Bool) {
+        isRepeated = earlier?.contains(file) ?? false
+        if isRepeated {
+            stepShare = Self.shareForRepeatedFile
+            reason = "the model was trained on these rows before"
+            return
+        }
+        let isCounted = earlier != nil && earlier?.isPartial != true
+        let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : max(Self.assumedRows, earlier == nil ? file.rows : 0))
+        let byRows = min(1, (isFactorisation ? 1 : 2) * Double(file.rows) / (Double(seen) + Double(file.rows)))
+        stepShare = max(byRows, newShare)
+        let added = "the file adds \(Quantity.plural(file.rows, "row"))"
+        reason =
+            if newShare > byRows {
+                "\(Quantity.percent(newShare)) of the file is new to the model"
+            } else if isCounted {
+                "\(added) to the model's \(Quantity.grouped(seen))"
+            } else {
+                "\(added) to an assumed \(Quantity.grouped(seen)), as the model has no full count"
+            }
+    }
+
+    /// Says what `stepShare` is, and why.
+    package var stepNote: String {
+        stepShare == 1
+            ? "\(reason), so the step size is that of a new model"
+            : "\(reason), so the step size is \(Quantity.number(stepShare, digits: 2)) x the pilot's; "
+                + "\(Setting.stepSize) sets another"
+    }
+}
+
+extension HashedRows {
+    /// Recognises the same training rows in a later run, from the `checksum` of a few of them.
+    func fingerprint(_ checksum: (Self) -> UInt64) throws(InputError) -> UInt64 {
+        let count = min(rowCount, 256)
+        return checksum(try copy((0..<count).map { $0 * rowCount / count })) &+ UInt64(rowCount)
+    }
+}

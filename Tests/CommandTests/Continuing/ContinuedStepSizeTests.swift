@@ -1,0 +1,69 @@
+import Foundation
+import Testing
+
+/// The plain command continues a model with a share of the step size that a new model would get.
+struct ContinuedStepSizeTests {
+    private let workspace = try! Workspace()
+
+    private func firstStep(_ line: String) throws -> Double {
+        let outcome = try workspace.relaxed("train \(line) --workers 1 --epochs 2 --json -")
+        #expect(outcome.code == 0, "\(line): \(outcome.errors)")
+        let record: Record = try decode(outcome.output)
+        return try #require(Double(record.settings.stepSize.prefix { $0 != "*" }))
+    }
+
+    /// Continues the model `m` in place, and returns its step size as a share of a new model's.
+    private func share(_ file: String, _ kind: DailyFile) throws -> Double {
+        try firstStep("\(file) \(kind.format) --model-in m --model-out m")
+            / firstStep("\(file) \(kind.format) \(kind.model)")
+    }
+
+    @Test(arguments: [DailyFile.linear, .softmax, .hashed])
+    func `the step size follows the file's share of all rows`(kind: DailyFile) throws {
+        for (seed, count) in [96, 96, 64, 24].enumerated() {
+            try workspace.write("day\(seed)", kind.rows(count, of: 2...13, seed: UInt64(seed)))
+        }
+        _ = try firstStep("day0 \(kind.format) \(kind.model) --model-out m")
+        // A file that comes again adds no rows.
+        for (file, expected) in [("day1", 1), ("day0", 0.25), ("day2", 2.0 * 64 / 256), ("day3", 2.0 * 24 / 280)] {
+            #expect(abs(try share(file, kind) / expected - 1) < 0.05, "\(file)")
+        }
+    }
+
+    @Test(arguments: [(DailyFile.dense, "0.4"), (.network, "0.4"), (.ratings, "0.2")])
+    func `safetensors models keep their history, too`(kind: DailyFile, share: String) throws {
+        try workspace.write("first", kind.rows(192, of: 2...13, seed: 1))
+        try workspace.write("next", kind.rows(48, of: 2...13, seed: 2))
+        _ = try firstStep("first \(kind.format) \(kind.model) --model-out m")
+        #expect(
+            try notes("next \(kind.format)").contains("adds 48 rows to the model's 192, so the step size is \(share)"))
+        #expect(try notes("first \(kind.format)").contains("was trained on these rows before"))
+    }
+
+    @Test func `new features get large steps, also in a model without a history`() throws {
+        try workspace.write(
+            "m",
+            "solver_type L2R_LR\nnr_class 2\nlabel 1 0\nnr_feature 13\nbias 1\nw\n"
+                + String(repeating: "0\n", count: 14))
+        try workspace.write("known", DailyFile.linear.rows(100, of: 2...13, seed: 1))
+        try workspace.write("new", DailyFile.linear.rows(48, of: 14...19, seed: 1))
+        #expect(try notes("known").contains("to an assumed 50,000"))
+        #expect(abs(try share("known", .linear) / (2.0 * 100 / 50_100) - 1) < 0.01)
+        #expect(try notes("new").contains("50.0% of the file is new to the model"))
+        #expect(abs(try share("new", .linear) / 0.5 - 1) < 0.01)
+    }
+
+    @Test func `a given step size is not scaled, and other rows get no advice to continue the schedule`() throws {
+        try workspace.write("first", DailyFile.linear.rows(96, of: 2...13, seed: 1))
+        try workspace.write("next", DailyFile.linear.rows(24, of: 2...13, seed: 2))
+        _ = try firstStep("first --model-out m")
+        #expect(try firstStep("next --model-in m --step-size 0.3") == 0.3)
+        #expect(try notes("first --algorithm sgd").contains("starts again"))
+        #expect(try !notes("next --algorithm sgd").contains("starts again") && !notes("first").contains("starts again"))
+    }
+
+    private func notes(_ line: String) throws -> String {
+        let errors = try workspace.relaxed("train \(line) --workers 1 --epochs 2 --model-in m").errors
+        return errors.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+    }
+}
