@@ -23,6 +23,8 @@ package struct AlgorithmChoice {
     let measuresStaleness: Bool
     /// Notes on the default algorithms that such a study leaves out.
     let leftOut: [String]
+    /// Whether only weight decay keeps the default training from using `hogwild`.
+    let lacksOnlyWeightDecay: Bool
 
     /// `given` has the settings that differ from their defaults. Throws if the algorithms cannot use one of them.
     package init(
@@ -38,6 +40,9 @@ package struct AlgorithmChoice {
                 "\(algorithm.name) is left out, because it cannot use \($0.setting)"
             }
         }
+        lacksOnlyWeightDecay =
+            named == nil && !measuresStaleness && !isHosted && given.contains(.weightDecay)
+            && SettingUse.missing(inPlace, given.subtracting([.weightDecay])) == nil
         guard let named else {
             guard standard.isEmpty, let use = SettingUse.missing(all.suffix(1), given) else { return }
             throw InputError(at: use.setting, "needs \(Setting.algorithm) \(use.algorithmNames)")
@@ -59,6 +64,9 @@ package struct AlgorithmChoice {
     func compared(on kind: RowKind) -> [Algorithm] {
         named ?? (measuresStaleness ? standard : [kind == .dense ? standard[standard.count - 1] : standard[0]])
     }
+
+    /// Makes `hogwild` the default on sparse rows again, once the weight decay has become a penalty.
+    mutating func restoreHogwild() { standard.insert(Algorithm(Hogwild.self), at: 0) }
 
     /// Spells out the layout that `hogwild` has by default, which a study of staleness would replace by one shared model.
     package mutating func keepFastestLayout() {

@@ -27,7 +27,8 @@ extension LoadedVariant {
             }
             loaded.number = number
             (byRows[rows], byModel[model]) = (loaded, loaded)
-            return loaded
+            guard loaded.kind == .sparse, let changed = request.withWeightDecayAsPenalty else { return loaded }
+            return try LoadedVariant(changed, sharing: loaded, isSameModel: false, team: team)
         }
     }
 }

@@ -21,6 +21,10 @@ extension LoadedVariant {
         notes +=
             partitionNotes(on: runs)
             + [batchSizeNote(runs), guessNote(runs), pilotedContinuation?.stepNote].compactMap(\.self)
+        if request.hasWeightDecayAsPenalty {
+            notes.append(
+                "on sparse rows, \(Setting.weightDecay) is applied as \(Setting.l2), which spares the intercept")
+        }
         if runs.contains(where: { $0.options.order == .blocks }), rows.problem.liesByLabel {
             notes.append(
                 "\(rows.name) is sorted by label, so most blocks of rows have a single class; \(Setting.order) shuffled trains better"

@@ -73,6 +73,9 @@ package struct VariantRequest {
     /// For tables: the name of the series, its swept values, and the settings that only it has.
     package var names: (label: String?, swept: [String: String], own: [String: String]) = (nil, [:], [:])
 
+    /// Whether `withWeightDecayAsPenalty` has moved a weight decay into the L2 penalty.
+    private(set) var hasWeightDecayAsPenalty = false
+
     package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64]) {
         (self.data, self.algorithms, self.seeds) = (data, algorithms, seeds)
     }
@@ -86,6 +89,18 @@ package struct VariantRequest {
         case .pilot(let schedule): schedule
         case .theory, nil: nil
         }
+    }
+
+    /// The request for sparse rows; nil if it needs no change. Weight decay changes all parameters in every step. For plain SGD it
+    /// is the L2 penalty, which `hogwild` applies only to the features of a row.
+    var withWeightDecayAsPenalty: VariantRequest? {
+        guard algorithms.lacksOnlyWeightDecay, !variesWorkers, !data.hasFormerDefaults else { return nil }
+        var request = self
+        request.algorithms.restoreHogwild()
+        request.data.l2 = (data.l2 ?? 0) + common.stepRule.weightDecay
+        request.common.stepRule.weightDecay = 0
+        request.hasWeightDecayAsPenalty = common.stepRule.weightDecay > 0
+        return request
     }
 
     /// Throws if a value is out of range. These checks are the same for all data.

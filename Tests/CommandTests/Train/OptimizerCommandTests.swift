@@ -44,6 +44,24 @@ import Testing
         #expect(losses[0] != nil && losses[0] == losses[1])
     }
 
+    @Test func `the default training on sparse rows applies weight decay as the L2 penalty`() throws {
+        let plain = "train data --workers 1 --epochs 2 --step-size 0.1"
+        let penalised = try workspace.runs("\(plain) --l2 0.5")[0]
+        for words in ["--weight-decay 0.5", "--weight-decay 0.25 --l2 0.25"] {
+            let run = try workspace.runs("\(plain) \(words)")[0]
+            #expect(run.text("settings.algorithm") == "hogwild" && run["settings.l2"] == 0.5)
+            #expect(run.lastPoint["loss"] as? Double == penalised.lastPoint["loss"] as? Double)
+        }
+        let printed = try workspace.relaxed("\(plain) --weight-decay 0.5")
+        #expect((printed.output + printed.errorLines.joined()).contains("is applied as --l2"))
+    }
+
+    @Test(arguments: ["--momentum 0.5", "--algorithm gradient-aggregation"])
+    func `other trainings keep their weight decay`(words: String) throws {
+        let run = try workspace.runs("train data --workers 1 --epochs 1 --step-size 0.1 --weight-decay 0.5 \(words)")[0]
+        #expect(run.text("settings.algorithm") == "gradient-aggregation" && run["settings.l2"] == 0.0)
+    }
+
     @Test func `weight decay with adam is called an L2 term`() throws {
         for (words, isSaid) in [("dsgd --optimizer adam", true), ("adam", true), ("dsgd --optimizer adamw", false)] {
             let run = try workspace.relaxed("\(train) --steps 4 --weight-decay 0.1 --algorithm \(words)")
