@@ -29,12 +29,23 @@ public typealias ParameterPointer = UnsafeMutablePointer<Atomic<Float>>
 public func sparseDot(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int
 ) -> Float {
+    unsafe sparseDot(model, indices, values, count) { _ in }
+}
+
+/// The same, with calls of `prefetch` for half of the places k. `sparseAdd` makes the calls for all others.
+@inlinable @inline(__always)
+package func sparseDot(
+    _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
+    prefetch: (_ k: Int) -> Void
+) -> Float {
     var sum0: Float = 0
     var sum1: Float = 0
     var sum2: Float = 0
     var sum3: Float = 0
     var k = 0
     @inline(__always) func addFour(_ k: Int) {
+        prefetch(k)
+        prefetch(k &+ 1)
         unsafe sum0.addProduct(model[Int(indices[k])].load(ordering: .relaxed), values[k])
         unsafe sum1.addProduct(model[Int(indices[k &+ 1])].load(ordering: .relaxed), values[k &+ 1])
         unsafe sum2.addProduct(model[Int(indices[k &+ 2])].load(ordering: .relaxed), values[k &+ 2])
@@ -52,6 +63,7 @@ public func sparseDot(
         k &+= 4
     }
     while k < count {
+        prefetch(k)
         unsafe sum0.addProduct(model[Int(indices[k])].load(ordering: .relaxed), values[k])
         k &+= 1
     }
@@ -94,8 +106,19 @@ public func sparseAdd(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
     scale: Float
 ) {
+    unsafe sparseAdd(model, indices, values, count, scale: scale) { _ in }
+}
+
+/// The same, with calls of `prefetch` for the places k that `sparseDot` leaves out.
+@inlinable @inline(__always)
+package func sparseAdd(
+    _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
+    scale: Float, prefetch: (_ k: Int) -> Void
+) {
     var k = 0
     while k &+ 4 <= count {
+        prefetch(k &+ 2)
+        prefetch(k &+ 3)
         unsafe addProduct(scale, values[k], to: model + Int(indices[k]))
         unsafe addProduct(scale, values[k &+ 1], to: model + Int(indices[k &+ 1]))
         unsafe addProduct(scale, values[k &+ 2], to: model + Int(indices[k &+ 2]))

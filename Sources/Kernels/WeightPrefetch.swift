@@ -6,10 +6,45 @@ public import CPlatformShims
 /// How many rows ahead a loop prefetches weights.
 @inlinable package var weightPrefetchRows: Int { 2 }
 
+/// How a training step prefetches the weights of later rows. By default it does not.
+@usableFromInline package struct WeightPrefetch: Sendable, Equatable {
+    /// Whether the step's loop announces each row before it, and the step then prefetches all weights of that row.
+    @usableFromInline package var isByRow = false
+    /// Otherwise the step prefetches this many nonzeros ahead, in rows that end before the nonzero `end`.
+    @usableFromInline package var distance = 0
+    @usableFromInline package var end = 0
+
+    @inlinable package init() {}
+
+    /// For rows in any order.
+    package static var byRow: Self {
+        var prefetch = Self()
+        prefetch.isByRow = true
+        return prefetch
+    }
+
+    /// For rows that are mostly visited as they are stored, and each applied before the next is read.
+    ///
+    /// A step then spreads its prefetches over its own arithmetic. That is faster than `byRow`, because a core can wait for only about
+    /// 12 cache lines at a time.
+    package static func inStorageOrder(rows: Int, nonzeros: Int) -> Self {
+        var prefetch = Self()
+        // Half of the prefetches come only when a row is applied, so the distance must exceed the length of most rows.
+        prefetch.distance = max(64, 2 * nonzeros / max(1, rows))
+        prefetch.end = nonzeros - prefetch.distance + 1
+        return prefetch
+    }
+}
+
+/// Prefetches one weight of a model with one float for each feature.
+@inlinable @inline(__always) package func prefetchWeight(_ model: UnsafeRawPointer, _ index: UInt32) {
+    unsafe relaxed_prefetch(model + 4 &* Int(index))
+}
+
 /// Prefetches the weights of `count` features, in a model with one float for each feature.
 @inlinable @inline(__always)
 package func prefetchWeights(_ model: UnsafeRawPointer, _ indices: UnsafePointer<UInt32>, _ count: Int) {
-    @inline(__always) func prefetch(_ k: Int) { unsafe relaxed_prefetch(model + 4 &* Int(indices[k])) }
+    @inline(__always) func prefetch(_ k: Int) { unsafe prefetchWeight(model, indices[k]) }
     var k = 0
     while k &+ 4 <= count {
         prefetch(k)

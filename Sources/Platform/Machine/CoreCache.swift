@@ -7,10 +7,9 @@ package enum CoreCache {
 
     /// Whether a model of `parameters` floats is so large that prefetching its weights pays. Ask once, outside the loop.
     ///
-    /// Prefetching takes a third more instructions. Rows use some features far more often than others, so a model that
-    /// is only a little larger than the cache still has most of the weights that are used in it.
+    /// The last-level cache does not count: it is so slow that prefetching pays even for a model that fits into it.
     package static func isExceeded(byParameters parameters: Int) -> Bool {
-        parameters / 4 > bytes / MemoryLayout<Float>.stride
+        parameters > bytes / MemoryLayout<Float>.stride
     }
 
     static func bytes(among caches: [Topology.Cache]) -> Int {

@@ -41,11 +41,17 @@ protocol RowStep {
     func prefetchPlace(of row: Int)
     /// Prefetches rows that will be visited soon.
     func prefetch(_ rows: Range<Int>)
+    /// Whether a loop should call `prefetchWeights` for the row after the current one. Default: false.
+    var prefetchesByRow: Bool { get }
+    /// Prefetches the parameters that a row reads. This is no read of the model, so it does not count for tau.
+    func prefetchWeights(of row: Int)
 }
 
 extension RowStep {
     @inline(__always) static var isPlain: Bool { false }
     @inline(__always) var isPlain: Bool { Self.isPlain }
+    @inline(__always) var prefetchesByRow: Bool { false }
+    @inline(__always) func prefetchWeights(of row: Int) {}
 
     /// Reads the parameters for a row and writes the derivatives of its loss; returns false if one is not finite.
     @inline(__always) func read(_ row: Int, into derivatives: UnsafeMutablePointer<Float>) -> Bool {

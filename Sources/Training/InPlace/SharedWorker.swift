@@ -96,6 +96,14 @@ final class SharedWorker: @unchecked Sendable {
     /// Whether its steps are applied later than they are read, or to other parameters.
     var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
 
+    /// How its steps along `rows` prefetch the weights of a model with one float for each of `features`.
+    func weightPrefetch(_ rows: CSRRows, features: Int) -> WeightPrefetch {
+        guard CoreCache.isExceeded(byParameters: features) else { return WeightPrefetch() }
+        let isInStorageOrder = schedule.blockLength > 1 || schedule.order == .sequential
+        guard isInStorageOrder && batchSize == 1 else { return .byRow }
+        return unsafe .inStorageOrder(rows: rows.rowCount, nonzeros: rows.rowOffsets[rows.rowCount])
+    }
+
     /// The step size per row of its next update.
     func rowStep(_ stepSize: EpochStepSize) -> Double {
         Double(stepSize.value(updates &* UInt64(workers))) / Double(fullBatch)
@@ -149,7 +157,14 @@ final class SharedWorker: @unchecked Sendable {
         }
         let current = row
         row &+= 1
+        if step.prefetchesByRow, let following { step.prefetchWeights(of: following) }
         return current
+    }
+
+    /// The row that `next` will return.
+    @inline(__always) private var following: Int? {
+        if row < end { return row }
+        return block < endBlock ? unsafe Int(starts[block]) : nil
     }
 
     /// Prefetches what the hardware cannot predict: the first rows of later blocks. From there on the hardware prefetcher follows.

@@ -169,6 +169,8 @@ extension RatingsProblem: InPlaceProblem {
     private let keepsRows: Bool
     /// How many ratings ahead to prefetch an item, and the index of the last rating.
     private let (ahead, last): (Int, Int)
+    /// Whether the model exceeds the cache, so that all parameters of a later rating are prefetched.
+    private let isLarge: Bool
 
     /// A step along `count` ratings, which must stay alive, as must the model. `keepsRows` makes the step copy the
     /// factors when it reads them, which minibatches need. `inBlocks` says that consecutive ratings are visited together.
@@ -178,6 +180,7 @@ extension RatingsProblem: InPlaceProblem {
     ) {
         ahead = inBlocks ? 8 : 0
         last = count - 1
+        isLarge = CoreCache.isExceeded(byParameters: shape.parameterCount)
         unsafe step = RatingStep(shape, ratings: ratings, model: model)
         self.shape = shape
         unsafe self.model = unsafe model
@@ -214,7 +217,11 @@ extension RatingsProblem: InPlaceProblem {
     }
 
     @inline(__always) func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) {
-        if ahead > 0 { prefetchItem(min(row &+ ahead, last)) }
+        if ahead > 0 {
+            let later = min(row &+ ahead, last)
+            prefetchItem(later)
+            if isLarge { prefetchRest(later) }
+        }
         unsafe outputs[0] = step.prediction(row)
         if keepsRows { unsafe keep(row, outputs) }
     }
@@ -223,6 +230,15 @@ extension RatingsProblem: InPlaceProblem {
     @inline(__always) private func prefetchItem(_ row: Int) {
         unsafe prefetchForWriting(model + factors(row).item)
         unsafe prefetchForWriting(model + biases(row).item)
+    }
+
+    /// Prefetches what `prefetchItem` leaves out: the user's parameters, and the item's further cache lines.
+    @inline(__always) private func prefetchRest(_ row: Int) {
+        let rating = unsafe step.ratings[row]
+        var (user, item) = (UInt32(rating.user), UInt32(rating.item))
+        unsafe Kernels.prefetchWeights(model, &user, 1, classes: shape.factors)
+        unsafe Kernels.prefetchWeights(model + shape.itemFactors, &item, 1, classes: shape.factors)
+        unsafe prefetchForReading(model + biases(row).user)
     }
 
     private func keep(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) {

@@ -143,6 +143,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
     private let penalty: UnsafePointer<Float>?
     private let dither: UnsafeMutablePointer<UInt64>?
     private let classes: Int
+    let prefetchesByRow: Bool
 
     /// A step along rows of `data`. Both `data` and the model must stay alive.
     init(
@@ -165,6 +166,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
         self.objective = objective
         self.features = features
         classes = objective.classes
+        prefetchesByRow = CoreCache.isExceeded(byParameters: features * objective.classes)
         unsafe self.penalty = unsafe penalty
         unsafe self.dither = unsafe dither
     }
@@ -257,6 +259,12 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
     func prefetchPlace(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
 
     func prefetch(_ range: Range<Int>) { unsafe rows.prefetch(range) }
+
+    func prefetchWeights(of row: Int) {
+        let (start, count) = nonzeros(row)
+        unsafe Kernels.prefetchWeights(model, rows.indices + start, count, classes: classes)
+        if let penalty = unsafe penalty { unsafe Kernels.prefetchWeights(penalty, rows.indices + start, count) }
+    }
 }
 
 private final class SoftmaxGradients: MinibatchGradients {

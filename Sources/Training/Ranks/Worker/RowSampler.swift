@@ -119,6 +119,13 @@ public final class RowSampler: @unchecked Sendable {
         return Int(own[own.startIndex + position])
     }
 
+    /// The row that `nextRow` will return; nil at the end of a block.
+    @inline(__always) var upcomingRow: Int? {
+        guard let position = rest.first else { return nil }
+        guard let own else { return position }
+        return Int(own[own.startIndex + position])
+    }
+
     @inline(never) private func beginBlock() {
         if left > 0 {
             block = block + 1 == schedule.blockCount ? 0 : block + 1

@@ -55,4 +55,6 @@ private struct SlowStep<Step: RowStep>: RowStep {
     func shrink(by share: Float) { step.shrink(by: share) }
     func prefetchPlace(of row: Int) { step.prefetchPlace(of: row) }
     func prefetch(_ rows: Range<Int>) { step.prefetch(rows) }
+    var prefetchesByRow: Bool { step.prefetchesByRow }
+    func prefetchWeights(of row: Int) { step.prefetchWeights(of: row) }
 }
