@@ -47,6 +47,9 @@ public struct PreparedRun: Sendable {
     package private(set) var placement: Placement
     /// How the number of workers was chosen; nil unless a trial or an estimate has chosen it.
     package private(set) var workerChoice: RunRecord.WorkerChoice?
+    /// Whether that choice is a first estimate, which a trial may still replace.
+    private(set) var awaitsWorkers = false
+    let trialTiming: WorkerCountTrial.Timing?
     package var origin = Origin()
     /// Whether a `StalenessStudy` follows the run.
     package var isStudied = false
@@ -92,10 +95,10 @@ public struct PreparedRun: Sendable {
                 "needs a built-in model; for your own, use \(Setting("tune")) step-size")
         }
         // All seeds have the same number of workers.
-        let choice = try request.coresToChooseFrom.flatMap {
-            try WorkerCountTrial.choose(
-                for: request.problem, options: request.options(seed: first), cores: $0, place: place)
+        let trial = try request.coresToChooseFrom.flatMap {
+            try WorkerCountTrial(for: request.problem, options: request.options(seed: first), cores: $0, place: place)
         }
+        let choice = try trial.map { trial in try Stage.choosingWorkers.time { try trial.choose(timesLayouts: false) } }
         let workers = choice?.workers ?? request.workers
         let given = workers == request.workers ? request.team : nil
         var team =
@@ -109,8 +112,8 @@ public struct PreparedRun: Sendable {
         for seed in request.seeds {
             // To check thousands of runs takes seconds.
             if stop?.isRequested == true { throw CancellationError() }
-            var run = try PreparedRun(request, seed: seed, workers: workers, identity, team: team, place: place)
-            (run.workerChoice, run.awaitsPilot) = (choice, request.hasPilot)
+            var run = try PreparedRun(request, seed: seed, workers: workers, choice, identity, team: team, place: place)
+            run.awaitsPilot = request.hasPilot
             if request.tunesStepSize { run.tuner = try runs.first?.tuner ?? run.makeTuner(for: request) }
             runs.append(run)
         }
@@ -118,11 +121,14 @@ public struct PreparedRun: Sendable {
     }
 
     private init(
-        _ request: RunRequest, seed: UInt64, workers: Int, _ series: RunIdentity, team: Placement,
+        _ request: RunRequest, seed: UInt64, workers: Int, _ choice: RunRecord.WorkerChoice?, _ series: RunIdentity,
+        team: Placement,
         place: (Int?) throws(InputError) -> Placement
     ) throws {
         let problem = request.problem
         var options = request.options(seed: seed)
+        if let choice { options.use(choice) }
+        (workerChoice, awaitsWorkers, trialTiming) = (choice, choice?.estimates != nil, request.trialTiming)
         if let survey = request.survey {
             options.epochs = try TrainingRun.epochs(problem: problem, workers: workers, options: options)
             let theory = try survey.forecast(options, workers: workers).record
@@ -146,9 +152,10 @@ public struct PreparedRun: Sendable {
         (swept, varied) = (request.swept, request.swept.merging(request.ownOptions) { swept, _ in swept })
     }
 
-    /// Gives the run the number of workers that an earlier trial has chosen.
+    /// Gives the run its final number of workers and its layout.
     mutating func use(_ choice: RunRecord.WorkerChoice, on machine: Topology) throws(InputError) {
-        (workers, workerChoice) = (choice.workers, choice)
+        (workers, workerChoice, awaitsWorkers) = (choice.workers, choice, false)
+        options.use(choice)
         placement = try Placement(placement.rule, workers: choice.workers, on: machine)
     }
 
@@ -211,17 +218,14 @@ public struct PreparedRun: Sendable {
         return StepSize.rounded(shareOfPilot * (piloted ?? needs.stepSize))
     }
 
-    mutating func use(_ result: PilotResult, on machine: Topology) throws(InputError) {
+    mutating func use(_ result: PilotResult) {
         self = starting(at: firstStepSize(piloted: result.stepSize), momentum: result.momentum)
         (pilot, awaitsPilot) = (result, false)
         pilot?.wasDiscarded = nil
-        // The estimate of the fastest N depends on the step size.
-        guard options.stepSize.start != safeStepSize, let old = workerChoice, old.estimates != nil,
-            let choice = try WorkerCountTrial.choose(
-                for: problem, options: options, cores: old.cores, place: { .unpinned(workers: $0) })
-        else { return }
-        try use(choice, on: machine)
     }
+
+    /// Whether a pilot has changed the step size since the run was checked.
+    var hasPilotedStepSize: Bool { pilot != nil && options.stepSize.start != safeStepSize }
 
     /// The run with the step size `auto`, if `result` shows that the pilot's was too large. Other processes may have
     /// freed their rows, so they cannot start again.

@@ -48,6 +48,8 @@ public struct RunRequest {
     package var namesSchedule: Bool?
     /// The cores among which a trial may choose N for an algorithm in shared memory; nil to keep `workers`.
     package var coresToChooseFrom: Int?
+    /// Replaces the clock of a trial of layouts, in tests.
+    var trialTiming: WorkerCountTrial.Timing?
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
     /// For a saved model: the share that the run takes of the step size which a pilot finds for a new model.

@@ -19,6 +19,7 @@ final class RunScheduler {
     var skipped: Set<Int> = []
     private let team: WorkerTeam
     private let machine: Topology
+    private var chooser: WorkerChooser
     /// The time of a minibatch as the first run has measured it. Later runs use it, so that the comparison is fair.
     private var computeSeconds: [Minibatch: Double] = [:]
 
@@ -52,6 +53,7 @@ final class RunScheduler {
     init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
         (runs, self.machine, self.team) = (series.flatMap(\.self), machine, team)
         records = Array(repeating: nil, count: runs.count)
+        chooser = WorkerChooser(on: machine)
         var ranges: [Range<Int>] = []
         for seeds in series {
             let first = ranges.last?.upperBound ?? 0
@@ -67,7 +69,7 @@ final class RunScheduler {
             records[index] = runs[index].labelled(record)
             learn(from: record, of: index)
             if runs[index].awaitsPilot, let pilot = record.pilot {
-                for other in seeds[index] { try runs[other].use(pilot, on: machine) }
+                for other in seeds[index] { runs[other].use(pilot) }
             }
             guard runs[index].tuner != nil, let tuning = record.tuning else { continue }
             for other in seeds[index] { runs[other].use(tuning) }
@@ -76,6 +78,7 @@ final class RunScheduler {
             let first = finished[seeds].compactMap(\.self).first
             guard let choice: RunRecord.WorkerChoice = first?.figures["workerChoice"] else { continue }
             for index in seeds { try runs[index].use(choice, on: machine) }
+            chooser.remember(choice, of: runs[seeds.lowerBound])
         }
     }
 
@@ -109,13 +112,26 @@ final class RunScheduler {
                     try pilot.search(for: runs[seeds.lowerBound].forPilot, mostAtOnce: mostAtOnce, stop: stop)
                 }
                 guard let result else { break }
-                for index in seeds { try runs[index].use(result, on: machine) }
+                for index in seeds { runs[index].use(result) }
             }
+            try chooseWorkers(of: some, stop: stop)
             let tuned = some.filter { runs[$0.lowerBound].tuner != nil }
             if !tuned.isEmpty { try Stage.tuning.time { try tune(tuned, call) } }
             try makeMissing(some.flatMap(\.self))
         }
+        try chooseWorkers(of: series.filter { $0.contains(where: isMissing) }, stop: stop)
         try makeMissing(Array(runs.indices))
+    }
+
+    /// Gives all seeds of these series their final workers and layout, unless a stop is requested.
+    private func chooseWorkers(of series: [Range<Int>], stop: StopRequest) throws {
+        for seeds in series where runs[seeds.lowerBound].awaitsWorkers && !stop.isRequested {
+            guard let choice = try Stage.choosingWorkers.time({ try chooser.choice(for: runs[seeds.lowerBound]) })
+            else {
+                continue
+            }
+            for index in seeds { try runs[index].use(choice, on: machine) }
+        }
     }
 
     /// Gives these series their step sizes, unless a stop is requested.

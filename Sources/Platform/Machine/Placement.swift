@@ -44,6 +44,8 @@ public struct Placement: Sendable, Equatable, Encodable {
     public let oversubscription: Int
     /// One line for each fact that the user should know about this placement.
     public let notices: [String]
+    /// The size of each last-level cache that has a usable CPU, or 0 where it is unknown. Empty without a machine.
+    package let lastCacheBytes: [Int]
     /// Keeps other processes away from these CPUs for as long as a copy of the placement exists.
     private var claim: CPUClaims.Claim?
 
@@ -110,6 +112,11 @@ public struct Placement: Sendable, Equatable, Encodable {
 
         let replicaNodes = Set(memoryNodes.compactMap { $0 }).sorted()
         let cacheOf = topology.lastCacheOfCPU
+        let usableCPUs = Set(topology.usableCPUs)
+        let lastLevel = topology.caches.map(\.level).max()
+        lastCacheBytes = topology.caches.filter {
+            $0.level == lastLevel && $0.type != "Instruction" && !usableCPUs.isDisjoint(with: $0.cpus)
+        }.map(\.bytes)
         self.rule = rule
         self.policy = if case .policy(let policy) = rule { policy } else { .explicit(order) }
         self.replicaNodes = replicaNodes
@@ -166,6 +173,7 @@ public struct Placement: Sendable, Equatable, Encodable {
             Worker(rank: $0, cpu: nil, core: nil, package: nil, node: nil, memoryNode: nil, replica: 0)
         }
         replicaNodes = []
+        lastCacheBytes = []
         oversubscription = max(1, (count + Affinity.processCPUCount - 1) / Affinity.processCPUCount)
         notices = []
     }

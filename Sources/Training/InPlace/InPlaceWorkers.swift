@@ -26,6 +26,7 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
     /// The copies that workers update instead of the model; nil if they update the model itself.
     private(set) var copies: (any ModelCopies)?
     var ownStep: ResolvedStepSize?
+    private(set) var settlingSeconds = 0.0
     private var overTime = StalenessOverTime()
     /// Rows visited by each worker; `counters` has their updates.
     private let rowsVisited: WorkerCounters
@@ -151,7 +152,8 @@ class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
                 whileWaiting: whileWaiting, every: 0.1)
             taken = startLine?.seconds ?? taken
             activities?.pause()
-            if let copies { taken += together(.transfer) { copies.settle(team: team) } }
+            if let copies { settlingSeconds = together(.transfer) { copies.settle(team: team) } }
+            taken += settlingSeconds
             seconds += taken
             observation?.merge(workers, team: team, updates: updates - before, seconds: taken)
         }

@@ -17,7 +17,7 @@ protocol SharedAlgorithm: TrainingAlgorithm {
     var sharesMemory: Bool? { get }
     /// Whether a trial may choose the number of workers, because more of them can be slower. Default: false.
     var triesWorkerCounts: Bool { get }
-    /// Whether it takes the layout that `LayoutEstimate` finds fastest. That estimate then replaces the trial. Default: false.
+    /// Whether that trial also chooses its layout, among those that `LayoutEstimate` shortlists. Default: false.
     var choosesLayout: Bool { get }
     /// Creates the trainer for the model of `run`.
     func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer
@@ -43,6 +43,8 @@ protocol SharedTrainer: AnyObject {
     var rowsDone: UInt64 { get }
     /// The step size that replaces the plan's, once the first epoch is prepared. Default: none.
     var ownStep: ResolvedStepSize? { get }
+    /// The part of the latest segment's seconds in which copies were added to the model, after the last row. Default: 0.
+    var settlingSeconds: Double { get }
 
     /// Prepares an epoch that begins with steps of size `stepSize`. Returns the seconds that count as training. Default: does nothing.
     func prepare(epoch: Int, stepSize: EpochStepSize) throws(InputError) -> Double
@@ -56,6 +58,7 @@ protocol SharedTrainer: AnyObject {
 
 extension SharedTrainer {
     var ownStep: ResolvedStepSize? { nil }
+    var settlingSeconds: Double { 0 }
     func fill() {}
     func prepare(epoch: Int, stepSize: EpochStepSize) -> Double { 0 }
 }

@@ -29,8 +29,8 @@ enum SkewedProblem: CaseIterable {
 
 /// The layout `frequent`, with workers that take turns on one thread. So these tests have the delays of N cores, and no races.
 @Suite struct FrequentFeaturesTests {
-    private func sample(_ problem: any InPlaceProblem) throws -> FeatureSample {
-        try FeatureSample(problem.sparseFeatures!, rows: problem.rowCount, entriesPerRow: 5)
+    private func sample(_ problem: any InPlaceProblem) -> FeatureSample {
+        FeatureSample(problem.sparseFeatures!, rows: problem.rowCount, entriesPerRow: 5)
     }
 
     @Test func `frequent features are those whose steps would move more cache lines than their merges`() throws {
@@ -40,7 +40,7 @@ enum SkewedProblem: CaseIterable {
                 let shared: [(UInt32, Float)?] = [row % 100 == 0 ? (3, 1) : nil, (7, -2), row % 4 == 0 ? (20, 3) : nil]
                 return (1, shared.compactMap(\.self) + [(UInt32(100 + row), 5)])
             })
-        let sample = try sample(LinearProblem(objective: LinearObjective(l2: 0.5), train: data))
+        let sample = sample(LinearProblem(objective: LinearObjective(l2: 0.5), train: data))
         // The limit is a share of 1 / (8 period). The intercept is feature 1,100.
         #expect(sample.frequent(period: 13).features == [3, 7, 20, 1_100])
         let frequent = sample.frequent(period: 12)
@@ -59,7 +59,7 @@ enum SkewedProblem: CaseIterable {
         // Each feature is in two rows of 1,000. The first 16 share a line, and each other one has its own.
         let features = (0..<UInt32(500)).map { (j: UInt32) -> UInt32 in j < 16 ? j : 16 * j }
         let data = try SparseDataset(rows: (features + features).map { (1, [($0, 1)]) })
-        let sample = try sample(LinearProblem(objective: LinearObjective(intercept: false), train: data))
+        let sample = sample(LinearProblem(objective: LinearObjective(intercept: false), train: data))
         #expect(sample.frequent(period: 12, workers: 4).features == [])
         #expect(sample.frequent(period: 12, workers: 128).features == Array(0..<16))
     }
@@ -121,7 +121,7 @@ enum SkewedProblem: CaseIterable {
             let row = (0..<UInt32(count)).map { ($0, Float(2)) }
             let data = try SparseDataset(rows: Array(repeating: (1, row), count: 64))
             let problem = LinearProblem(objective: LinearObjective(intercept: false), train: data)
-            var discount = try sample(problem).frequent(period: 64).discount
+            var discount = sample(problem).frequent(period: 64).discount
             #expect(discount.divisor(atStep: 100) == 1)
             discount.automaticStep = 0.5
             #expect([0.1, 2, 100].map(discount.divisor(atStep:)) == expected)
@@ -135,7 +135,7 @@ enum SkewedProblem: CaseIterable {
             (1, (0..<UInt32(12)).map { (5 * $0 + row / ($0 / size + 1) % 5, 1) })
         }
         let problem = LinearProblem(objective: LinearObjective(intercept: false), train: try SparseDataset(rows: rows))
-        var discount = try sample(problem).frequent(period: 64).discount
+        var discount = sample(problem).frequent(period: 64).discount
         discount.automaticStep = 0.5
         #expect(abs(discount.divisor(atStep: 100) / expected - 1) < 0.1)
     }

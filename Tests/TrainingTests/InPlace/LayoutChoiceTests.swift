@@ -2,19 +2,22 @@ import Datasets
 import Measurement
 import Objectives
 import Platform
+import TestSupport
 import Testing
 
 @testable import Training
 
 @Suite struct LayoutChoiceTests {
     private func choice(
-        _ problem: any InPlaceProblem, workers: Int, _ change: (inout TrainingOptions) -> Void = { _ in }
+        _ problem: any InPlaceProblem, workers: Int, on machine: Topology? = nil,
+        _ change: (inout TrainingOptions) -> Void = { _ in }
     ) throws -> String {
         var options = TrainingOptions(Algorithm(Hogwild.self))
         options.epochs = 1_000
         change(&options)
         let plan = RunPlan(problem: problem, workers: workers, options: options)
-        let choice = try LayoutChoice(.auto, plan, problem, on: .unpinned(workers: workers))
+        let placement = try machine.map { try Placement(.physicalFirst, workers: workers, on: $0) }
+        let choice = try LayoutChoice(.auto, plan, problem, on: placement ?? .unpinned(workers: workers))
         return switch choice.copies {
         case .frequent: "frequent"
         case .replicas(let layout, _): layout.rawValue
@@ -34,7 +37,27 @@ import Testing
             try [2, 8, 9, 200].map { try choice(small, workers: $0) } == [
                 "per-core", "per-core", "frequent", "frequent",
             ])
-        #expect(try [2, 128].map { try choice(large, workers: $0) } == ["frequent", "frequent"])
+        #expect(try choice(large, workers: 128) == "frequent")
+        // Two workers would spend more time on copying the large model than on its few rows.
+        #expect(try choice(large, workers: 2).hasPrefix("shared"))
+    }
+
+    @Test func `many workers get replicas only if each has many rows for the model, and no label is rare`() throws {
+        let rows = try skewedRows(4_000, features: 20)
+        #expect(try [16, 128].map { try choice(linear(rows), workers: $0) } == ["per-core", "frequent"])
+        let rare = try SparseDataset(
+            rows: (0..<UInt32(4_000)).map { (row: UInt32) in
+                (Float(row.isMultiple(of: 50) ? 1 : -1), [(row % 5, Float(1))])
+            })
+        #expect(try choice(linear(rare), workers: 16) == "frequent")
+    }
+
+    @Test(arguments: ["shared", "frequent", "per-core"])
+    func `the layout that a trial has chosen replaces the estimate`(layout: String) throws {
+        let timed = RunRecord.WorkerChoice.Trial(workers: 2, layout: layout, rowsPerSecond: 1)
+        let chosen = RunRecord.WorkerChoice(workers: 2, layout: layout, cores: 2, trial: [timed], trialSeconds: 1)
+        let found = try choice(linear(try skewedRows(2_000)), workers: 2) { $0.use(chosen) }
+        #expect(found == (layout == "shared" ? "shared: the fastest layout in a trial" : layout))
     }
 
     @Test(arguments: [9, 50]) func `many workers copy only the frequent users and items`(workers: Int) throws {
@@ -46,12 +69,15 @@ import Testing
         #expect(try choice(problem, workers: 1).contains("one worker"))
         #expect(try choice(problem, workers: 32) { $0.epochs = 1 }.contains("too short"))
         // One worker would need about 1 ms, but 48 would queue for the intercept.
-        #expect(try choice(problem, workers: 48) { $0.epochs = 20 } == "frequent")
+        // They queue for less time if they share a cache.
+        let (many, one) = try (DescribedMachine.cores(48, perCache: 8), DescribedMachine.cores(48, perCache: 48))
+        #expect(try choice(problem, workers: 48, on: many.topology()) { $0.epochs = 20 } == "frequent")
+        #expect(try choice(problem, workers: 48, on: one.topology()) { $0.epochs = 20 }.contains("too short"))
         #expect(try choice(problem, workers: 32) { $0.staleness = .exact }.contains("measured"))
         #expect(try choice(problem, workers: 32) { $0.needsStaleness = true }.contains("measured"))
         let apart = try SparseDataset(
             featureCount: 1 << 20, rows: (0..<1_000).map { (Float(1), [(UInt32(16 * $0), Float(1))]) })
-        #expect(try choice(linear(apart, intercept: false), workers: 32).contains("no feature is frequent"))
+        #expect(try choice(linear(apart, intercept: false), workers: 32).hasPrefix("shared"))
         #expect(try choice(linear(apart), workers: 32) == "frequent")
     }
 

@@ -1,30 +1,19 @@
+import Datasets
 import Measurement
 import Objectives
 import Platform
+import TestSupport
 import Testing
 
 @testable import Training
 
 @Suite struct WorkerCountTrialTests {
-    @Test func `the trial has few counts, ends with all cores, and gives each worker a block of rows`() {
-        let counts = [2, 8, 12, 64, 128].map { WorkerCountTrial.counts(cores: $0, rows: 1 << 20) }
-        #expect(counts == [[1, 2], [1, 8], [1, 8, 12], [1, 8, 32, 64], [1, 8, 32, 128]])
-        #expect(WorkerCountTrial.counts(cores: 128, rows: 1_000) == [1, 8, 15])
-        #expect(WorkerCountTrial.counts(cores: 128, rows: 10) == [1])
-    }
-
-    @Test(arguments: [([40.0, 200, 600, 900], 128, 4), ([40, 200, 210, 900], 8, 3), ([40, 20, 600, 900], 1, 2)])
-    func `it climbs while more workers are clearly faster`(speeds: [Double], workers: Int, tried: Int) throws {
-        let counts = [1, 8, 32, 128]
-        let found = try WorkerCountTrial.climb(counts) { speeds[counts.firstIndex(of: $0)!] }
-        #expect(found.workers == workers && found.trial.map(\.rowsPerSecond) == Array(speeds.prefix(tried)))
-    }
-
     private func choice(_ algorithm: String, rows: Int, epochs: Int) throws -> RunRecord.WorkerChoice? {
         var options = TrainingOptions(try Algorithm(parsing: algorithm))
         options.epochs = epochs
         let problem = LinearProblem(objective: LinearObjective(), train: try classificationRows(rows))
-        return try WorkerCountTrial.choose(for: problem, options: options, cores: 2) { .unpinned(workers: $0) }
+        return try WorkerCountTrial(for: problem, options: options, cores: 2) { .unpinned(workers: $0) }?
+            .choose(timesLayouts: false)
     }
 
     @Test(arguments: ["hogwild:layout=shared", "buckwild", "svrg", "saga", "coordinate-descent"])
@@ -35,25 +24,59 @@ import Testing
         #expect(long.trial.map(\.workers) == [1, 2] && long.cores == 2)
     }
 
-    @Test func `hogwild on sparse rows estimates the speeds, without a trial`() throws {
-        let problem = LinearProblem(objective: LinearObjective(), train: try skewedRows(16_384, features: 1 << 20))
-        func choice(epochs: Int, cores: Int) throws -> RunRecord.WorkerChoice {
-            var options = TrainingOptions(Algorithm(Hogwild.self))
-            options.epochs = epochs
-            let place = { (_: Int) throws(InputError) -> Placement in throw InputError(at: "test", "no trial") }
-            return try #require(try WorkerCountTrial.choose(for: problem, options: options, cores: cores, place: place))
+    /// The choice of `hogwild` on a described machine. `timing` replaces the clock.
+    private func choice(
+        _ rows: SparseDataset, epochs: Int, maxSeconds: Double? = nil, on described: DescribedMachine,
+        timing: @escaping WorkerCountTrial.Timing = { _, _ in 1 }
+    ) throws -> RunRecord.WorkerChoice {
+        let (problem, machine) = (LinearProblem(objective: LinearObjective(), train: rows), try described.topology())
+        var options = TrainingOptions(Algorithm(Hogwild.self))
+        (options.epochs, options.maxSeconds) = (epochs, maxSeconds)
+        var trial = try WorkerCountTrial(for: problem, options: options, cores: machine.usableCoreCount) {
+            count throws(InputError) in try Placement(.physicalFirst, workers: count, on: machine)
         }
-        // More than 32 workers would have too few rounds on these rows.
-        let long = try choice(epochs: 20, cores: 200)
-        #expect(long.trial.isEmpty && long.estimates?.map(\.workers) == [1, 2, 4, 8, 16, 32] && long.workers > 1)
-        #expect(try choice(epochs: 20, cores: 6).estimates?.map(\.workers) == [1, 2, 4, 6])
-        #expect(try choice(epochs: 1, cores: 200).workers == 1)
+        trial?.timing = timing
+        return try #require(try trial?.choose(timesLayouts: true))
     }
 
-    @Test(arguments: [([40.0, 100, 110], 2), ([40, 100, 120], 3), ([40, 20, 45], 1)])
-    func `the estimate takes the fewest workers that no count is clearly faster than`(speeds: [Double], workers: Int) {
-        let estimates = speeds.enumerated().map { RunRecord.WorkerChoice.Trial(workers: $0 + 1, rowsPerSecond: $1) }
-        #expect(WorkerCountTrial.fewestNearBest(estimates) == workers)
+    @Test func `a short job takes as many workers as share a cache, without a trial`() throws {
+        let rows = try skewedRows(16_384, features: 50_000)
+        for perCache in [6, 12] {
+            let found = try choice(rows, epochs: 100, on: .cores(24, perCache: perCache))
+            #expect(found.trial.isEmpty && found.workers == perCache && found.layout == "frequent", "\(found)")
+        }
+    }
+
+    @Test(arguments: [(1, "shared"), (2, "shared"), (2, "frequent"), (2, "per-core")])
+    func `a long job takes the candidate that the clock prefers`(workers: Int, layout: String) throws {
+        let found = try choice(skewedRows(2_000, features: 200), epochs: 100_000, on: .cores(2, perCache: 2)) {
+            $0 == workers && $1 == layout ? 2e6 : 1e6
+        }
+        #expect(found.workers == workers && found.layout == layout, "\(found)")
+        #expect(found.trial.count == 4 && found.estimates?.map(\.workers) == [1, 2])
+    }
+
+    @Test func `a time limit can make a job too short for a trial`() throws {
+        let found = try choice(skewedRows(2_000), epochs: 100_000, maxSeconds: 0.01, on: .cores(2, perCache: 2))
+        #expect(found.trial.isEmpty && found.estimates != nil)
+    }
+
+    @Test(arguments: [("32M", true), ("16K", false)])
+    func `two workers do not copy a model that exceeds the cache`(size: String, copies: Bool) throws {
+        let rows = try skewedRows(8_000, features: 50_000)
+        let found = try choice(rows, epochs: 100_000, on: .cores(2, perCache: 2, size: size))
+        #expect(found.trial.contains { $0.layout != "shared" } == copies, "\(found)")
+        #expect(found.trial.contains { $0.workers == 2 && $0.layout == "shared" })
+    }
+
+    @Test func `a real trial times each layout`() throws {
+        let problem = LinearProblem(objective: LinearObjective(), train: try skewedRows(500, features: 50))
+        var options = TrainingOptions(Algorithm(Hogwild.self))
+        options.epochs = 1_000_000
+        let trial = try WorkerCountTrial(for: problem, options: options, cores: 2) { .unpinned(workers: $0) }
+        let found = try #require(try trial?.choose(timesLayouts: true))
+        #expect(Set(found.trial.map(\.layout)) == ["shared", "frequent", "per-core"])
+        #expect(found.trial.allSatisfy { $0.rowsPerSecond > 0 })
     }
 
     @Test(arguments: ["asgd", "sgd", "cyclades", "gradient-aggregation", "backup-workers:take=2"])

@@ -1,7 +1,6 @@
 // Finds the features that many rows have, from a sample of rows. The coordinator uses it before a run.
 
 internal import Kernels
-internal import Platform
 
 /// The features that each worker keeps a copy of.
 struct FrequentFeatures {
@@ -24,35 +23,73 @@ struct FrequentFeatures {
     }
 }
 
-/// Rows that are spread evenly over the data, and how many of them have each feature.
-struct FeatureSample: ~Copyable {
+/// Rows that are spread evenly over the data, and how many of them have each feature. Its cost does not grow with the rows or the model.
+struct FeatureSample {
     private static let mostRows = 4_096
     private static let mostEntries = 1 << 17
 
     let source: any SparseFeatures
-    private var entries: [FeatureEntry] = []
+    private let entries: [FeatureEntry]
     /// Where the entries of each row end.
-    private var ends: [Int] = []
-    private let counts: PageBuffer<UInt32>
+    private let ends: [Int]
+    /// The features of the sample, ascending, and the number of rows that have each.
+    private let features: [UInt32]
+    private let counts: [Int]
+    /// For each entry, the position of its feature in `features`.
+    private let positions: [UInt32]
     /// Entry k is the number of features that occur in exactly k rows of the sample.
-    private var histogram: [Int]
+    private let histogram: [Int]
 
     /// A sample of M `rows` with about `entriesPerRow` features each.
-    init(_ source: any SparseFeatures, rows: Int, entriesPerRow: Double) throws(InputError) {
+    init(_ source: any SparseFeatures, rows: Int, entriesPerRow: Double) {
         let seen = min(rows, Self.mostRows, max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow))))
-        self.source = source
-        counts = try PageBuffer(count: source.tables.features, touching: min(source.tables.features, 1 << 24))
-        histogram = [Int](repeating: 0, count: seen + 1)
+        var (entries, ends) = ([FeatureEntry](), [Int]())
+        entries.reserveCapacity(Int(Double(seen) * (entriesPerRow + 2)))
         for i in 0..<seen {
-            source.append(row: i * rows / seen, to: &entries)
+            // At equal distances, the sample would have the same few rows of a file that repeats itself.
+            source.append(row: i * rows / seen + i * i % (rows / seen), to: &entries)
             ends.append(entries.count)
         }
-        // With ThreadSanitizer, Swift 6.3 cannot compile `+=` through the buffer's property here.
-        let rowsOfFeature = unsafe counts.pointer
-        for entry in entries { unsafe rowsOfFeature[Int(entry.feature)] += 1 }
-        for entry in entries { unsafe histogram[Int(rowsOfFeature[Int(entry.feature)])] += 1 }
-        for count in histogram.indices.dropFirst() { histogram[count] /= count }
+        var (features, counts) = ([UInt32](), [Int]())
+        var positions = [UInt32](repeating: 0, count: entries.count)
+        for entry in Self.ascending(entries, below: source.tables.features) {
+            if entry.feature != features.last {
+                features.append(entry.feature)
+                counts.append(0)
+            }
+            counts[counts.count - 1] += 1
+            positions[Int(entry.index)] = UInt32(features.count - 1)
+        }
+        var histogram = [Int](repeating: 0, count: (counts.max() ?? 0) + 1)
+        for count in counts { histogram[count] += 1 }
+        (self.source, self.entries, self.ends) = (source, entries, ends)
+        (self.features, self.counts, self.positions, self.histogram) = (features, counts, positions, histogram)
     }
+
+    /// The features of `entries` with their indices, sorted by a radix sort. Counters for all features would be as large as the model.
+    private static func ascending(_ entries: [FeatureEntry], below end: Int) -> [(feature: UInt32, index: UInt32)] {
+        let (digitBits, bits) = (11, Int.bitWidth - max(1, end - 1).leadingZeroBitCount)
+        let mask = UInt32(1 << digitBits - 1)
+        var sorted = entries.indices.map { (feature: entries[$0].feature, index: UInt32(truncatingIfNeeded: $0)) }
+        var next = sorted
+        for shift in stride(from: 0, to: UInt32(bits), by: digitBits) {
+            var starts = [Int](repeating: 0, count: 1 << digitBits + 1)
+            for entry in sorted { starts[Int(entry.feature &>> shift & mask) + 1] &+= 1 }
+            for digit in 1..<starts.count { starts[digit] &+= starts[digit - 1] }
+            for entry in sorted {
+                let digit = Int(entry.feature &>> shift & mask)
+                next[starts[digit]] = entry
+                starts[digit] &+= 1
+            }
+            swap(&sorted, &next)
+        }
+        return sorted
+    }
+
+    /// The mean number of features in a row.
+    var featuresPerRow: Double { Double(entries.count) / Double(max(1, ends.count)) }
+    /// The share of the rows that have the most frequent feature.
+    var largestShare: Double { Double(histogram.count - 1) / Double(max(1, ends.count)) }
 
     /// The fewest rows of the sample that have a frequent feature, if copies are merged every `period` rows.
     ///
@@ -70,15 +107,25 @@ struct FeatureSample: ~Copyable {
         return (histogram[least...].reduce(0, +), Double(rare) / Double(max(1, ends.count)))
     }
 
-    /// The cache lines whose rare features together are in so many rows that N `workers` would queue for them. That
+    /// The positions in `features` of those with `least` rows, and of all on crowded cache lines.
+    ///
+    /// A line is crowded if its rare features together are in so many rows that N `workers` would queue for it. That
     /// happens if features are numbered by their frequency, or by their first row.
-    private func crowdedLines(least: UInt32, perLine: UInt32, workers: Int) -> Set<UInt32> {
-        let (counts, most) = unsafe (counts.pointer, max(16, Int(0.7 * Double(ends.count) / Double(workers))))
-        var rows: [UInt32: Int] = [:]
-        for entry in entries where unsafe counts[Int(entry.feature)] < least {
-            rows[entry.feature / perLine, default: 0] += 1
+    private func copied(least: Int, workers: Int) -> [Int] {
+        let perLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
+        let most = max(16, Int(0.7 * Double(ends.count) / Double(workers)))
+        var (copied, first) = ([Int](), 0)
+        while first < features.count {
+            let line = features[first] / perLine
+            var (end, rareRows) = (first, 0)
+            while end < features.count, features[end] / perLine == line {
+                if counts[end] < least { rareRows += counts[end] }
+                end += 1
+            }
+            for position in first..<end where rareRows > most || counts[position] >= least { copied.append(position) }
+            first = end
         }
-        return Set(rows.filter { $0.value > most }.keys)
+        return copied
     }
 
     /// The features that are frequent if copies are merged every `period` rows, and those on crowded cache lines.
@@ -88,22 +135,13 @@ struct FeatureSample: ~Copyable {
     ///
     /// u_j = E(x_j^2)^(-1/4) moves the damping towards the most frequent features, which converge early anyway.
     func frequent(period: Int, workers: Int = 1) -> FrequentFeatures {
-        let (least, counts) = unsafe (UInt32(leastCount(period: period)), counts.pointer)
-        let perLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
-        let crowded = crowdedLines(least: least, perLine: perLine, workers: workers)
-        var places: [UInt32: Int] = [:]
-        var squares: [Float] = []
+        let copied = copied(least: leastCount(period: period), workers: workers)
+        var places = [Int](repeating: -1, count: features.count)
+        for (place, position) in copied.enumerated() { places[position] = place }
         // The place of each entry's feature; -1 for a rare one.
-        let placed = entries.map { entry in
-            if unsafe counts[Int(entry.feature)] < least && !crowded.contains(entry.feature / perLine) { return -1 }
-            let place = places[entry.feature] ?? squares.count
-            if place == squares.count {
-                places[entry.feature] = place
-                squares.append(0)
-            }
-            squares[place] += entry.size * entry.size
-            return place
-        }
+        let placed = positions.map { places[Int($0)] }
+        var squares = [Float](repeating: 0, count: copied.count)
+        for (entry, place) in zip(entries, placed) where place >= 0 { squares[place] += entry.size * entry.size }
         let weights = squares.map { 1 / min(max($0, 1e-30), 1e30).squareRoot().squareRoot() }
         var sums = [Float](repeating: 0, count: weights.count)
         for (start, end) in zip([0] + ends, ends) {
@@ -111,14 +149,12 @@ struct FeatureSample: ~Copyable {
             for k in start..<end where placed[k] >= 0 { length += entries[k].size * weights[placed[k]] }
             for k in start..<end where placed[k] >= 0 { sums[placed[k]] += entries[k].size * length }
         }
-        let ascending = places.sorted { $0.key < $1.key }
         let rows = Float(max(1, ends.count))
-        let (direction, weight) = meanRow(placed, count: weights.count)
-        let bounds = ascending.map { sums[$0.value] / weights[$0.value] / rows }
+        let bounds = zip(sums, weights).map { $0 / $1 / rows }
         let looseness = bounds.reduce(0, +) * rows / max(1e-30, squares.reduce(0, +))
         return FrequentFeatures(
-            source: source, features: ascending.map(\.key), weights: bounds,
-            meanRow: (ascending.map { direction[$0.value] }, weight),
+            source: source, features: copied.map { features[$0] }, weights: bounds,
+            meanRow: meanRow(placed, count: weights.count),
             discount: DampingDiscount(looseness: Double(looseness), groupSize: groupSize(placed, squares: squares)))
     }
 

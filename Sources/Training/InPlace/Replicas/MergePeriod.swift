@@ -44,7 +44,7 @@ final class MergePeriod: Sendable {
     private static let dampedMergesPerRun = 80
     private static let sparseDrift = 2_500.0
     /// The most replicas on sparse rows whose drift the period limits.
-    private static let fewReplicas = 8
+    static let fewReplicas = 8
     /// The approximate number of nonzeros in the sample of rows: a sixteenth of all, within these limits.
     private static let nonzerosSeen = (1 << 18)...(1 << 21)
 
@@ -143,9 +143,8 @@ final class MergePeriod: Sendable {
     /// The approximate period on sparse rows, for replicas with `rows` rows each. `stepShare` is the step size times the
     /// curvature of a row's loss.
     static func usualRows(replicas: Int, rows: Int, stepShare: Double) -> Double {
-        max(
-            Double(fewestRows),
-            min(Double(rows / mergesPerEpoch), mostSteps(replicas: replicas, rowCurvature: stepShare)))
+        let drift = replicas > fewReplicas ? .infinity : mostSteps(replicas: replicas, rowCurvature: stepShare)
+        return max(Double(fewestRows), min(Double(rows / mergesPerEpoch), drift))
     }
 
     /// The weight with which a row's other coordinates add to a coordinate's curvature: 0 with 2 replicas, 0.1 with 8, and 1

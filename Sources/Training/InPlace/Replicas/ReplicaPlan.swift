@@ -5,7 +5,7 @@ internal import Platform
 
 /// How many copies of the model hogwild uses.
 enum HogwildLayout: String, CaseIterable, Sendable {
-    /// The layout that is estimated to be the fastest.
+    /// The fastest layout, by a trial or an estimate.
     case auto
     /// One model, which all workers update.
     case shared

@@ -131,6 +131,8 @@ public struct TrainingOptions: Sendable {
     package var mostComparedWorkers = 1
     /// Whether the run only measures the speed of its steps. It then leaves the rows where they are, and makes no other passes over them.
     var isTrial = false
+    /// The layout of `hogwild` that was chosen together with the number of workers; nil if an estimate is to choose it.
+    var chosenLayout: ChosenLayout?
     /// Gets the gradients of sampled updates, in the pass of `StalenessStudy` that measures the gradient error.
     var gradientProbe: GradientProbe?
     /// The models that the workers of `hogwild` train in a control of `StalenessStudy`; nil in other runs.

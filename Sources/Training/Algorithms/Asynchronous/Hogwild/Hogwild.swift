@@ -37,7 +37,7 @@ public struct Hogwild: InPlaceAlgorithm, StepDescribing {
         settings: [
             SettingFacts(
                 "layout", default: "auto",
-                "`shared`: one model; `frequent`: each worker merges its own copy of the frequent features; `per-core`, `per-cache`, `per-node`: replicas of the whole model; `auto`: the fastest by an estimate"
+                "`shared`: one model; `frequent`: each worker merges its own copy of the frequent features; `per-core`, `per-cache`, `per-node`: replicas of the whole model; `auto`: the fastest by a trial or an estimate"
             ),
             SettingFacts(
                 "merge", default: nil,

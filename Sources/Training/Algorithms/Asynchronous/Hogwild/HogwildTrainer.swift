@@ -9,6 +9,9 @@ internal import Platform
 final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
     // Sendable: only the coordinator uses what this class adds.
 
+    /// The merges of this many workers within one cache are too quick to collide.
+    private static let mostWithoutTurns = 8
+
     private let hogwild: Hogwild
     var choice: LayoutChoice
     /// The copies of the frequent features, which are laid out with the other buffers of the run.
@@ -23,13 +26,14 @@ final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
         case .replicas(_, let plan): try MemoryCount.add(plan.memoryBytes(parameters: run.model.count))
         case .frequent(let features):
             let isSkewed = run.problem.hasDominantClass
+            let mayCollide = run.team.count > min(Self.mostWithoutTurns, CoreDistances(run.team.placement).perCache)
             frequent = try FrequentCopies(
                 features, of: run.model, workers: run.team.count,
                 period: FrequentPeriod(
                     rows: run.problem.rowCount, workers: run.team.count, given: algorithm.mergeRows,
                     startsShort: isSkewed),
-                // A lost merge can hold several of the few clicks. Within one cache, merges are too quick to collide.
-                takesTurns: isSkewed && run.team.count > LayoutEstimate.coresPerCache,
+                // A lost merge can hold several of the few clicks.
+                takesTurns: isSkewed && mayCollide,
                 recordsDelay: run.plan.options.staleness != .off)
         case nil: break
         }

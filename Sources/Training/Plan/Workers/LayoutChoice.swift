@@ -31,7 +31,7 @@ extension LayoutChoice {
         case .shared: self.init(copies: nil)
         case .auto: try self.init(automatic: run, problem, on: placement)
         case .frequent:
-            guard let estimate = try LayoutEstimate(run, problem) else {
+            guard let estimate = LayoutEstimate(run, problem, CoreDistances(placement)) else {
                 throw InputError(
                     at: .algorithm,
                     found: "layout=frequent "
@@ -40,7 +40,9 @@ extension LayoutChoice {
             }
             self.init(frequent: estimate, workers: workers.count)
         case .perCore, .perCache, .perNode:
-            let caches = layout == .perNode || workers.count == 1 ? [] : try Topology.ofThisMachine().lastCaches
+            let byCache = Dictionary(
+                grouping: layout == .perNode ? [] : workers.filter { $0.cache != nil }, by: \.cache)
+            let caches = byCache.values.map { $0.compactMap(\.cpu) }
             let plan = ReplicaPlan(layout, workers: workers, caches: caches)
             self.init(
                 copies: plan.replicas > 1 ? .replicas(layout, plan) : nil,
@@ -60,30 +62,38 @@ extension LayoutChoice {
 
     private init(automatic run: RunPlan, _ problem: any InPlaceProblem, on placement: Placement) throws(InputError) {
         let workers = placement.workers.count
-        if let reason = Self.reasonToShare(run, problem, workers: workers) {
+        let estimated = "estimated to be the fastest layout"
+        if let reason = Self.reasonToShare(run, problem, on: placement) {
             self.init(copies: nil, reason: reason)
-        } else if let estimate = try LayoutEstimate(run, problem),
-            estimate.best(workers: workers).layout == .frequent
-        {
-            self.init(frequent: estimate, workers: workers)
-            reason = reason ?? "estimated to be the fastest layout"
+        } else if let chosen = run.options.chosenLayout {
+            try self.init(chosen.layout, run, problem, on: placement)
+            reason = reason ?? (chosen.wasTimed ? "the fastest layout in a trial" : estimated)
+        } else if let estimate = LayoutEstimate(run, problem, CoreDistances(placement)) {
+            let layout = Shortlist.winner(estimate.candidates(workers: workers))?.layout ?? .shared
+            if layout == .frequent {
+                self.init(frequent: estimate, workers: workers)
+            } else {
+                try self.init(layout, run, problem, on: placement)
+            }
+            reason = reason ?? estimated
         } else if !LayoutEstimate.suitsReplicas(problem, workers: workers) {
             self.init(copies: nil, reason: "replicas of \(problem.parameterCount) parameters would cost too much")
         } else {
             try self.init(.perCore, run, problem, on: placement)
-            reason = "estimated to be the fastest layout"
+            reason = estimated
         }
     }
 
     /// Why `auto` keeps the shared model, whatever the rows are like; nil if it need not.
-    static func reasonToShare(_ run: RunPlan, _ problem: any InPlaceProblem, workers: Int) -> String? {
+    private static func reasonToShare(_ run: RunPlan, _ problem: any InPlaceProblem, on placement: Placement) -> String?
+    {
         let looksAtUpdates =
             switch run.options.staleness {
             case .exact, .sampled(every: _?): true
             case .off, .sampled: false
             }
-        if workers == 1 { return "there is one worker" }
+        if placement.workers.count == 1 { return "there is one worker" }
         if looksAtUpdates || run.options.needsStaleness { return "staleness is measured on one model" }
-        return LayoutEstimate.isShort(run, problem, workers: workers) ? "the run is too short to gain from copies" : nil
+        return LayoutEstimate.isShort(run, problem, on: placement) ? "the run is too short to gain from copies" : nil
     }
 }

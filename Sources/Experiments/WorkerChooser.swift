@@ -1,0 +1,49 @@
+// Settles the workers and the layout of hogwild's series right before their runs. The main thread uses it.
+
+internal import Measurement
+internal import Platform
+internal import Training
+
+/// Makes one trial for all series that are equally fast, so that a sweep compares them with the same workers and layout.
+struct WorkerChooser {
+    /// What decides the speed of a run. The step size and the penalty hardly do.
+    private struct Work: Hashable {
+        let algorithm: String
+        let placement: String
+        let sizes: [Int]
+
+        init(_ run: PreparedRun, cores: Int) {
+            (algorithm, placement) = (run.options.algorithm.description, run.placement.rule.description)
+            let problem = run.problem
+            sizes = [
+                problem.rowCount, problem.summary.train.nonzeros, problem.parameterCount, run.options.batchSize, cores,
+            ]
+        }
+    }
+
+    private let machine: Topology
+    private var timed: [Work: RunRecord.WorkerChoice] = [:]
+
+    init(on machine: Topology) { self.machine = machine }
+
+    /// Passes the choice of `run` on to later series, if a trial has made it.
+    mutating func remember(_ choice: RunRecord.WorkerChoice, of run: PreparedRun) {
+        if !choice.trial.isEmpty { timed[Work(run, cores: choice.cores)] = choice }
+    }
+
+    /// The choice that replaces the first estimate of `run`; nil if that estimate stands.
+    mutating func choice(for run: PreparedRun) throws(InputError) -> RunRecord.WorkerChoice? {
+        guard run.awaitsWorkers, let first = run.workerChoice, let estimates = first.estimates else { return nil }
+        if let known = timed[Work(run, cores: first.cores)] { return known }
+        // The estimate depends on the step size, so a pilot can outdate it.
+        guard run.hasPilotedStepSize || WorkerCountTrial.pays(after: estimates, rows: run.problem.rowCount, run.options)
+        else { return nil }
+        var trial = try WorkerCountTrial(for: run.problem, options: run.options, cores: first.cores) {
+            [machine] count throws(InputError) in try Placement(run.placement.rule, workers: count, on: machine)
+        }
+        trial?.timing = run.trialTiming
+        guard let choice = try trial?.choose(timesLayouts: true) else { return nil }
+        remember(choice, of: run)
+        return choice
+    }
+}

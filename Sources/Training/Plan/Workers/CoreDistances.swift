@@ -1,0 +1,37 @@
+// Tells how far apart the workers of a placement are. Any thread may use these plain values.
+
+internal import Platform
+
+/// The last-level caches, memory nodes and sockets that the first N workers of a placement use.
+struct CoreDistances {
+    /// The seconds in which a cache line moves to another core: within a last-level cache, within a socket, and between sockets.
+    /// They are about those that were published for two EPYC servers.
+    private static let (cacheSeconds, socketSeconds, remoteSeconds) = (25e-9, 125e-9, 225e-9)
+
+    /// How many of the first workers share a last-level cache, a memory node and a socket.
+    let perCache: Int
+    let perNode: Int
+    let perSocket: Int
+    /// The size of a last-level cache; nil if it is unknown.
+    let cacheBytes: Int?
+
+    init(_ placement: Placement) {
+        let (workers, sizes) = (placement.workers, placement.lastCacheBytes)
+        func sharing(_ part: (Placement.Worker) -> Int?) -> Int {
+            workers.prefix { part($0) == part(workers[0]) }.count
+        }
+        perNode = sharing { $0.node }
+        perSocket = sharing { $0.package }
+        // The kernel spreads threads that are not pinned over all caches.
+        perCache = workers[0].cpu == nil && sizes.count > 1 ? 1 : min(perSocket, sharing { $0.cache })
+        cacheBytes = sizes.filter { $0 > 0 }.min()
+    }
+
+    /// The worker counts that fill a cache, a node or a socket, ascending. One more worker would be further away.
+    var fullCounts: [Int] { Set([perCache, perNode, perSocket]).sorted() }
+
+    /// The seconds to change a cache line that the farthest of N `workers` has. A worker reads it and then writes it, so it moves twice.
+    func moveSeconds(workers: Int) -> Double {
+        2 * (workers <= perCache ? Self.cacheSeconds : workers <= perSocket ? Self.socketSeconds : Self.remoteSeconds)
+    }
+}

@@ -1,0 +1,189 @@
+// Estimates the speed of hogwild's layouts on sparse rows. The coordinator uses it.
+//
+// The caches and sockets are those of the machine, but the times are those of a typical server. So they only shortlist the candidates
+// of a trial, and decide for jobs that are too short to pay for one.
+
+internal import Datasets
+internal import Kernels
+internal import Measurement
+internal import Platform
+
+/// The time of a run as a function of the layout and the number of workers, from a sample of rows.
+final class LayoutEstimate {
+    /// Runs that take less than this many seconds gain nothing from more workers or from copies.
+    static let shortestSeconds = 0.004
+    /// The seconds to fetch a cache line from memory.
+    private static let memorySeconds = 100e-9
+    /// How many moves of cache lines overlap: in the step along a row, and in a merge.
+    private static let (overlapInStep, overlapInMerge) = (12.0, 6.0)
+    /// The seconds to merge or copy one float that is in the cache.
+    private static let floatSeconds = 2.5e-10
+    /// The seconds that each worker costs the coordinator: to start its thread, and to wake it during an epoch.
+    private static let (startSeconds, epochSeconds) = (30e-6, 12e-6)
+    /// `stepShare` for the logistic loss and the step size `auto`.
+    private static let usualStepShare = 1.0 / 16
+    /// `auto` only makes replicas that take at most this much memory, or as much as the rows.
+    private static let mostBytes = 256 << 20
+    /// Copies double the memory of a model. If it exceeds the cache, they must promise this many times the speed of one model.
+    private static let leastGainOfLargeCopies = 2.0
+    /// The merges of many replicas are damped by the length of a row. So rows must have at most this many features, and each replica
+    /// must update the average parameter this often in an epoch.
+    private static let (longestRowOfMany, fewestUpdatesOfMany) = (16.0, 32.0)
+
+    private let problem: any InPlaceProblem
+    private let distances: CoreDistances
+    private let epochs: Int
+    private let hasDominantClass: Bool
+    /// The first step size times the curvature of a row's loss. The larger it is, the more often replicas merge.
+    private let stepShare: Double
+    /// See `DampingDiscount`. With the squared loss one overshoot enlarges the next, so it gets no discount.
+    private let undiscountedStep: Double
+    /// The share of the model that does not fit into a last-level cache.
+    private let uncachedShare: Double
+    private let sample: FeatureSample
+
+    /// Nil if the rows are dense, or if workers have no rows of their own.
+    init?(_ run: RunPlan, _ problem: any InPlaceProblem, _ distances: CoreDistances) {
+        guard let features = problem.sparseFeatures, run.options.order != .withReplacement else { return nil }
+        let perRow = Double(problem.summary.train.nonzeros) / Double(max(1, problem.rowCount))
+        sample = FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow)
+        (self.problem, self.distances) = (problem, distances)
+        (epochs, hasDominantClass) = (run.options.epochs, problem.hasDominantClass)
+        let factor = run.options.stepSize.start.map {
+            $0 / problem.automaticInPlaceStepSize / Double(run.options.batchSize)
+        }
+        stepShare = Self.usualStepShare * max(1, factor ?? 1) * 4 * (run.capabilities.linearRows?.curvature ?? 0.25)
+        let hasDiscount = run.capabilities.steepestRow == nil && factor ?? 1 > 1
+        undiscountedStep = hasDiscount ? problem.automaticInPlaceStepSize : .infinity
+        let modelBytes = Double(MemoryLayout<Float>.stride) * Double(problem.parameterCount)
+        uncachedShare = distances.cacheBytes.map { max(0, 1 - Double($0) / max(1, modelBytes)) } ?? 0
+    }
+
+    /// The seconds that one worker takes for a row, if the model is in its cache.
+    static func rowSeconds(_ problem: any InPlaceProblem) -> Double { 2e-8 + 1.5e-9 * problem.parametersPerRow }
+
+    /// The seconds that one worker takes for the run.
+    static func serialSeconds(_ run: RunPlan, _ problem: any InPlaceProblem) -> Double {
+        Double(run.options.epochs) * Double(problem.rowCount) * rowSeconds(problem)
+    }
+
+    /// Whether the workers of `placement` on the shared model end so soon that nothing else pays.
+    static func isShort(_ run: RunPlan, _ problem: any InPlaceProblem, on placement: Placement) -> Bool {
+        // The steps of several workers pass through the line of the intercept one after the other.
+        let queueing = CoreDistances(placement).moveSeconds(workers: placement.workers.count) / rowSeconds(problem)
+        return serialSeconds(run, problem) * max(1, queueing) < shortestSeconds
+    }
+
+    /// Whether a replica for each worker fits into memory, and takes less time to merge than to train.
+    static func suitsReplicas(_ problem: any InPlaceProblem, workers: Int) -> Bool {
+        let bytes = problem.parameterCount.multiplied(by: 8 * workers)
+        guard bytes <= max(mostBytes, 8 * problem.summary.train.nonzeros) else { return false }
+        return !problem.hasSparseSteps || mergingSecondsPerRow(problem, workers: workers) < rowSeconds(problem)
+    }
+
+    /// What merging a whole replica of a sparse model adds to the time of a row.
+    private static func mergingSecondsPerRow(
+        _ problem: any InPlaceProblem, workers: Int, stepShare: Double = usualStepShare
+    ) -> Double {
+        let rows = MergePeriod.usualRows(replicas: workers, rows: problem.rowCount / workers, stepShare: stepShare)
+        let parameters = Double(problem.parameterCount)
+        if problem.parameterCount < ReplicaCopy.longestWhole { return floatSeconds * parameters / rows }
+        let lines = parameters / Double(lineFloats)
+        return (3e-10 * lines + 3e-8 * min(lines, rows * problem.parametersPerRow)) / rows
+    }
+
+    private func period(workers: Int) -> FrequentPeriod { FrequentPeriod(rows: problem.rowCount, workers: workers) }
+
+    /// The features that N `workers` keep copies of; nil if there are none.
+    func frequentFeatures(workers: Int) -> FrequentFeatures? {
+        var frequent = sample.frequent(period: period(workers: workers).typicalRows, workers: workers)
+        frequent.discount.automaticStep = undiscountedStep
+        return frequent.features.isEmpty ? nil : frequent
+    }
+
+    /// The layouts in which N `workers` learn as much as one, with the speed of their training.
+    func candidates(workers: Int) -> [Candidate] {
+        let (shared, frequent) = (sharedSeconds(workers: workers), frequentSeconds(workers: workers))
+        var seconds: [(layout: HogwildLayout, perRow: Double)] = []
+        if workers > 1 {
+            let most = uncachedShare > 0 ? shared / Self.leastGainOfLargeCopies : .infinity
+            if let frequent, frequent < most { seconds.append((.frequent, frequent)) }
+            if let replicas = replicaSeconds(workers: workers), replicas < most { seconds.append((.perCore, replicas)) }
+        }
+        // With many workers on one model, the frequent features are so stale that they need a smaller step size.
+        if seconds.isEmpty || frequent == nil || workers <= MergePeriod.fewReplicas {
+            seconds.append((.shared, shared))
+        }
+        return seconds.map { Candidate(workers: workers, layout: $0.layout, rowsPerSecond: 1 / $0.perRow) }
+    }
+
+    /// The candidates on `cores` cores, ascending by their workers, with the speed of the whole run.
+    func candidates(cores: Int) -> [Candidate] {
+        let most = max(1, min(cores, FrequentPeriod.mostWorkers(rows: problem.rowCount)))
+        let doubling = Array(sequence(first: 1) { 2 * $0 }.prefix { $0 < most })
+        let counts = Set(doubling + distances.fullCounts.filter { $0 < most } + [most]).sorted()
+        let rows = Double(epochs) * Double(problem.rowCount)
+        return counts.flatMap { candidates(workers: $0) }.map { candidate in
+            let overhead = Double(candidate.workers - 1) * (Self.startSeconds + Double(epochs) * Self.epochSeconds)
+            var whole = candidate
+            whole.rowsPerSecond = rows / (rows / candidate.rowsPerSecond + overhead)
+            return whole
+        }
+    }
+
+    // MARK: The seconds in which N workers together train on a row
+
+    /// The seconds of one worker for a row, which finds `sharedFeatures` of its features in a model that all N `workers` change.
+    private func stepSeconds(sharedFeatures: Double, workers: Int) -> Double {
+        let lines = Double(sample.source.tables.lines)
+        // The rarest features come from memory, whichever worker has changed them last.
+        let missed =
+            min(sharedFeatures, sample.split(period: period(workers: 1).typicalRows).rarePerRow) * uncachedShare
+        let moved = (sharedFeatures - missed) * lines * (1 - 1 / Double(workers))
+        return Self.rowSeconds(problem) + Self.memorySeconds * missed * lines / Self.overlapInStep
+            + distances.moveSeconds(workers: workers) * (min(1, moved) + moved / Self.overlapInStep)
+    }
+
+    /// The seconds to merge one float with a copy that another worker has changed.
+    private func mergeSeconds(workers: Int) -> Double {
+        Self.floatSeconds + distances.moveSeconds(workers: workers) / (Self.overlapInMerge * Double(lineFloats))
+    }
+
+    private func sharedSeconds(workers: Int) -> Double {
+        let parallel = stepSeconds(sharedFeatures: sample.featuresPerRow, workers: workers) / Double(workers)
+        // Steps pass through the line of the most frequent feature one after the other.
+        return workers == 1 ? parallel : max(parallel, sample.largestShare * distances.moveSeconds(workers: workers))
+    }
+
+    /// Nil if no feature is frequent.
+    private func frequentSeconds(workers: Int) -> Double? {
+        let period = period(workers: workers)
+        let (frequent, rarePerRow) = sample.split(period: period.typicalRows)
+        guard frequent > 0 else { return nil }
+        let rows = Double(period.rows(atShareOfFirstStep: 0.5))
+        let merging = Double(frequent * sample.source.tables.width) * mergeSeconds(workers: workers) / rows
+        // The whole model is copied after each epoch.
+        let settling = Self.floatSeconds * Double(problem.parameterCount) / Double(max(1, problem.rowCount))
+        let parallel =
+            (stepSeconds(sharedFeatures: rarePerRow, workers: workers) + merging + settling) / Double(workers)
+        // Merges pass through each line of the common copy one after the other.
+        return max(parallel, distances.moveSeconds(workers: workers) / rows)
+    }
+
+    /// Nil if replicas would cost too much, or would learn less than one worker.
+    private func replicaSeconds(workers: Int) -> Double? {
+        // Replicas have no common weight along the mean row, so they learn less from rare labels.
+        guard !hasDominantClass, Self.suitsReplicas(problem, workers: workers) else { return nil }
+        let merging = Self.mergingSecondsPerRow(problem, workers: workers, stepShare: stepShare)
+        if workers > MergePeriod.fewReplicas {
+            let updates =
+                Double(problem.rowCount / workers) * sample.featuresPerRow / Double(sample.source.tables.features)
+            guard problem.capabilities.linearRows != nil, sample.featuresPerRow <= Self.longestRowOfMany,
+                updates >= Self.fewestUpdatesOfMany
+            else { return nil }
+        }
+        // A merge also moves the lines of the copy that it is merged into.
+        return (Self.rowSeconds(problem) + merging * mergeSeconds(workers: workers) / Self.floatSeconds)
+            / Double(workers)
+    }
+}

@@ -1,0 +1,60 @@
+// Defines how a record describes the choice of the number of workers. Any thread may use these plain values.
+
+public import Measurement
+internal import Platform
+
+extension RunRecord {
+    /// How the number of workers was chosen.
+    public struct WorkerChoice: Codable, Sendable, Equatable {
+        /// The speed of one worker count in the trial, or by the estimate.
+        public struct Trial: Codable, Sendable, Equatable {
+            public let workers: Int
+            /// The layout of `hogwild`; nil if it was not chosen together with the workers.
+            package var layout: String?
+            public let rowsPerSecond: Double
+        }
+
+        public let workers: Int
+        /// The layout of `hogwild`; nil if it was not chosen together with the workers.
+        package var layout: String?
+        /// The number of cores that the workers could use.
+        public let cores: Int
+        /// The counts that were tried; empty without a trial.
+        public let trial: [Trial]
+        /// For `hogwild` on sparse rows: the estimated speed of each count, in its best layout.
+        public var estimates: [Trial]?
+        /// How long the trial and the estimate took. The time of training does not include it.
+        public let trialSeconds: Double
+
+        package var figure: AlgorithmFigure {
+            let isEstimate = trial.isEmpty && estimates != nil
+            let verb = isEstimate ? " should be" : workers == 1 ? " is" : " are"
+            var text: FigureText =
+                "\(workers) worker\(workers == 1 ? "" : "s")\(verb) fastest for this job, of up to \(cores) ("
+            text +=
+                isEstimate
+                ? "estimated, because the run is too short for a trial"
+                : trial.isEmpty ? "the run is too short for a trial" : "rows/s in a trial: "
+            for (index, speed) in trial.enumerated() {
+                let layout = speed.workers == 1 ? nil : speed.layout.map { " \($0)" }
+                text += "\(index == 0 ? "" : ", ")\(.rate(speed.rowsPerSecond)) with \(speed.workers)\(layout ?? "")"
+            }
+            text += "); \(Setting.workers.description) sets their number"
+            return AlgorithmFigure("workerChoice", self, text: text, isRemark: true)
+        }
+    }
+}
+
+/// The layout that `auto` takes, because it was chosen together with the number of workers.
+struct ChosenLayout: Equatable {
+    let layout: HogwildLayout
+    let wasTimed: Bool
+}
+
+extension TrainingOptions {
+    /// Makes `hogwild` take the layout of `choice`, if that has one.
+    package mutating func use(_ choice: RunRecord.WorkerChoice) {
+        let layout = choice.layout.flatMap { HogwildLayout(rawValue: $0) }
+        chosenLayout = layout.flatMap { $0 == .auto ? nil : ChosenLayout(layout: $0, wasTimed: !choice.trial.isEmpty) }
+    }
+}

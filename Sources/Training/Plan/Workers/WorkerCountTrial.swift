@@ -1,0 +1,134 @@
+// Finds the number of workers and the layout with which an algorithm in shared memory is fastest. The coordinator's thread uses it.
+
+internal import Datasets
+package import Measurement
+package import Platform
+
+/// Times a few worker counts on the run's problem. For `hogwild` on sparse rows it times layouts, too. An estimate then
+/// shortlists the candidates, and decides alone if the job is too short to pay for a trial.
+package struct WorkerCountTrial {
+    /// Returns the rows per second of N `workers` in a layout, or nil if they cannot run.
+    package typealias Timing = @Sendable (_ workers: Int, _ layout: String?) -> Double?
+
+    /// A trial of layouts takes about a tenth of this, because each candidate starts its threads and fills its copies.
+    private static let shortestSeconds = 0.1
+
+    /// The problem and the options as they were given.
+    private let original: any MinibatchProblem
+    private let options: TrainingOptions
+    /// The run with one worker, and its problem.
+    private let plan: RunPlan
+    private let problem: any InPlaceProblem
+    private let choosesLayout: Bool
+    private let cores: Int
+    private let place: (Int) throws(InputError) -> Placement
+    /// Replaces the clock in tests.
+    package var timing: Timing?
+
+    /// Nil if the algorithm keeps one worker for each of the `cores`. `place` places a number of workers.
+    package init?(
+        for problem: any MinibatchProblem, options: TrainingOptions, cores: Int,
+        place: @escaping (Int) throws(InputError) -> Placement
+    ) throws(InputError) {
+        guard cores > 1, options.algorithm.type is any SharedAlgorithm.Type else { return nil }
+        var options = options
+        options.chosenLayout = nil
+        let plan = try RunPlan.checked(problem, workers: 1, options)
+        guard case .inPlace(let algorithm, let inPlace) = plan.meeting(of: try plan.makeAlgorithm().made),
+            algorithm.triesWorkerCounts
+        else { return nil }
+        self.problem = inPlace
+        self.plan = plan
+        self.cores = cores
+        self.place = place
+        choosesLayout = algorithm.choosesLayout
+        (original, self.options) = (problem, options)
+    }
+
+    /// Whether a run that has these estimates is long enough to pay for a trial.
+    package static func pays(after estimates: [RunRecord.WorkerChoice.Trial], rows: Int, _ options: TrainingOptions)
+        -> Bool
+    {
+        guard estimates.count > 1, let best = estimates.map(\.rowsPerSecond).max() else { return false }
+        return min(Double(options.epochs) * Double(rows) / best, options.maxSeconds ?? .infinity) >= shortestSeconds
+    }
+
+    /// The fastest number of workers. Without `timesLayouts`, an estimate decides if there is one.
+    package func choose(timesLayouts: Bool) throws(InputError) -> RunRecord.WorkerChoice {
+        if LayoutEstimate.serialSeconds(plan, problem) < LayoutEstimate.shortestSeconds {
+            return RunRecord.WorkerChoice(workers: 1, cores: cores, trial: [], trialSeconds: 0)
+        }
+        let start = monotonicNanoseconds()
+        let distances = CoreDistances(try place(cores))
+        let estimated = choosesLayout ? LayoutEstimate(plan, problem, distances)?.candidates(cores: cores) : nil
+        let estimates = estimated.map(Self.bestOfEachCount)
+        var timed: [Candidate] = []
+        if let estimated, let estimates {
+            if timesLayouts, Self.pays(after: estimates, rows: problem.rowCount, plan.options) {
+                let best = estimates.reduce(1) { max($0, $1.rowsPerSecond) }
+                timed = time(Shortlist(estimated: estimated), runSeconds: rows / best)
+            }
+        } else {
+            // Each worker gets at least a block of rows.
+            let most = max(1, min(cores, problem.rowCount / RowOrder.blockRows))
+            timed = time(Shortlist(upTo: most, distances), runSeconds: LayoutEstimate.serialSeconds(plan, problem))
+        }
+        let winner = Shortlist.winner(timed) ?? estimated.flatMap(Shortlist.winner) ?? Candidate(workers: 1)
+        return RunRecord.WorkerChoice(
+            workers: winner.workers, layout: winner.layout?.rawValue, cores: cores, trial: timed.map(Self.entry),
+            estimates: estimates, trialSeconds: Double(monotonicNanoseconds() - start) / 1e9)
+    }
+
+    /// The rows of all epochs.
+    private var rows: Double { Double(plan.options.epochs) * Double(problem.rowCount) }
+
+    private static func entry(_ candidate: Candidate) -> RunRecord.WorkerChoice.Trial {
+        .init(workers: candidate.workers, layout: candidate.layout?.rawValue, rowsPerSecond: candidate.rowsPerSecond)
+    }
+
+    private static func bestOfEachCount(_ candidates: [Candidate]) -> [RunRecord.WorkerChoice.Trial] {
+        Set(candidates.map(\.workers)).sorted().compactMap { count in
+            Shortlist.winner(candidates.filter { $0.workers == count }).map(entry)
+        }
+    }
+
+    /// Times candidates for a run of about `runSeconds`. Those that do not fit into memory are left out.
+    private func time(_ shortlist: Shortlist, runSeconds: Double) -> [Candidate] {
+        shortlist.search { candidate in
+            if let timing { return timing(candidate.workers, candidate.layout?.rawValue) }
+            return try? rowsPerSecond(candidate, passSeconds: min(0.02, max(0.001, runSeconds / 200)))
+        }
+    }
+
+    /// The speed of a whole run, from the best of three passes of at most an epoch and about `passSeconds`. Other programs and cold
+    /// caches can only slow a pass down.
+    private func rowsPerSecond(_ candidate: Candidate, passSeconds: Double) throws(InputError) -> Double {
+        var options = options
+        (options.isTrial, options.staleness) = (true, .off)
+        options.chosenLayout = candidate.layout.map { ChosenLayout(layout: $0, wasTimed: false) }
+        // The run will move its rows to a random order, and then read them in blocks.
+        if options.order == .shuffleOnce { options.order = .blocks }
+        let trial = try ResolvedPlan.resolve(original, workers: candidate.workers, options)
+        let (team, stop) = (try WorkerTeam(placement: place(candidate.workers)), StopRequest())
+        guard let runner = try trial.layOut(team: team, ranks: nil, stop: stop).runner as? InPlaceRunner else {
+            preconditionFailure("\(options.algorithm) does not share memory")
+        }
+        try runner.fill()
+        let (trainer, stepSize, epochs) = (runner.trainer, trial.step.size, plan.options.epochs)
+        var (preparing, settling, rowSeconds) = (0.0, Double.infinity, Double.infinity)
+        for epoch in 0..<3 {
+            let prepared = try trainer.prepare(epoch: epoch, stepSize: stepSize.during(epoch: 0))
+            if epoch == 0 { preparing = prepared }
+            // A few replicas merge often while steps are long, so the first epoch is slower than most.
+            let segment = Segment(
+                index: 0, count: 1, stepSize: (trainer.ownStep?.size ?? stepSize).during(epoch: epochs / 2),
+                deadline: monotonicNanoseconds(in: passSeconds), stop: stop)
+            let before = trainer.rowsDone
+            let taken = try trainer.train(segment) {}.seconds - trainer.settlingSeconds
+            if trainer.rowsDone > before { rowSeconds = min(rowSeconds, taken / Double(trainer.rowsDone - before)) }
+            settling = min(settling, trainer.settlingSeconds)
+        }
+        // The run fills its copies once, and settles them after each epoch. A pass has to do both for a few rows.
+        return rows / max(1e-9, preparing + Double(epochs) * settling + rows * rowSeconds)
+    }
+}
