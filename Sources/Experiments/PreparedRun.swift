@@ -169,7 +169,7 @@ public struct PreparedRun: Sendable {
         let falling = takesCosine ? StepSize(nil, annealing: .cosine()) : own
         var tuner = StepSizeTuner(
             schedules: request.keepsSchedule || falling == StepSize(nil) ? [own] : [StepSize(nil), falling],
-            near: needs.stepSize, seeds: request.seeds, budget: request.tuningTrials)
+            near: needs.stepSize, seeds: request.seeds.sorted(), budget: request.tuningTrials)
         guard request.tunesByHeldOutRows else { return tuner }
         if options.partition?.groupColumn != nil {
             throw InputError(

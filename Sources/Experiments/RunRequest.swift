@@ -17,7 +17,7 @@ public struct RunRequest {
     /// Whether to search for the step size that reaches the target soonest, or without a target has the lowest training loss.
     /// The search tries a constant and a cosine schedule, unless the options have another one than the default.
     public var tunesStepSize = false
-    /// The number of trials of that search, all with the first seed. Default: about 28, some with each seed.
+    /// The number of trials of that search, all with the lowest seed. Default: about 28, some with each seed.
     public var tuningTrials: Int?
     /// Whether that search holds out a quarter of the training rows, and judges by their loss. Only for the library's problems.
     public var tunesByHeldOutRows = false

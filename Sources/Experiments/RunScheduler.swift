@@ -109,7 +109,7 @@ final class RunScheduler {
             untuned.removeFirst(some.count)
             for seeds in some where runs[seeds.lowerBound].awaitsPilot && !stop.isRequested {
                 let result = try Stage.pilot.time {
-                    try pilot.search(for: runs[seeds.lowerBound].forPilot, mostAtOnce: mostAtOnce, stop: stop)
+                    try pilot.search(for: runs[bySeed(seeds)[0]].forPilot, mostAtOnce: mostAtOnce, stop: stop)
                 }
                 guard let result else { break }
                 for index in seeds { runs[index].use(result) }
@@ -134,6 +134,11 @@ final class RunScheduler {
         }
     }
 
+    /// The runs of a series, the lowest seed first. Searches take them in this order, however the seeds were listed.
+    private func bySeed(_ series: Range<Int>) -> [Int] {
+        series.sorted { runs[$0].options.seed < runs[$1].options.seed }
+    }
+
     /// Gives these series their step sizes, unless a stop is requested.
     private func tune(_ series: [Range<Int>], _ call: Call) throws {
         var tuners = series.compactMap { runs[$0.lowerBound].tuner }
@@ -148,8 +153,9 @@ final class RunScheduler {
                             "code that uses it: give your optimizer lr=worker.step_size at each step, or use worker.descend()"
                     )
                 }
+                let ordered = bySeed(seeds)
                 for task in tuners[place].next() {
-                    let index = seeds.lowerBound + task.seed
+                    let index = ordered[task.seed]
                     let job = Job(index: index, stepSize: tuners[place].stepSize(of: task.candidate)) { result, _ in
                         tuners[place].add(result.record, of: task, isTarget: self.runs[index].options.isTarget)
                         self.trialCount += 1

@@ -84,7 +84,7 @@ package struct LoadedVariant {
 
     /// Computes what the theorems or a search need, unless an earlier variant has.
     private mutating func prepareSteps(team: WorkerTeam) throws {
-        let seed = request.seeds[0]
+        let seed = request.seeds.min() ?? 1
         if request.stepsByTheory && survey == nil {
             survey = try ProblemSurvey(
                 rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)

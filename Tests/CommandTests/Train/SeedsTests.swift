@@ -134,4 +134,26 @@ struct SeedsTests {
         try workspace.write("data", sampleRows(10))
         try expectRefusal("train data \(options) --json record.json", in: workspace, [fragment])
     }
+
+    @Test(arguments: ["--tune step-size:trials=3", "--step-size pilot"])
+    func `the order of the seeds does not change a search`(search: String) throws {
+        try workspace.write("data", regressionRows(240))
+        func searches(_ seeds: String) throws -> [Double] {
+            let outcome = try workspace.relaxed(
+                "train data --objective squared --algorithm minibatch-sgd --batch-size 4 --epochs 1 \(search) "
+                    + "--seeds \(seeds) --json record.json")
+            #expect(outcome.code == 0, "\(outcome.errors)")
+            struct Searches: Decodable {
+                struct Trial: Decodable { let loss, objective, heldOutLoss: Double? }
+                struct Search: Decodable { let trials: [Trial] }
+                struct Run: Decodable { let tuning, pilot: Search? }
+                let runs: [Run]
+            }
+            let run = try (decode(workspace.text("record.json")) as Searches).runs[0]
+            let trials = try #require(run.tuning ?? run.pilot).trials
+            return trials.flatMap { [$0.loss, $0.objective, $0.heldOutLoss] }.compactMap(\.self)
+        }
+        let (rising, falling) = try (searches("1,7"), searches("7,1"))
+        #expect(!rising.isEmpty && rising == falling)
+    }
 }
