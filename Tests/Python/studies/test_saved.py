@@ -144,18 +144,16 @@ def test_tables_and_plots_have_the_names_of_a_report(options):
     assert "auto" not in runs.table()
 
 
-@pytest.mark.parametrize("name", ["python-study", "python-study-41dffe74"])
+@pytest.mark.parametrize("name", ["0de659d4", "41dffe74"])
 def test_the_study_of_a_released_version_opens_whole_and_can_be_reused(name):
-    folder = ROOT.parent / "shared/released" / name
-    if not folder.exists():
-        pytest.skip("needs the files of released versions next to the clone")
+    folder = ROOT / "Tests/Released" / name / "study"
     shutil.copytree(folder, ".", copy_function=shutil.copyfile, dirs_exist_ok=True)
-    for own in (".", "runs.json.runs"):
-        Path(own).chmod(0o755)
     expected = sorted(json.loads(Path("parameters.json").read_text()))
     assert sorted(run.parameters.tolist() for run in rs.load("runs.json")) == expected
     script = (
-        Path("study.py").read_text().replace("quiet=", "ignore_mismatch=True, quiet=")
+        Path("study.py.txt")
+        .read_text()
+        .replace("quiet=", "ignore_mismatch=True, quiet=")
     )
     exec(script, names := {"__name__": "__main__"})  # noqa: S102
     assert "resuming: 4 of 4" in str(names["runs"])

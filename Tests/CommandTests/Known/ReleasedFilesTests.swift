@@ -1,0 +1,117 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// Opens the files in `Tests/Released`, which released versions wrote.
+struct ReleasedFilesTests {
+    private struct Sweep: Decodable {
+        struct Run: Decodable, Equatable {
+            struct Point: Decodable, Equatable {
+                let loss: Double?
+                let seconds: Double
+            }
+            let points: [Point]
+        }
+        let runs: [Run]
+    }
+
+    private static let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
+        .appendingPathComponent("../../Released").standardizedFileURL
+
+    /// A workspace with copies of these files, without their folders.
+    private func workspace(with files: String...) throws -> Workspace {
+        let workspace = try Workspace()
+        for file in files.map(Self.folder.appendingPathComponent) {
+            try workspace.write(file.lastPathComponent, Data(contentsOf: file))
+        }
+        return workspace
+    }
+
+    private func name(of path: String) -> String { URL(fileURLWithPath: path).lastPathComponent }
+
+    private func numbers(in text: String) -> [Double] {
+        text.split(whereSeparator: \.isWhitespace).compactMap { Double($0) }
+    }
+
+    private func lastFloats(_ count: Int, of bytes: Data) -> [Double] {
+        Array(bytes.suffix(4 * count)).withUnsafeBytes { raw in
+            (0..<count).map { Double(raw.loadUnaligned(fromByteOffset: 4 * $0, as: Float.self)) }
+        }
+    }
+
+    private func areNear(_ found: some Collection<Double>, _ expected: [Double]) -> Bool {
+        !expected.isEmpty && found.count == expected.count
+            && zip(found, expected).allSatisfy { abs($0 - $1) <= 2e-4 * max(0.01, abs($1)) }
+    }
+
+    @Test(arguments: [
+        ("26e4e35/logistic.model", "binary.libsvm"), ("26e4e35/softmax.model", "classes.libsvm"),
+        ("26e4e35/network.safetensors", "table.csv"), ("26e4e35/ratings.model", "ratings.csv"),
+        ("603bdbc4/logistic.model", "binary.libsvm"), ("603bdbc4/softmax.model", "classes.libsvm"),
+        ("603bdbc4/houses.safetensors", "houses.csv"), ("603bdbc4/ratings.model", "ratings.csv"),
+        ("0de659d4/table.model", "log.csv"), ("0de659d4/hashed.model", "log.csv"),
+        ("0de659d4/fields.model", "fields.ffm"), ("41dffe74/scaled.model", "units.libsvm"),
+        ("41dffe74/logarithms.safetensors", "sales.csv"), ("41dffe74/table.model", "sales.csv"),
+    ])
+    func `an old model gives the scores that it gave then`(model: String, rows: String) throws {
+        let workspace = try workspace(with: model, model + ".scores", "data/" + rows)
+        let form = rows == "ratings.csv" ? "" : " --write scores"
+        let outcome = try workspace.relaxed("predict \(name(of: model)) \(rows) --out scores" + form)
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        let expected = numbers(in: try workspace.text(name(of: model) + ".scores"))
+        #expect(areNear(numbers(in: try workspace.text("scores")).prefix(12), expected))
+    }
+
+    @Test(arguments: [
+        ("26e4e35/train-asgd.json", "asgd"), ("603bdbc4/train.json", "sgd"), ("41dffe74/train.json", "sgd"),
+        ("b9bcdfdb/survey.json.gz", "hogwild"), ("b9bcdfdb/tuned.json.gz", "dsgd"),
+    ])
+    func `an old record becomes a page`(record: String, algorithm: String) throws {
+        let workspace = try workspace(with: record)
+        #expect(try workspace.shell("gzip -cdf \(name(of: record)) > old").code == 0)
+        let outcome = try workspace.relaxed("report old --out page.html")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        #expect(try workspace.text("page.html").contains(algorithm))
+    }
+
+    @Test func `an old recorded order replays to the model of its run`() throws {
+        let workspace = try workspace(with: "26e4e35/asgd.order", "26e4e35/asgd.model", "data/binary.libsvm")
+        let outcome = try workspace.relaxed(
+            "train binary.libsvm --algorithm asgd --workers 2 --epochs 2 --step-size 0.05 --replay asgd.order "
+                + "--model-out again")
+        try #require(outcome.code == 0, "\(outcome.errors)")
+        for model in ["asgd.model", "again"] {
+            _ = try workspace.relaxed("predict \(model) binary.libsvm --write scores --out \(model).scores")
+        }
+        #expect(try workspace.text("again.scores") == workspace.text("asgd.model.scores"))
+    }
+
+    @Test func `an old encoded tensor decodes as it did then`() throws {
+        let workspace = try workspace(with: "92f56a33/tensor.rlx", "92f56a33/tensor.values")
+        #expect(try workspace.relaxed("codecs --decode-file tensor.rlx --out back.npy").code == 0)
+        #expect(
+            areNear(
+                lastFloats(96, of: try workspace.bytes("back.npy")), numbers(in: try workspace.text("tensor.values"))))
+    }
+
+    @Test func `old encoded shards decode to their tensors`() throws {
+        let workspace = try workspace(with: "b9bcdfdb/shards.rlx")
+        #expect(try workspace.relaxed("codecs --decode-file shards.rlx --out model.safetensors.index.json").code == 0)
+        for shard in 0..<2 {
+            let bytes = try workspace.bytes("model-0000\(shard + 1)-of-00002.safetensors")
+            #expect(lastFloats(32, of: bytes) == (0..<32).map { Double($0) / 4 - Double(shard) })
+        }
+    }
+
+    @Test func `an old sweep keeps its runs when it is resumed with a second seed`() throws {
+        let workspace = try workspace(with: "92f56a33/sweep.json", "data/binary.libsvm", "data/clients.txt")
+        let old: Sweep = try decode(workspace.text("sweep.json"))
+        let outcome = try workspace.relaxed(
+            "train binary.libsvm --test binary.libsvm --epochs 2 --step-size 0.05 --workers 4 --batch-size 5 "
+                + "--clock virtual --compute 1ms --algorithm dsgd,csgd:codec=natural,fedavg:participants=0.5 "
+                + "--sweep momentum=0,0.5 --network clients.txt --json sweep.json --seeds 2 --resume")
+        #expect(outcome.errors.contains("resuming: the record has 6 of 12 runs"))
+        let new: Sweep = try decode(workspace.text("sweep.json"))
+        #expect(new.runs.count == 12 && old.runs.allSatisfy(new.runs.contains))
+    }
+}
