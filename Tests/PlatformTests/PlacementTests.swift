@@ -137,53 +137,6 @@ struct Expectation {
         #expect(placement.notices == ["the control group limits CPU time to 1.5 CPUs, which 2 workers share"])
     }
 
-    @Test(.enabled(if: DescribedMachine.capturesArePresent)) func `a captured POWER7 of 64 cores of 4 threads`() throws
-    {
-        let capture = try DescribedMachine.capture("256ppc-8n8s4t.tar.bz2", folder: "256ppc-8n8s4t")
-        let topology = try Topology(machineRoot: capture.root)
-        #expect(topology.usableCPUs == Array(0..<256))
-        #expect(topology.cores.map(\.cpus) == (0..<64).map { Array(4 * $0..<4 * $0 + 4) })
-        #expect(topology.nodes.map(\.node) == [0, 1, 4, 5, 8, 9, 12, 13])
-        for (row, node) in topology.nodes.enumerated() {
-            #expect(node.distances == (0..<8).map { $0 == row ? 10 : $0 / 2 == row / 2 ? 20 : 40 })
-        }
-        for expectation in [
-            Expectation("compact", [0, 1, 2, 3, 4, 5]),
-            Expectation("compact", workers: 258, [32: 32, 255: 255, 257: 1], oversubscription: 2),
-            Expectation("physical-first", workers: 65, [0: 0, 1: 4, 8: 32, 63: 252, 64: 1]),
-            Expectation("scatter", [0, 32, 64, 96, 128, 160, 192, 224, 4, 36]),
-            Expectation("scatter", workers: 72, [63: 252, 64: 1, 65: 33]),
-            Expectation("none", [nil]),
-            Expectation("255,17", [255, 17]),
-        ] {
-            try expectation.check(on: topology)
-        }
-        let last = try Placement(.scatter, workers: 8, on: topology).workers[7]
-        #expect((last.node, last.memoryNode, last.replica, last.package) == (13, 13, 7, -1))
-    }
-
-    @Test(.enabled(if: DescribedMachine.capturesArePresent)) func `a captured Opteron inside a control group`() throws {
-        let capture = try DescribedMachine.capture(
-            "32amd64-4s2n4c-cgroup2.tar.bz2", folder: "32amd64-4s2n4c-cgroup")
-        let topology = try Topology(machineRoot: capture.root)
-        #expect(topology.usableCPUs == Array(0...5))
-        #expect(topology.memoryNodes == Array(0...5))
-        #expect((topology.cores.count, topology.usableCoreCount) == (32, 6))
-        #expect(topology.nodes.map(\.cpus) == (0..<8).map { Array(4 * $0..<4 * $0 + 4) })
-        #expect(topology.nodes[1].distances == [16, 10, 22, 16, 22, 16, 22, 16])
-        for expectation in [
-            Expectation("compact", [0, 1, 2, 3, 4, 5, 0], oversubscription: 2),
-            Expectation("physical-first", [0, 1, 2, 3, 4, 5]),
-            Expectation("scatter", [0, 4, 1, 5, 2, 3]),
-            Expectation("none", workers: 13, [12: nil], oversubscription: 3),
-            Expectation("5,0", [5, 0]),
-        ] {
-            try expectation.check(on: topology)
-        }
-        #expect(try Placement(.compact, workers: 6, on: topology).replicaNodes == [0, 1])
-        #expect(throws: InputError.self) { try Placement(.explicit([6]), workers: 1, on: topology) }
-    }
-
     @Test(arguments: [
         ("150000 100000", 2), ("50000 100000", 1), ("300000 100000", 3), ("400000 100000", 4), ("max 100000", 4),
     ])

@@ -141,27 +141,4 @@ public final class DescribedMachine {
         }
         return machine
     }
-
-    // MARK: Captures of real machines
-
-    /// Whether the captures are next to this checkout.
-    public static let capturesArePresent = FileManager.default.fileExists(atPath: captures)
-    private static let captures = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-        .appendingPathComponent("../../../shared/data/topologies").standardizedFileURL.path
-
-    /// Unpacks a capture into a folder of its own, without thousands of files that the placement does not read.
-    public static func capture(
-        _ archive: String, folder: String, hasCaches: Bool = false
-    ) throws -> (holder: DescribedMachine, root: String) {
-        let holder = try DescribedMachine()
-        let tar = Process()
-        tar.executableURL = URL(fileURLWithPath: "/usr/bin/env")
-        tar.arguments = [
-            "tar", "xjf", "\(captures)/\(archive)", "-C", holder.root, "--exclude=device-tree",
-        ]
-        if !hasCaches { tar.arguments?.append("--exclude=cache") }
-        try tar.run()
-        tar.waitUntilExit()
-        return (holder, "\(holder.root)/\(folder)")
-    }
 }

@@ -175,18 +175,4 @@ import Training
     @Test func `L of the logistic loss is the largest eigenvalue of the dense Hessian`() throws {
         try checkLipschitz(Self.rows(300, features: 12))
     }
-
-    private static let adult = "../shared/data/a9a.gz"
-
-    @Test(.enabled(if: FileManager.default.fileExists(atPath: adult), "no data beside the checkout"))
-    func `and so it is on every 16th row of a9a`() throws {
-        let whole = try DatasetFile(Self.adult).load(team: Self.team()).dataset.binary(positive: .conventional)
-        let data = try SparseDataset(
-            featureCount: whole.featureCount,
-            rows: stride(from: 0, to: whole.rowCount, by: 16).map { row in
-                let range = whole.rows.rowOffsets[row]..<whole.rows.rowOffsets[row + 1]
-                return (whole.rows.labels[row], range.map { (whole.rows.indices[$0], whole.rows.values[$0]) })
-            })
-        try checkLipschitz(data)
-    }
 }

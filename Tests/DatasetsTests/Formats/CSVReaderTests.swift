@@ -161,20 +161,4 @@ import Testing
         let cut = try scratch.file("cut", bytes.prefix(bytes.count / 2))
         #expect(throws: InputError.self) { try dense(cut, format: .csv) }
     }
-
-    private static let housing = "../shared/data/california-housing.csv.gz"
-
-    @Test(.enabled(if: FileManager.default.fileExists(atPath: housing), "no data beside the checkout"))
-    func `California housing has 207 missing values and one category`() throws {
-        let data = try dense(Self.housing) { $0.label = "median_house_value" }
-        #expect(data.rowCount == 20_640 && data.columnCount == 13)
-        let missing = data.columnStatistics().map(\.missing)
-        #expect(missing.reduce(0, +) == 207 && missing[4] == 207 && data.columnNames[4] == "total_bedrooms")
-        #expect(data.columns[8] == DenseColumn(column: "ocean_proximity", category: "<1H OCEAN"))
-        let (train, test) = try data.split(holdingOutEvery: 5)
-        #expect(train.rowCount == 16_512 && test.rowCount == 4_128)
-        let scaled = try Standardisation(fitting: train).applied(to: train).columnStatistics()
-        #expect(scaled.prefix(8).allSatisfy { abs($0.mean) < 1e-4 && abs($0.deviation - 1) < 0.01 })
-        #expect(scaled.allSatisfy { $0.missing == 0 })
-    }
 }

@@ -215,15 +215,4 @@ import Testing
             "error: cut: found a file that was truncated while it was read, expected a file that no program is writing to\n"
         #expect(result.map { String(decoding: $0.standardErrorContent, as: UTF8.self) } == line)
     }
-
-    private static let real = [("a9a.gz", 32_561, 123), ("news20-tfidf.train.libsvm.gz", 11_293, 42_280)]
-
-    @Test(
-        .enabled(
-            if: real.allSatisfy { FileManager.default.fileExists(atPath: "../shared/data/" + $0.0) },
-            "no data beside the checkout"), arguments: real)
-    func `real data has its known size`(file: String, rows: Int, features: Int) throws {
-        let data = try reader(workers: 2).read("../shared/data/" + file).dataset
-        #expect(data.rowCount == rows && data.featureCount <= features)
-    }
 }

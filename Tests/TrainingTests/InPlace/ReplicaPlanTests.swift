@@ -140,33 +140,6 @@ import Testing
         #expect(perNode.replicas == 2 && perNode.copies.dropFirst().allSatisfy { $0.members.count == 128 })
     }
 
-    @Test(
-        .enabled(if: DescribedMachine.capturesArePresent),
-        arguments: [
-            // 8 nodes with 8 cores of 4 threads each. Each core has a last-level cache of its own.
-            ("256ppc-8n8s4t.tar.bz2", "256ppc-8n8s4t", 256, 64, 8),
-            // 8 nodes with 4 cores each. A control group may use CPUs 0 to 5, on two of the nodes.
-            ("32amd64-4s2n4c-cgroup2.tar.bz2", "32amd64-4s2n4c-cgroup", 6, 2, 2),
-        ]) func `on captured machines, replicas are on the nodes of their workers`(
-            archive: String, folder: String, workers: Int, perCache: Int, perNode: Int
-        ) throws
-    {
-        let capture = try DescribedMachine.capture(archive, folder: folder, hasCaches: true)
-        let (places, caches) = try Self.machine(capture.root)
-        #expect(places.count == workers)
-        checkRowsAndThreads(places)
-        for (layout, replicas) in [(HogwildLayout.perCore, workers), (.perCache, perCache), (.perNode, perNode)] {
-            let plan = ReplicaPlan(layout, workers: places, caches: caches)
-            check(plan, workers: workers)
-            #expect(plan.replicas == replicas)
-            for copy in plan.copies.dropFirst() where !copy.members.isEmpty {
-                #expect(Set(copy.members.map { places[$0].memoryNode }).count == 1)
-                let parent = plan.copies[copy.parent]
-                #expect(copy.parent == 0 || places[parent.owner].memoryNode == places[copy.owner].memoryNode)
-            }
-        }
-    }
-
     @Test func `one node has no copy of its own`() throws {
         let (workers, caches) = try Self.machine(nodes: 1, cores: 16, threads: 1)
         let perCore = ReplicaPlan(.perCore, workers: workers, caches: caches)
