@@ -10,7 +10,7 @@ public enum CompressedCollective: String, CaseIterable, Sendable, Encodable {
     case multiServer = "multi-server"
     /// Q(1/N sum of Q(v_n)) through one dedicated server, rank N (section 3.3).
     case parameterServer = "parameter-server"
-    /// Q(... Q(Q(v_1) + v_2) ... + v_N) / N, chunk by chunk around a ring (eq. 3.3; the mean, as ERRATA says).
+    /// Q(... Q(Q(v_1) + v_2) ... + v_N) / N, chunk by chunk around a ring (eq. 3.3; the book has the sum).
     case ring = "ring-allreduce"
     /// The aggregation that suits the codec. Codecs that are linear in the vector (`low-rank`, `count-sketch`,
     /// `random-k`) add up floats; with sparse codecs each worker sends its message to all.

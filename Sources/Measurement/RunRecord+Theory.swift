@@ -7,7 +7,7 @@ extension RunRecord {
         public var theorem: String
         /// The number of iterations, T.
         public var iterations: Double
-        /// The step size gamma after the corrections of ERRATA, which the run uses.
+        /// The step size gamma by the corrected formula, which the run uses.
         public var stepSize: Double
         /// The step size that the formula printed in the book gives.
         public var stepSizeAsPrinted: Double

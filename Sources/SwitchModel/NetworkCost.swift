@@ -8,7 +8,7 @@ public enum PortSemantics: String, Sendable, CaseIterable, Encodable {
     case pipelined
 }
 
-/// The two constants of the switch model and the behaviour of its ports (section 1.3.1; ERRATA, switch semantics).
+/// The two constants of the switch model and the behaviour of its ports (section 1.3.1 and the page Errata).
 ///
 /// With `links`, some pairs of ranks have constants of their own: see `between(_:_:)`. Closed forms ignore them.
 public struct NetworkCost: Sendable, Hashable {

@@ -16,7 +16,7 @@ extension Pattern {
     /// are not equal, for example because N does not divide the vector, ranks wait for each other in ways that no
     /// formula here covers; use `PatternPrograms` to simulate them.
     ///
-    /// The result differs from the book as ERRATA explains: ring and multi-server take 2(N-1) steps with N workers.
+    /// The result differs from the book as the page Errata explains: ring and multi-server take 2(N-1) steps with N workers.
     public func closedForm(
         workers: Int, megabytes: Double, over cost: NetworkCost, updates: Int? = nil, computeSeconds: Double = 0
     ) -> ClosedForm {
