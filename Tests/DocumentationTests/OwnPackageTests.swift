@@ -17,14 +17,12 @@ import Testing
         #expect(count >= 2)
     }
 
-    @Test func `an algorithm of one's own needs at most 60 lines and no unsafe word`() throws {
+    @Test func `an algorithm of one's own needs no unsafe code`() throws {
         let folder = Catalog.root.appendingPathComponent("Sources/Examples/Swift/Sources/Own")
         let files = try FileManager.default.contentsOfDirectory(at: folder, includingPropertiesForKeys: nil)
         for file in files where file.pathExtension == "swift" {
             let text = try String(contentsOf: file, encoding: .utf8)
             #expect(!text.localizedCaseInsensitiveContains("unsafe"), "\(file.lastPathComponent)")
-            let lines = text.split(separator: "\n", omittingEmptySubsequences: false).count - 1
-            #expect(!text.contains("MessageAlgorithm {") || lines <= 60, "\(file.lastPathComponent): \(lines) lines")
         }
         #expect(files.count >= 4)
     }

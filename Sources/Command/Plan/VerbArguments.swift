@@ -39,9 +39,12 @@ extension VerbCommand {
         _ abstract: String, usage: String..., more discussion: String = ""
     ) -> CommandConfiguration {
         let ways = usage.isEmpty ? ["[OPTIONS]"] : usage
+        let hidesOptions = Options.all.contains { $0.facts.verbs.contains(verb) && $0.facts.rareVerbs.contains(verb) }
+        let paragraphs = [discussion, hidesOptions ? "--help-hidden shows all options." : ""].filter { !$0.isEmpty }
         return CommandConfiguration(
             commandName: verb.rawValue.split(separator: " ").last.map(String.init), abstract: abstract,
-            usage: ways.map { "relaxed \(verb.rawValue) \($0)" }.joined(separator: "\n"), discussion: discussion)
+            usage: ways.map { "relaxed \(verb.rawValue) \($0)" }.joined(separator: "\n"),
+            discussion: paragraphs.joined(separator: "\n\n"))
     }
 }
 

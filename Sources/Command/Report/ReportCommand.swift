@@ -101,6 +101,7 @@ struct ReportCommand: VerbCommand {
             try AtomicFile.write(
                 figures.page(theme: theme, targetLoss: given.targetLoss, title: given.pageTitle), to: console.file(out),
                 option: "\(Options.output.out)")
+            if given.out == nil { console.show("the page is \(out)\n") }
         }
     }
 }

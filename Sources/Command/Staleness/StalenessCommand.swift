@@ -15,9 +15,7 @@ struct StalenessCommand: VerbCommand {
     static let configuration = described(
         "Measure how stale gradients are, by algorithm and number of workers.",
         usage: "[DATA] [OPTIONS] [@FILE of options]",
-        more: """
-            --help-hidden shows all options. With too few cores, workers take turns.
-            """)
+        more: "With too few cores, workers take turns.")
 
     @Argument(help: .init("Data file, as for `relaxed train`. Default: flights.", valueName: "data"))
     var data: String?

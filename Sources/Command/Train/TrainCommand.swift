@@ -19,7 +19,7 @@ struct TrainCommand: VerbCommand {
             relaxed train houses.csv --label price --hold-out 5 --model-out model
             relaxed train --algorithm asgd,dsgd --workers 16 --clock virtual --compute 1ms
 
-            --help-hidden shows all options. Ctrl-C ends a run early and keeps its results.
+            Ctrl-C ends a run early and keeps its results.
             """)
 
     @Argument(

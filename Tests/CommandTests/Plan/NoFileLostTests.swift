@@ -43,7 +43,7 @@ import Testing
     @Test func `a file that was not named is replaced only by the verb that wrote it`() throws {
         #expect(try workspace.relaxed("\(train) --json runs.json").code == 0)
         try expectRefusal("survey data --out runs.html", in: workspace, ["runs.json", "did not write"])
-        #expect(try workspace.relaxed("report runs.json").code == 0 && workspace.relaxed("report runs.json").code == 0)
+        for _ in 0..<2 { #expect(try workspace.relaxed("report runs.json").output == "the page is report.html\n") }
         try workspace.write("report.html", "mine")
         try expectRefusal("report runs.json", in: workspace, ["did not write"])
     }

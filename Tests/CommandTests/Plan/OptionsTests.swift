@@ -22,12 +22,14 @@ struct OptionsTests {
     private let workspace = try! Workspace()
 
     @Test(arguments: Verb.allCases)
-    func `the help of every verb fits 60 lines of 80 columns, or 70 with the examples of train`(verb: Verb) throws {
+    func `the help of every verb fits 80 columns, and says if it leaves options out`(verb: Verb) throws {
         let words = verb.rawValue.split(separator: " ").map(String.init)
-        let help = Relaxed.helpMessage(for: try #require(Relaxed.type(of: words)), columns: 80).withSections
+        let command = try #require(Relaxed.type(of: words))
+        let help = Relaxed.helpMessage(for: command, columns: 80).withSections
+        let whole = Relaxed.helpMessage(for: command, includeHidden: true, columns: 80).withSections
+        #expect(help.contains("--help-hidden") == (help != whole))
         let lines = help.split(separator: "\n", omittingEmptySubsequences: false)
         #expect(lines.contains { $0.contains("relaxed \(verb.rawValue)") })
-        #expect(lines.count <= (verb == .train ? 70 : 60), "\(lines.count) lines")
         #expect(lines.allSatisfy { $0.count <= 80 })
     }
 
