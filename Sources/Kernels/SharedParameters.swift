@@ -54,7 +54,42 @@ internal import Synchronization
     }
 
     /// A copy of all coordinates.
-    public var values: [Float] { (0..<count).map { unsafe pointer[$0].load(ordering: .relaxed) } }
+    public var values: [Float] { unsafe Blocks.copy(of: UnsafeBufferPointer(start: floats, count: count)) }
+
+    /// The coordinates, for a caller that is the only one to touch its part of them. Atomic<Float> has the layout of a Float.
+    @inlinable package var floats: UnsafeMutablePointer<Float> {
+        unsafe UnsafeMutableRawPointer(pointer).assumingMemoryBound(to: Float.self)
+    }
+
+    /// The coordinates in a block of a pass over a whole model. One thread is done with fewer before others wake up.
+    package static let blockLength = 1 << 18
+
+    /// Whether all coordinates are 0.
+    package var isZero: Bool {
+        Blocks.allSatisfy(of: count, length: Self.blockLength) { largestMagnitudeBits(in: $0) == 0 }
+    }
+
+    /// Whether these coordinates are finite.
+    package func areFinite(_ range: Range<Int>) -> Bool { largestMagnitudeBits(in: range) < Float.infinity.bitPattern }
+
+    /// Magnitudes have the order of their bits, with NaN last. The compiler vectorises a maximum of integers.
+    private func largestMagnitudeBits(in range: Range<Int>) -> UInt32 {
+        let first = unsafe floats + range.lowerBound
+        var largest: UInt32 = 0
+        for j in 0..<range.count { largest = unsafe max(largest, first[j].bitPattern & 0x7FFF_FFFF) }
+        return largest
+    }
+
+    /// Overwrites the first coordinates with `values`.
+    package func load(_ values: [Float]) {
+        precondition(values.count <= count, "\(values.count) coordinates into \(count)")
+        unsafe values.withUnsafeBufferPointer { values in
+            Blocks.forEach(of: values.count, length: 2 * Self.blockLength) { block in
+                unsafe (floats + block.lowerBound).update(
+                    from: values.baseAddress! + block.lowerBound, count: block.count)
+            }
+        }
+    }
 
     /// Passes the coordinates to `body` as plain floats.
     public func withSpan<Result, Failure: Error>(

@@ -1,5 +1,3 @@
-internal import Kernels
-
 /// The metrics of one model on one set of rows.
 public struct Evaluation: Sendable, Codable, Equatable {
     /// The mean loss over the rows, without the penalty.
@@ -55,50 +53,4 @@ public enum SampledRows {
     static func head(of part: Range<Int>) -> Range<Int> {
         part.lowerBound..<part.lowerBound + (part.count + of - 1) / of
     }
-}
-
-/// Returns the area under the ROC curve: the probability that a positive row has a higher score than a negative one, where ties count half.
-///
-/// `scores` and `labels` (+1 or -1) must have the same length. nil if a class is missing.
-@_documentation(visibility: internal)
-public func areaUnderROC(scores: some Sequence<Float>, labels: some Sequence<Float>) -> Double? {
-    // One word per row: the score as an integer with the same order, then the class.
-    var keys: [UInt64] = []
-    keys.reserveCapacity(scores.underestimatedCount)
-    var positives = 0
-    for (score, label) in zip(scores, labels) {
-        let bits = (score + 0).bitPattern  // + 0: -0 becomes 0
-        let ordered = bits & 0x8000_0000 == 0 ? bits | 0x8000_0000 : ~bits
-        keys.append(UInt64(ordered) << 1 | (label > 0 ? 1 : 0))
-        positives += label > 0 ? 1 : 0
-    }
-    let negatives = keys.count - positives
-    guard positives > 0 && negatives > 0 else { return nil }
-    // All pairs tie, as for a model of zeros.
-    if keys.allSatisfy({ $0 >> 1 == keys[0] >> 1 }) { return 0.5 }
-    sortByKey(&keys)
-    // Twice the Mann-Whitney statistic. Each pair of a positive and a negative row counts 2 if the positive row has the
-    // higher score, and 1 if they tie.
-    var twicePairs = 0.0
-    var negativesBelow = 0
-    var start = 0
-    while start < keys.count {
-        var end = start
-        var tiedPositives = 0
-        while end < keys.count && keys[end] >> 1 == keys[start] >> 1 {
-            tiedPositives += Int(keys[end] & 1)
-            end += 1
-        }
-        let tiedNegatives = end - start - tiedPositives
-        twicePairs += Double(tiedPositives) * Double(2 * negativesBelow + tiedNegatives)
-        negativesBelow += tiedNegatives
-        start = end
-    }
-    return twicePairs / 2 / Double(positives) / Double(negatives)
-}
-
-/// The AUC of a softmax of the classes 0 and 1, from the two scores of each row; nil if a score is not finite.
-func areaUnderROC(pairs: [Float], classes: [Float]) -> Double? {
-    guard pairs.allSatisfy(\.isFinite) else { return nil }
-    return areaUnderROC(scores: classes.indices.lazy.map { pairs[2 * $0 + 1] - pairs[2 * $0] }, labels: classes)
 }

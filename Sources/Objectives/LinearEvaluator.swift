@@ -24,7 +24,8 @@ public final class LinearEvaluator {
     private var sums: PageBuffer<Sums>
     private var scores: PageBuffer<Float>
     private var gradients: PageBuffer<Double>
-    private let targetSumOfSquares: Double
+    /// `targetSquares` of all rows.
+    private lazy var targetSumOfSquares = targetSquares(ranges)
 
     private static func sliceCount(parameters: Int) -> Int {
         max(1, min(16, gradientBudget / (8 * max(1, parameters))))
@@ -43,17 +44,16 @@ public final class LinearEvaluator {
         gradients = try PageBuffer(count: 0)
         // Counts the memory of the growing array of sort keys that the AUC needs.
         try MemoryCount.add(12, times: data.rowCount)
-        let labels = unsafe UnsafeBufferPointer(start: data.rows.labels, count: data.rowCount)
-        let mean = unsafe labels.reduce(0.0) { $0 + Double($1) } / Double(max(1, data.rowCount))
-        targetSumOfSquares = unsafe labels.reduce(0.0) { $0 + (Double($1) - mean) * (Double($1) - mean) }
     }
 
-    /// Returns the metrics of `model` on all rows or on a sample of them, AUC only if requested. All workers of `team` take part.
+    /// Returns the metrics of `model` on all rows or on a sample of them, AUC only if requested.
+    ///
+    /// The workers of `team` share the rows. If there are more cores than workers, spare threads may do so instead.
     public func evaluate(
         _ model: SharedParameters, team: WorkerTeam, withAUC: Bool = true, onSample: Bool = false
     ) -> Evaluation {
         let rows = onSample ? ranges.map(SampledRows.head) : ranges
-        let isZero = (0..<model.count).allSatisfy { model[$0] == 0 }
+        let isZero = model.count <= 16 * data.nonzeroCount && model.isZero
         pass(isZero ? nil : model, rows, team: team)
         return figures(rows, withAUC: withAUC)
     }
@@ -84,9 +84,9 @@ public final class LinearEvaluator {
         let partial = unsafe SendablePointer(gradients.pointer)
         unsafe gradient.withUnsafeMutableBufferPointer { gradient in
             let gradient = unsafe SendablePointer(gradient.baseAddress!)
-            _ = team.run { rank in
+            team.forEachBlock(of: model.count, length: Blocks.usualLength / 4 / slices) { coordinates in
                 // Each coordinate is summed in the order of the slices.
-                for j in model.count * rank / team.count..<model.count * (rank + 1) / team.count {
+                for j in coordinates {
                     var sum = 0.0
                     for slice in 0..<slices { unsafe sum += partial.pointer[slice * model.count + j] }
                     unsafe gradient.pointer[j] = sum * mean + (j < features ? l2 * Double(model[j]) : 0)
@@ -98,13 +98,17 @@ public final class LinearEvaluator {
     /// Returns the penalty of a model, (l2 / 2) norm(w)^2.
     public func penalty(_ model: SharedParameters) -> Double {
         guard objective.l2 > 0 else { return 0 }
-        var sum = 0.0
-        for j in 0..<features { sum += Double(model[j]) * Double(model[j]) }
+        let weights = unsafe model.floats
+        let sum = Blocks.sum(of: features) { block in
+            block.reduce(0.0) { unsafe $0 + Double(weights[$1]) * Double(weights[$1]) }
+        }
         return objective.l2 / 2 * sum
     }
 
     /// The prediction for each row from the last evaluation.
-    public var predictions: [Float] { (0..<data.rowCount).map { unsafe scores.pointer[$0] } }
+    public var predictions: [Float] {
+        unsafe Blocks.copy(of: UnsafeBufferPointer(start: scores.pointer, count: data.rowCount))
+    }
 
     /// The sums over one part of the rows.
     private struct Sums: BitwiseCopyable {
@@ -118,8 +122,9 @@ public final class LinearEvaluator {
         let (features, hasIntercept, loss) = (features, objective.intercept, objective.loss)
         let scores = unsafe SendablePointer(scores.pointer)
         let sums = unsafe SendablePointer(sums.pointer)
-        _ = team.run { rank in
-            for part in stride(from: rank, to: ranges.count, by: team.count) {
+        let length = max(1, data.blockRows / 4 / max(1, ranges[0].count))
+        team.forEachBlock(of: ranges.count, length: length) { parts in
+            for part in parts {
                 let range = ranges[part]
                 if let model {
                     unsafe score(
@@ -148,8 +153,8 @@ public final class LinearEvaluator {
         let rowCount = data.rowCount
         let (slices, features, hasIntercept, loss) = (slices, features, objective.intercept, objective.loss)
         let gradients = unsafe SendablePointer(gradients.pointer)
-        _ = team.run { rank in
-            for slice in stride(from: rank, to: slices, by: team.count) {
+        team.forEachBlock(of: slices, length: rowCount > data.blockRows ? 1 : slices) { own in
+            for slice in own {
                 let range = rowCount * slice / slices..<rowCount * (slice + 1) / slices
                 let gradient = unsafe gradients.pointer + slice * model.count
                 switch loss {
@@ -181,14 +186,8 @@ public final class LinearEvaluator {
         if objective.loss.isClassification {
             result.accuracy = Double(total.right) / Double(max(1, count))
             if withAUC {
-                result.auc =
-                    isSample
-                    ? areaUnderROC(
-                        scores: ranges.joined().map { unsafe scores.pointer[$0] },
-                        labels: ranges.joined().map { unsafe data.rows.labels[$0] })
-                    : unsafe areaUnderROC(
-                        scores: UnsafeBufferPointer(start: scores.pointer, count: count),
-                        labels: UnsafeBufferPointer(start: data.rows.labels, count: count))
+                let (scores, labels) = unsafe (scores.pointer, data.rows.labels)
+                result.auc = areaUnderROC(parts: ranges) { unsafe RankKey(score: scores[$0], label: labels[$0]) }
             }
         } else {
             let squares = isSample ? targetSquares(ranges) : targetSumOfSquares
@@ -199,9 +198,14 @@ public final class LinearEvaluator {
 
     /// The sum of squared differences between the targets of these rows and their mean.
     private func targetSquares(_ ranges: [Range<Int>]) -> Double {
-        let targets = ranges.joined().map { unsafe Double(data.rows.labels[$0]) }
-        let mean = targets.reduce(0, +) / Double(max(1, targets.count))
-        return targets.reduce(0) { $0 + ($1 - mean) * ($1 - mean) }
+        let (targets, count) = unsafe (data.rows.labels, max(1, ranges.reduce(0) { $0 + $1.count }))
+        @inline(__always) func sum(_ term: (Double) -> Double) -> Double {
+            Blocks.sum(of: ranges.count, length: max(1, Blocks.usualLength * ranges.count / count)) { parts in
+                ranges[parts].reduce(0.0) { sum, rows in rows.reduce(sum) { unsafe $0 + term(Double(targets[$1])) } }
+            }
+        }
+        let mean = sum { $0 } / Double(count)
+        return sum { ($0 - mean) * ($0 - mean) }
     }
 }
 
@@ -217,13 +221,18 @@ private func score(
     into scores: UnsafeMutablePointer<Float>
 ) {
     let intercept = hasIntercept ? Double(model[features]) : 0
+    let (weights, prefetches) = unsafe (model.pointer, CoreCache.isExceeded(byParameters: model.count))
     for row in range {
+        if prefetches, row + weightPrefetchRows < range.upperBound {
+            let later = unsafe rows.rowOffsets + row + weightPrefetchRows
+            unsafe prefetchWeights(weights, rows.indices + later[0], later[1] - later[0])
+        }
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row + 1] - start
         unsafe scores[row] = Float(
             intercept
                 + sparseDotInDouble(
-                    model.pointer, dimension: features, rows.indices + start, rows.values + start, count))
+                    weights, dimension: features, rows.indices + start, rows.values + start, count))
     }
 }
 
@@ -274,14 +283,16 @@ extension LinearEvaluator {
             let range = start..<min(start + window, features)
             unsafe sumGradients(
                 of: range, SendablePointer(derivatives.pointer), team: team, into: SendablePointer(sums.pointer))
-            for j in range {
-                let g = unsafe sums.pointer[j - start] * mean + objective.l2 * Double(model[j])
-                squares += g * g
+            let (summed, weights, l2) = unsafe (sums.pointer, model.floats, objective.l2)
+            squares += Blocks.sum(of: range.count) { block in
+                block.reduce(0.0) { squares, j in
+                    let g = unsafe summed[j] * mean + l2 * Double(weights[start + j])
+                    return squares + g * g
+                }
             }
         }
         if objective.intercept {
-            var sum = 0.0
-            for row in 0..<data.rowCount { unsafe sum += derivatives.pointer[row] }
+            let sum = Blocks.sum(of: data.rowCount) { rows in rows.reduce(0.0) { unsafe $0 + derivatives.pointer[$1] } }
             squares += sum * mean * (sum * mean)
         }
         return squares
@@ -299,9 +310,9 @@ extension LinearEvaluator {
         let rows = unsafe data.rows
         let rowCount = data.rowCount
         let (features, hasIntercept) = (features, objective.intercept)
-        _ = team.run { rank in
+        team.forEachBlock(of: rowCount, length: max(1, data.blockRows / 4)) { block in
             let intercept = hasIntercept ? Double(model[features]) : 0
-            for row in rowCount * rank / team.count..<rowCount * (rank + 1) / team.count {
+            for row in block {
                 let start = unsafe rows.rowOffsets[row]
                 let count = unsafe rows.rowOffsets[row + 1] - start
                 let z =
@@ -321,8 +332,8 @@ extension LinearEvaluator {
         let rows = unsafe data.rows
         let rowCount = data.rowCount
         let shares = Self.shares
-        _ = team.run { rank in
-            for share in stride(from: rank, to: shares, by: team.count) {
+        team.forEachBlock(of: shares, length: rowCount > data.blockRows ? 1 : shares) { own in
+            for share in own {
                 let lower = window.lowerBound + window.count * share / shares
                 let upper = window.lowerBound + window.count * (share + 1) / shares
                 unsafe (sums.pointer + (lower - window.lowerBound)).update(repeating: 0, count: upper - lower)
@@ -330,7 +341,7 @@ extension LinearEvaluator {
                     let derivative = unsafe derivatives.pointer[row]
                     if derivative == 0 { continue }
                     let end = unsafe rows.rowOffsets[row + 1]
-                    var k = unsafe firstIndex(atLeast: lower, rows.indices, rows.rowOffsets[row]..<end)
+                    var k = unsafe rows.firstNonzero(from: lower, in: rows.rowOffsets[row]..<end)
                     while k < end, unsafe Int(rows.indices[k]) < upper {
                         unsafe sums.pointer[Int(rows.indices[k]) - window.lowerBound].addProduct(
                             derivative, Double(rows.values[k]))
@@ -340,14 +351,4 @@ extension LinearEvaluator {
             }
         }
     }
-}
-
-/// Returns the first position in `range` whose index is at least `bound`. The indices must be ascending.
-func firstIndex(atLeast bound: Int, _ indices: UnsafePointer<UInt32>, _ range: Range<Int>) -> Int {
-    var (low, high) = (range.lowerBound, range.upperBound)
-    while low < high {
-        let middle = (low + high) / 2
-        if unsafe Int(indices[middle]) < bound { low = middle + 1 } else { high = middle }
-    }
-    return low
 }

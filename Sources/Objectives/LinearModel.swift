@@ -24,25 +24,16 @@ public struct LinearModel: Sendable, Equatable {
         self.negativeLabel = negativeLabel
     }
 
-    /// The LIBLINEAR solver that gives the same predictions as each loss.
-    private static let solvers: [LossKind: String] = [
-        .logistic: "L2R_LR", .hinge: "L2R_L1LOSS_SVC_DUAL", .squared: "L2R_L2LOSS_SVR",
-    ]
-
     /// Whether a label is a whole number of at most 64 bits.
     static func isLabel(_ label: Label) -> Bool { label.isWhole && label.value.magnitude <= 0x1p64 }
 
     /// Returns the text of the file. Throws if a label is not a whole number, as LIBLINEAR requires. LIBLINEAR's own
     /// programs read only labels that fit into 32 bits.
     public func libLinearText() throws(InputError) -> String {
-        for label in [positiveLabel, negativeLabel] where loss.isClassification && !Self.isLabel(label) {
-            throw InputError(at: "the model", found: "the label \(label.text)", expected: "whole numbers as labels")
-        }
-        return ModelText.text(
-            solver: Self.solvers[loss]!, classes: 2,
-            labels: loss.isClassification ? [positiveLabel, negativeLabel] : [],
-            features: weights.count, hasIntercept: intercept != nil,
-            weights: weights + (intercept.map { [$0] } ?? []), columns: 1)
+        let file = try ModelFile(
+            loss: loss, labels: (positiveLabel, negativeLabel), parameters: weights + (intercept.map { [$0] } ?? []),
+            hasIntercept: intercept != nil)
+        return try file.text.string()
     }
 }
 
@@ -105,7 +96,7 @@ extension SharedParameters {
     /// Copies the weights, followed by the intercept if the model has one.
     public convenience init(_ model: LinearModel) throws(InputError) {
         try self.init(count: model.weights.count + (model.intercept == nil ? 0 : 1))
-        for (j, weight) in model.weights.enumerated() { self[j] = weight }
+        load(model.weights)
         if let intercept = model.intercept { self[model.weights.count] = intercept }
     }
 }

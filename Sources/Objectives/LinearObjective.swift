@@ -42,37 +42,18 @@ public final class SparsePenalty: Sendable {
 
     /// Counts the features of the training rows.
     public init(_ data: SparseDataset) throws(InputError) {
-        var counts = try FeatureCounts(features: data.featureCount)
-        counts.add(data)
-        weights = try counts.weights(rowCount: data.rowCount)
-    }
-}
-
-/// The number of rows that have each feature. These are integers, because counting in floats would stop at 2^24.
-struct FeatureCounts: ~Copyable {
-    /// UInt32 suffices, because there are fewer than 2^32 rows.
-    private let counts: PageBuffer<UInt32>
-
-    init(features: Int) throws(InputError) { counts = try PageBuffer(count: features) }
-
-    subscript(feature: Int) -> UInt32 {
-        get { unsafe counts.pointer[feature] }
-        set { unsafe counts.pointer[feature] = newValue }
+        weights = try Self.weights(counts: data.rowsOfFeatures(), rowCount: data.rowCount)
     }
 
-    mutating func add(_ data: SparseDataset) {
-        let rows = unsafe data.rows
-        let counts = unsafe counts.pointer
-        for k in 0..<data.nonzeroCount { unsafe counts[Int(rows.indices[k])] += 1 }
-    }
-
-    /// Returns M / n_j for each feature; 0 for features that are in no row.
-    func weights(rowCount: Int) throws(InputError) -> PageBuffer<Float> {
-        let weights = try PageBuffer<Float>(count: counts.count)
-        for j in 0..<counts.count where unsafe counts.pointer[j] > 0 {
-            unsafe weights.pointer[j] = Float(Double(rowCount) / Double(counts.pointer[j]))
+    /// Returns M / n_j for each feature; 0 for features that are in no row. The counts are integers, because counting in
+    /// floats would stop at 2^24.
+    static func weights(counts: borrowing PageBuffer<UInt32>, rowCount: Int) throws(InputError) -> PageBuffer<Float> {
+        let buffer = try PageBuffer<Float>(count: counts.count)
+        let (rows, weights) = unsafe (counts.pointer, buffer.pointer)
+        Blocks.forEach(of: buffer.count) { features in
+            for j in features where unsafe rows[j] > 0 { unsafe weights[j] = Float(Double(rowCount) / Double(rows[j])) }
         }
-        return weights
+        return buffer
     }
 }
 

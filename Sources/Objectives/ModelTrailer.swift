@@ -8,8 +8,10 @@ package struct ModelTrailer: Sendable, Equatable {
     package struct Details: Codable, Sendable, Equatable {
         /// The numeric labels that were joined into the positive class.
         package var positive: [String]?
-        /// The scales that are folded into the weights. Only further training needs them.
+        /// The scales that are folded into the weights. Further training needs them, and so do `interceptRemainders`.
         package var scales: FeatureScales?
+        /// See `ModelFile.interceptRemainders`.
+        package var interceptRemainders: [Double]?
         /// True if the features are the columns of an array.
         package var isArray: Bool?
         /// Nil for models of other programs and of earlier versions.

@@ -1,4 +1,4 @@
-internal import Datasets
+package import Datasets
 public import Platform
 
 /// A model that `train` saved: LIBLINEAR's text for models on sparse rows, safetensors for perceptrons on dense rows and for ratings.
@@ -39,6 +39,33 @@ public enum SavedModel: Sendable {
         }
     }
 
+    /// Nil unless the model is for sparse rows.
+    package var trailer: ModelTrailer? {
+        switch self {
+        case .linear(let model): model.trailer
+        case .softmax(let model): model.trailer
+        case .dense, .ratings: nil
+        }
+    }
+
+    /// The same model for scaled rows, and their scales. Nil unless floats are too coarse to score rows as they are.
+    package var onScaledRows: (model: SavedModel, scales: FeatureScales)? {
+        guard let remainders = trailer?.details.interceptRemainders,
+            let scales = trailer?.details.scales?.withoutTargets
+        else { return nil }
+        switch self {
+        case .linear(var model):
+            guard let intercept = model.intercept else { return nil }
+            model.weights = scales.unfolded(model.weights + [intercept], outputs: 1, remainders: remainders)
+            model.intercept = model.weights.removeLast()
+            return (.linear(model), scales)
+        case .softmax(var model):
+            model.parameters = scales.unfolded(model.parameters, outputs: model.labels.count, remainders: remainders)
+            return (.softmax(model), scales)
+        case .dense, .ratings: return nil
+        }
+    }
+
     /// Whether the first bytes are those of a safetensors file: the length of the header, whose highest byte is always 0, and then the header's
     /// opening brace.
     static func isDense(_ head: [UInt8]) -> Bool { head.count > 8 && head[7] == 0 && head[8] == UInt8(ascii: "{") }
@@ -62,22 +89,6 @@ struct ModelText: ~Copyable {
     private var position = 0
     private var line = 0
     private var header: [String: (line: Int, words: [String])] = [:]
-
-    /// The text of a model file. After the line `w`, each line has `columns` weights.
-    static func text(
-        solver: String, classes: Int, labels: [Label], features: Int, hasIntercept: Bool, weights: [Float], columns: Int
-    ) -> String {
-        var text = "solver_type \(solver)\nnr_class \(classes)\n"
-        if !labels.isEmpty { text += "label \(labels.map(\.text).joined(separator: " "))\n" }
-        text += "nr_feature \(features)\nbias \(hasIntercept ? 1 : -1)\nw\n"
-        text.reserveCapacity(text.utf8.count + 14 * weights.count)
-        for (j, weight) in weights.enumerated() {
-            // Writes NaN without a sign, as LIBLINEAR's reader requires.
-            text += weight.isNaN ? "nan " : "\(weight) "
-            if (j + 1) % columns == 0 { text += "\n" }
-        }
-        return text
-    }
 
     /// Reads the header, up to the line `w`. A zero byte must end the text.
     init(_ bytes: [UInt8], name: String) throws(InputError) {
@@ -117,7 +128,9 @@ struct ModelText: ~Copyable {
         if let count = trailer.table?.featureCount, count != features {
             throw refusal("nr_feature", expected: "nr_feature \(count), as the list of columns says")
         }
-        if trailer.details.scales?.fit(featureCount: features, hasIntercept: bias >= 0) == false {
+        if trailer.details.scales?.fit(featureCount: features, hasIntercept: bias >= 0) == false
+            || trailer.details.interceptRemainders?.count ?? columns != columns
+        {
             throw InputError(
                 at: name, found: "scales that do not fit the weights", expected: "the line that train wrote")
         }
@@ -132,30 +145,14 @@ struct ModelText: ~Copyable {
     }
 
     private mutating func readLines(columns: Int, reserving count: Int) throws(InputError) -> [Float] {
-        var weights: [Float] = []
         // A weight takes at least two bytes. The file may have fewer weights than its header claims.
-        weights.reserveCapacity(min(count, bytes.count / 2))
-        let powers = unsafe Decimal.powers
+        var (weights, end) = WeightLines.read(
+            bytes, from: position, columns: columns, most: min(count, bytes.count / 2))
+        position = end
+        line += weights.count / columns
+        // What is left are the trailer, blank lines, unusual numbers and errors.
         while position < bytes.count - 1 {
-            let (start, before) = (position, weights.count)
-            for _ in 0..<columns {
-                while Self.isBlank(bytes[position]) { position += 1 }
-                let first = position
-                let weight = unsafe bytes.withUnsafeBufferPointer { bytes in
-                    var p = unsafe bytes.baseAddress! + first
-                    let value = unsafe Decimal.parse(&p, powers: powers)
-                    position = unsafe p - bytes.baseAddress!
-                    return value
-                }
-                guard weight.isFinite, Self.isBlank(bytes[position]) || Self.isEnd(bytes[position]) else { break }
-                weights.append(weight)
-            }
-            if weights.count - before == columns, restOfLineIsBlank() {
-                line += 1
-                continue
-            }
-            weights.removeLast(weights.count - before)
-            position = start
+            let start = position
             if bytes[start...].starts(with: ModelTrailer.tablePrefix.utf8) {
                 let json = bytes[start..<bytes.count - 1].dropFirst(ModelTrailer.tablePrefix.utf8.count)
                 trailer.table = try TableEncoding(json: json, at: "\(name):\(line + 1)")
@@ -207,17 +204,6 @@ struct ModelText: ~Copyable {
         return InputError(at: "\(name):\(line)", found: "\"\(text)\"", expected: expected)
     }
 
-    /// Moves past the newline, or to the end of the text. Returns false if there is anything but white space before it.
-    private mutating func restOfLineIsBlank() -> Bool {
-        while position < bytes.count - 1 {
-            let byte = bytes[position]
-            if !Self.isBlank(byte) && byte != UInt8(ascii: "\n") { return false }
-            position += 1
-            if byte == UInt8(ascii: "\n") { break }
-        }
-        return true
-    }
-
     /// Returns the words of the next line; nil at the end.
     private mutating func nextLine() -> [String]? {
         if position >= bytes.count - 1 { return nil }
@@ -228,9 +214,7 @@ struct ModelText: ~Copyable {
         return content.split(whereSeparator: Self.isBlank).map { String(decoding: $0, as: UTF8.self) }
     }
 
-    private static func isEnd(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "\n") || byte == 0 }
-
-    private static func isBlank(_ byte: UInt8) -> Bool {
+    static func isBlank(_ byte: UInt8) -> Bool {
         byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") || byte == UInt8(ascii: "\r")
     }
 }

@@ -1,7 +1,6 @@
 public import Datasets
 internal import Kernels
 public import Platform
-internal import Synchronization
 
 /// Computes the loss, the accuracy, the scores and the full gradient of a softmax over sparse rows.
 ///
@@ -18,7 +17,6 @@ public final class SoftmaxEvaluator {
     /// Number of features of the model. Features of a row beyond it count as 0.
     public let features: Int
     private let team: WorkerTeam
-    private let blocks: PageBuffer<Float>
     /// The derivatives of each row's loss with respect to its scores, used by `gradient`.
     private var derivatives: PageBuffer<Float>
 
@@ -30,7 +28,7 @@ public final class SoftmaxEvaluator {
         self.objective = objective
         self.features = features
         self.team = team
-        blocks = try PageBuffer(count: team.count * Self.blockRows * objective.classes)
+        try MemoryCount.add(4 * Self.blockRows * objective.classes, times: team.count)
         derivatives = try PageBuffer(count: 0)
     }
 
@@ -39,15 +37,19 @@ public final class SoftmaxEvaluator {
         let count = (data.rowCount + Self.blockRows - 1) / Self.blockRows
         let all = (0..<count).map { $0 * Self.blockRows..<min(data.rowCount, ($0 + 1) * Self.blockRows) }
         let ranges = onSample ? all.map(SampledRows.head) : all
-        let partial = Locked([DenseSums](repeating: DenseSums(), count: ranges.count))
         let (rows, classes) = unsafe (data.rows, objective.classes)
-        unsafe forEachBlock(ranges, parameters) { block, range, scores in
-            let found = unsafe softmaxLoss(
-                scores, labels: rows.labels + range.lowerBound, rows: range.count, classes: classes)
-            partial.withLock { $0[block] = DenseSums(loss: found.loss, right: found.right) }
+        var partial = [DenseSums](repeating: DenseSums(), count: ranges.count)
+        unsafe partial.withUnsafeMutableBufferPointer { buffer in
+            // Each block writes its own element.
+            nonisolated(unsafe) let partial = unsafe buffer
+            unsafe forEachBlock(ranges, parameters) { block, range, scores in
+                let found = unsafe softmaxLoss(
+                    scores, labels: rows.labels + range.lowerBound, rows: range.count, classes: classes)
+                unsafe partial[block] = DenseSums(loss: found.loss, right: found.right)
+            }
         }
         var total = DenseSums(right: 0)
-        for sums in partial.withLock({ $0 }) { total += sums }
+        for sums in partial { total += sums }
         let rowCount = ranges.reduce(0) { $0 + $1.count }
         var result = Evaluation(
             loss: total.loss / Double(max(1, rowCount)),
@@ -60,14 +62,15 @@ public final class SoftmaxEvaluator {
     public func scores(_ parameters: Span<Float>) throws(InputError) -> [Float] {
         let found = try PageBuffer<Float>(count: data.rowCount * objective.classes)
         unsafe fill(found.pointer, at: parameters) { _, _ in }
-        return unsafe Array(UnsafeBufferPointer(start: found.pointer, count: found.count))
+        return unsafe Blocks.copy(of: UnsafeBufferPointer(start: found.pointer, count: found.count))
     }
 
     /// Like `evaluate(_:onSample:)`. The AUC is only for two classes, and always from all rows.
     package func evaluate(_ parameters: Span<Float>, figures: EvaluationFigures) -> Evaluation {
         var result = evaluate(parameters, onSample: figures.contains(.sample))
         if figures.contains(.auc), objective.classes == 2, let pairs = try? scores(parameters) {
-            result.auc = areaUnderROC(pairs: pairs, classes: (0..<data.rowCount).map(data.label(ofRow:)))
+            let classes = unsafe Blocks.copy(of: UnsafeBufferPointer(start: data.rows.labels, count: data.rowCount))
+            result.auc = areaUnderROC(pairs: pairs, classes: classes)
         }
         return result
     }
@@ -89,15 +92,15 @@ public final class SoftmaxEvaluator {
             _ = unsafe softmaxDerivatives(scores, label: Int(rows.labels[row]), classes: classes)
         }
         let (mean, l2) = (1 / Double(max(1, data.rowCount)), objective.l2)
-        let (features, shares, workers) = (features, max(Self.shares, team.count), team.count)
+        let (features, shares) = (features, max(Self.shares, team.count))
         let source = unsafe SendablePointer(derivatives.pointer)
         unsafe parameters.withUnsafeBufferPointer { parameters in
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
             unsafe gradient.withUnsafeMutableBufferPointer { gradient in
                 let target = unsafe SendablePointer(gradient.baseAddress!)
-                _ = team.run { rank in
+                team.forEachBlock(of: shares, length: classes * data.rowCount > data.blockRows ? 1 : shares) { own in
                     // Each coordinate is summed in the order of the rows.
-                    for share in stride(from: rank, to: shares, by: workers) {
+                    for share in own {
                         let window = features * share / shares..<features * (share + 1) / shares
                         let sums = unsafe target.pointer
                         unsafe (sums + window.lowerBound * classes).update(repeating: 0, count: window.count * classes)
@@ -110,11 +113,10 @@ public final class SoftmaxEvaluator {
             }
         }
         guard objective.intercept else { return }
-        for k in 0..<classes {
-            var sum = 0.0
-            for row in 0..<data.rowCount { unsafe sum += Double(derivatives.pointer[row * classes + k]) }
-            gradient[features * classes + k] = mean * sum
+        let blocks = Blocks.map(of: data.rowCount, length: Blocks.usualLength / 4) { rows in
+            (0..<classes).map { k in rows.reduce(0.0) { unsafe $0 + Double(source.pointer[$1 * classes + k]) } }
         }
+        for k in 0..<classes { gradient[features * classes + k] = mean * blocks.reduce(0) { $0 + $1[k] } }
     }
 
     /// Writes the K scores of each row to `target`, and calls `body` for each row with its scores.
@@ -139,16 +141,24 @@ public final class SoftmaxEvaluator {
         _ ranges: [Range<Int>], _ parameters: Span<Float>,
         _ body: @Sendable (_ block: Int, _ rows: Range<Int>, _ scores: UnsafeMutablePointer<Float>) -> Void
     ) {
-        let (rows, objective, features, workers) = unsafe (data.rows, objective, features, team.count)
-        let (memory, classes) = unsafe (SendablePointer(blocks.pointer), objective.classes)
+        let (rows, objective, features) = unsafe (data.rows, objective, features)
+        let (classes, prefetches) = (objective.classes, CoreCache.isExceeded(byParameters: parameters.count))
+        let length = max(1, data.blockRows / classes / max(1, ranges.first?.count ?? 1))
         let mayExceed = data.featureCount > features
         unsafe parameters.withUnsafeBufferPointer { parameters in
             let x = unsafe SendablePointer(UnsafeMutablePointer(mutating: parameters.baseAddress!))
-            _ = team.run { rank in
-                let scores = unsafe memory.pointer + rank * Self.blockRows * classes
+            team.forEachBlock(of: ranges.count, length: length) { blocks in
+                let scores = UnsafeMutablePointer<Float>.allocate(capacity: Self.blockRows * classes)
+                defer { unsafe scores.deallocate() }
                 let model = unsafe atomics(x.pointer)
-                for block in stride(from: rank, to: ranges.count, by: workers) {
-                    for (place, row) in ranges[block].enumerated() {
+                for block in blocks {
+                    let range = ranges[block]
+                    for (place, row) in range.enumerated() {
+                        if prefetches, row + weightPrefetchRows < range.upperBound {
+                            let later = unsafe rows.rowOffsets + row + weightPrefetchRows
+                            unsafe prefetchWeights(
+                                x.pointer, rows.indices + later[0], later[1] - later[0], classes: classes)
+                        }
                         let own = unsafe scores + place * classes
                         if objective.intercept {
                             unsafe own.update(from: x.pointer + features * classes, count: classes)
@@ -164,7 +174,7 @@ public final class SoftmaxEvaluator {
                             to: own, model, isShared: false, rows.indices + start, rows.values + start, count,
                             classes: classes)
                     }
-                    unsafe body(block, ranges[block], scores)
+                    unsafe body(block, range, scores)
                 }
             }
         }
@@ -180,7 +190,7 @@ private func addGradients(
 ) {
     for row in 0..<(unsafe rows.rowCount) {
         let end = unsafe rows.rowOffsets[row + 1]
-        var i = unsafe firstIndex(atLeast: window.lowerBound, rows.indices, rows.rowOffsets[row]..<end)
+        var i = unsafe rows.firstNonzero(from: window.lowerBound, in: rows.rowOffsets[row]..<end)
         while i < end, unsafe Int(rows.indices[i]) < window.upperBound {
             unsafe addScaled(
                 into: sums + Int(rows.indices[i]) * classes, derivatives + row * classes,

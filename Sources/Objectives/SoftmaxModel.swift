@@ -33,7 +33,11 @@ public struct SoftmaxObjective: Sendable, Codable, Equatable {
     public func penalty(at parameters: Span<Float>, features: Int) -> Double {
         guard l2 > 0 else { return 0 }
         return unsafe parameters.withUnsafeBufferPointer {
-            unsafe l2 / 2 * sumOfSquares($0.baseAddress!, count: classes * features)
+            weights in
+            let sum = Blocks.sum(of: classes * features, length: SharedParameters.blockLength) {
+                unsafe sumOfSquares(weights.baseAddress! + $0.lowerBound, count: $0.count)
+            }
+            return l2 / 2 * sum
         }
     }
 }
@@ -67,37 +71,13 @@ public struct SoftmaxModel: Sendable, Equatable {
     /// The LIBLINEAR solver that trains all classes together.
     static let solver = "MCSVM_CS"
 
-    /// The solver name for the file. All LIBLINEAR solvers of a loss give the same predictions, but with K = 2 only `solver` has K columns.
-    private var solverName: String {
-        switch labels.count == 2 ? nil : oneVersusRest {
-        case .logistic: "L2R_LR"
-        case .hinge: "L2R_L1LOSS_SVC_DUAL"
-        case .squared, nil: Self.solver
-        }
-    }
-
     /// Returns the text of the file, in which each line after `w` has the K weights of a feature. For K = 2, these
     /// are (w_0 - w_1) / 2 and its negative.
     ///
     /// Throws if a label is not a whole number, as LIBLINEAR requires. LIBLINEAR's own programs read only labels that
     /// fit into 32 bits.
     public func libLinearText() throws(InputError) -> String {
-        if let label = labels.first(where: { !LinearModel.isLabel($0) }) {
-            throw InputError(at: "the model", found: "the label \(label.text)", expected: "whole numbers as labels")
-        }
-        return ModelText.text(
-            solver: solverName, classes: labels.count, labels: labels, features: features, hasIntercept: intercept,
-            weights: savedWeights, columns: labels.count)
-    }
-
-    /// With two classes, LIBLINEAR predicts by the sign of the first score alone. So the two weights of each feature
-    /// are shifted to a sum of 0, which changes no probability.
-    private var savedWeights: [Float] {
-        guard labels.count == 2 else { return parameters }
-        return stride(from: 0, to: parameters.count, by: 2).flatMap { k -> [Float] in
-            let half = Float((Double(parameters[k]) - Double(parameters[k + 1])) / 2)
-            return [half, 0 - half]
-        }
+        try ModelFile(self).text.string()
     }
 }
 

@@ -1,9 +1,10 @@
-// Formats the predictions of `relaxed predict`, a line for each row. The main thread uses it.
+// Formats the predictions of `relaxed predict`, a line for each row. The main thread uses it, and all cores format.
 
 import Datasets
 import Glibc
 import Kernels
 package import Objectives
+package import Platform
 
 /// What `--out` gets for each row (`--write`).
 package enum PredictionForm: String, CaseIterable {
@@ -16,53 +17,108 @@ package enum PredictionForm: String, CaseIterable {
 }
 
 extension PredictionForm {
-    /// The lines for the scores of a linear model.
-    package func lines(_ scores: [Float], of model: LinearModel) -> String {
-        scores.map { score in
-            if self == .probabilities { return "\(sigmoid(Double(score)))\n" }
-            if self == .scores || !model.loss.isClassification { return "\(score)\n" }
-            return (score > 0 ? model.positiveLabel : model.negativeLabel).text + "\n"
-        }.joined()
+    /// The lines for the scores of a linear model. `names` are those of its negative and its positive class.
+    package func lines(_ scores: [Float], of model: LinearModel, names: [String]) -> BlockText {
+        if self == .probabilities {
+            return unsafe Self.lines(rows: scores.count, columns: 1, separator: " ") { row, _, text in
+                unsafe FloatText.write(sigmoid(Double(scores[row])), to: &text)
+            }
+        }
+        if self == .scores || !model.loss.isClassification { return Self.lines(ratings: scores) }
+        return Self.lines(rows: scores.count, names: names) { scores[$0] > 0 ? 1 : 0 }
     }
 
-    /// The lines for rows that have a score for each of the classes `names`.
-    package func lines(_ scores: [Double], classes names: [String]) -> String {
-        if scores.isEmpty { return "" }
-        return stride(from: 0, to: scores.count, by: names.count).map { first in
-            let own = scores[first..<first + names.count]
-            let line =
-                switch self {
-                case .scores: Self.text(own)
-                case .labels: names[own.indices.reduce(first) { own[$1] > own[$0] ? $1 : $0 } - first]
-                case .probabilities: Self.probabilities(own)
+    /// The lines for the outputs of a network, which are consecutive for each row. `names` are those of its classes;
+    /// nil for a regression.
+    package func lines(_ values: [Double], outputs: Int, names: [String]?, separator: Unicode.Scalar) -> BlockText {
+        let rows = values.count / outputs
+        guard let names else { return Self.lines(rows: rows, outputs: outputs, separator: separator) { values[$0] } }
+        return lines(rows: rows, classes: names, separator: separator) { values[$0] }
+    }
+
+    /// The lines for rows that have a score for each of the classes `names`. The scores of a row are consecutive.
+    /// `score` is called on several threads at once.
+    func lines(
+        rows: Int, classes names: [String], separator: Unicode.Scalar, score: @escaping (Int) -> Double
+    ) -> BlockText {
+        let classes = names.count
+        switch self {
+        case .scores: return Self.lines(rows: rows, outputs: classes, separator: separator, value: score)
+        case .labels:
+            return Self.lines(rows: rows, names: names) { row in
+                (0..<classes).reduce(0) { score(row * classes + $1) > score(row * classes + $0) ? $1 : $0 }
+            }
+        case .probabilities:
+            return unsafe BlockText(lines: rows, mostBytesPerLine: classes * (FloatText.mostDoubleBytes + 1)) {
+                rows, text in
+                var powers = [Double](repeating: 0, count: classes)
+                for row in rows {
+                    for k in 0..<classes { powers[k] = score(row * classes + k) }
+                    let largest = powers.max() ?? 0
+                    for k in 0..<classes { powers[k] = exp(powers[k] - largest) }
+                    let sum = powers.reduce(0, +)
+                    for k in 0..<classes {
+                        unsafe FloatText.write(powers[k] / sum, to: &text)
+                        unsafe text.put(k + 1 < classes ? separator : "\n")
+                    }
                 }
-            return line + "\n"
-        }.joined()
+            }
+        }
     }
 
-    /// The lines of a regression with `outputs` values for each row. They are the same in all forms.
-    package static func lines(_ values: [Double], outputs: Int) -> String {
-        stride(from: 0, to: values.count, by: outputs).map { text(values[$0..<$0 + outputs]) + "\n" }.joined()
+    /// The lines of a regression with `outputs` consecutive values for each row. They are the same in all forms.
+    ///
+    /// Each value gets the fewest digits that read back as it: as a `Float` if that is exact, otherwise as a `Double`.
+    private static func lines(
+        rows: Int, outputs: Int, separator: Unicode.Scalar, value: @escaping (Int) -> Double
+    ) -> BlockText {
+        unsafe lines(rows: rows, columns: outputs, separator: separator) { row, column, text in
+            let value = value(row * outputs + column)
+            if Double(Float(value)) == value {
+                unsafe FloatText.write(Float(value), to: &text)
+            } else {
+                unsafe FloatText.write(value, to: &text)
+            }
+        }
     }
 
-    /// The lines of predicted ratings.
-    package static func lines(ratings: [Float]) -> String { ratings.map { "\($0)\n" }.joined() }
-
-    /// Lines of numbers as CSV.
-    package static func withCommas(_ lines: String) -> String {
-        String(decoding: lines.utf8.map { $0 == UInt8(ascii: " ") ? UInt8(ascii: ",") : $0 }, as: UTF8.self)
+    /// The lines of predicted ratings, or of other single values.
+    package static func lines(ratings values: [Float]) -> BlockText {
+        unsafe BlockText(lines: values.count, mostBytesPerLine: FloatText.mostBytes + 1) { rows, text in
+            unsafe values.withUnsafeBufferPointer { values in
+                let own = unsafe UnsafeBufferPointer(rebasing: values[rows])
+                unsafe FloatText.writeLines(own, columns: 1, hasLastBlank: false, to: &text)
+            }
+        }
     }
 
-    private static func probabilities(_ scores: ArraySlice<Double>) -> String {
-        let largest = scores.max() ?? 0
-        let powers = scores.map { exp($0 - largest) }
-        let sum = powers.reduce(0, +)
-        return powers.map { "\($0 / sum)" }.joined(separator: " ")
+    private static func lines(
+        rows: Int, columns: Int, separator: Unicode.Scalar,
+        number: @escaping (_ row: Int, _ column: Int, _ text: inout UnsafeMutablePointer<UInt8>) -> Void
+    ) -> BlockText {
+        unsafe BlockText(lines: rows, mostBytesPerLine: columns * (FloatText.mostDoubleBytes + 1)) { rows, text in
+            for row in rows {
+                for column in 0..<columns {
+                    unsafe number(row, column, &text)
+                    unsafe text.put(column + 1 < columns ? separator : "\n")
+                }
+            }
+        }
     }
 
-    /// Formats each score with the fewest digits that round-trip: as a `Float` if that is exact, otherwise as a
-    /// `Double`.
-    private static func text(_ scores: ArraySlice<Double>) -> String {
-        scores.map { Double(Float($0)) == $0 ? "\(Float($0))" : "\($0)" }.joined(separator: " ")
+    /// A line for each row with the name of its class.
+    private static func lines(rows: Int, names: [String], class chosen: @escaping (_ row: Int) -> Int) -> BlockText {
+        // One array, because all threads would count their references to the arrays of single names.
+        let bytes = names.flatMap { Array(($0 + "\n").utf8) }
+        let starts = names.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.utf8.count + 1) }
+        return unsafe BlockText(lines: rows, mostBytesPerLine: 1 + (names.map(\.utf8.count).max() ?? 0)) { rows, text in
+            for row in rows {
+                let k = chosen(row)
+                for place in starts[k]..<starts[k + 1] {
+                    unsafe text.pointee = bytes[place]
+                    unsafe text += 1
+                }
+            }
+        }
     }
 }

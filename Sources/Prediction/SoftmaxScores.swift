@@ -3,34 +3,44 @@
 package import Datasets
 import Glibc
 package import Objectives
+package import Platform
 
 /// A score for each row and class.
 package struct SoftmaxScores {
-    private let names: [String]
-    private let scores: [Double]
-    /// The logarithms of the probabilities, up to a constant for each row.
-    private let logarithms: [Double]
+    private let classes: Int
+    private let scores: [Float]
+    private let isJoint: Bool
 
     package init(_ scores: [Float], of model: SoftmaxModel) {
-        names = model.labels.map(\.text)
-        self.scores = scores.map(Double.init)
-        // If the classes were trained one by one, LIBLINEAR's probabilities are 1 / (1 + exp(-score)), divided by their
-        // sum.
-        logarithms = model.oneVersusRest == nil ? self.scores : self.scores.map { -log1p(exp(-$0)) }
+        classes = model.labels.count
+        self.scores = scores
+        isJoint = model.oneVersusRest == nil
     }
 
-    package func lines(_ form: PredictionForm) -> String {
-        form.lines(form == .probabilities ? logarithms : scores, classes: names)
+    /// The logarithm of a probability, up to a constant for each row.
+    ///
+    /// If the classes were trained one by one, LIBLINEAR's probabilities are 1 / (1 + exp(-score)), divided by their sum.
+    private func logarithm(_ place: Int) -> Double {
+        isJoint ? Double(scores[place]) : -log1p(exp(-Double(scores[place])))
+    }
+
+    /// The lines of `--out`, with these names for the classes.
+    package func lines(_ form: PredictionForm, names: [String], separator: Unicode.Scalar) -> BlockText {
+        form.lines(rows: scores.count / classes, classes: names, separator: separator) {
+            form == .probabilities ? logarithm($0) : Double(scores[$0])
+        }
     }
 
     /// Returns the mean of -log p over the rows, where p is the softmax probability of the row's label.
     package func logLoss(of rows: SparseDataset) -> Double {
-        let classes = names.count
-        let sum = (0..<rows.rowCount).reduce(0.0) { sum, row in
-            let own = logarithms[row * classes..<(row + 1) * classes]
-            let largest = own.max() ?? 0
-            let total = own.reduce(0) { $0 + exp($1 - largest) }
-            return sum + largest + log(total) - own[own.startIndex + Int(rows.label(ofRow: row))]
+        let sum = Blocks.sum(of: rows.rowCount, length: 4_096) { block in
+            var own = [Double](repeating: 0, count: classes)
+            return block.reduce(0.0) { sum, row in
+                for k in 0..<classes { own[k] = logarithm(row * classes + k) }
+                let largest = own.max() ?? 0
+                let total = own.reduce(0) { $0 + exp($1 - largest) }
+                return sum + largest + log(total) - own[Int(rows.label(ofRow: row))]
+            }
         }
         return sum / Double(max(1, rows.rowCount))
     }

@@ -139,19 +139,23 @@ public struct PreparedData {
 
     /// Saves the model with these parameters of `problem`, and its preparation. `option` names the file in errors.
     public func write(_ parameters: [Float], to path: String, option: String = "the model") throws {
-        func plain(outputs: Int) -> [Float] {
-            preparation.scales.features?.folded(parameters, outputs: outputs) ?? parameters
-        }
-        let weights: String
+        let scales = preparation.scales.features
+        let file: ModelFile
         switch problem {
-        case let problem as LinearProblem: weights = try problem.model(plain(outputs: 1)).libLinearText()
-        case let problem as SoftmaxProblem:
-            weights = try problem.model(plain(outputs: problem.objective.classes)).libLinearText()
+        case let problem as LinearProblem:
+            file = try ModelFile(
+                loss: problem.objective.loss, labels: train.sparse?.classes?.modelLabels ?? (1, -1),
+                parameters: parameters, hasIntercept: problem.objective.intercept, scales: scales)
+        case let problem as SoftmaxProblem: file = try ModelFile(problem.model(parameters), scales: scales)
         case let problem as DenseProblem:
             return try preparation.model(problem.network, parameters, data: baseName(train.name)).write(
                 to: path, option: option)
         default: preconditionFailure("\(problem) has no model")
         }
-        try AtomicFile.write(weights + preparation.trailer.text(), to: path, option: option)
+        var trailer = preparation.trailer
+        trailer.details.interceptRemainders = file.interceptRemainders
+        var text = file.text
+        text.tail = try trailer.text()
+        try text.write(to: path, option: option)
     }
 }

@@ -45,7 +45,8 @@ package struct StartingModel {
             var plain = saved
             let added = repeatElement(Float(0), count: max(0, rows.problem.parameterCount - saved.count))
             plain.insert(contentsOf: added, at: saved.count - (hasIntercept ? outputs : 0))
-            return preparation?.scales.features?.unfolded(plain, outputs: outputs) ?? plain
+            let remainders = model.trailer?.details.interceptRemainders
+            return preparation?.scales.features?.unfolded(plain, outputs: outputs, remainders: remainders) ?? plain
         }
         return switch model {
         case .linear(let model): scaled(model.weights + (model.intercept.map { [$0] } ?? []), outputs: 1)

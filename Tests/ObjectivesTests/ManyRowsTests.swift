@@ -6,14 +6,11 @@ import Testing
 
 /// Tests counts and sums over more rows than a Float can count exactly.
 @Suite struct ManyRowsTests {
-    @Test func `a feature's rows are counted beyond 2^24, and its penalty weighs by them`() throws {
-        var counts = try FeatureCounts(features: 3)
-        counts[0] = 1 << 24
-        counts[1] = UInt32.max - 2
-        let rows = try SparseDataset(featureCount: 3, rows: (0..<2).map { _ in (1, [(0, 1), (1, 1)]) })
-        counts.add(rows)
-        #expect(counts[0] == 1 << 24 + 2 && counts[1] == UInt32.max && counts[2] == 0)
-        let weights = try counts.weights(rowCount: Int(UInt32.max))
+    @Test func `a feature's penalty weighs by its rows beyond 2^24`() throws {
+        let counts = try PageBuffer<UInt32>(count: 3)
+        unsafe counts.pointer[0] = 1 << 24 + 2
+        unsafe counts.pointer[1] = UInt32.max
+        let weights = try SparsePenalty.weights(counts: counts, rowCount: Int(UInt32.max))
         #expect(unsafe weights.pointer[0] == Float(Double(UInt32.max) / Double(1 << 24 + 2)))
         #expect(unsafe weights.pointer[1] == 1 && weights.pointer[2] == 0)
     }

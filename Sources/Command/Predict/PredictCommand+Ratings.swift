@@ -18,7 +18,7 @@ extension PredictCommand {
             ? try RatingsEvaluator(data: data, shape: model.shape).evaluate(model.parameters.span, team: team) : nil
         let predictions = model.predictions(for: data)
         if let note = model.scaleNote(on: predictions) { given.note(note) }
-        let lines = given.out == nil ? "" : PredictionForm.lines(ratings: predictions)
+        let lines = given.out == nil ? nil : PredictionForm.lines(ratings: predictions)
         return Prediction(
             rows: data.rowCount, lossName: "squared loss", evaluation: evaluation, unknown: data.unknown, lines: lines)
     }

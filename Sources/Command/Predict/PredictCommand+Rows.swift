@@ -9,7 +9,7 @@ import Prediction
 import Preparation
 
 extension PredictCommand {
-    /// Scores rows, which get the model's columns and classes. The model itself applies the scales.
+    /// Scores rows, which get the model's columns and classes. The model itself applies the scales, if floats can.
     func predict(_ input: DataInput, by model: SavedModel, _ reader: DataReader) throws -> Prediction {
         guard let preparation = DataPreparation(of: model) else { preconditionFailure("a model of ratings") }
         // Line k of the predictions belongs to row k of the file.
@@ -22,7 +22,12 @@ extension PredictCommand {
         }
         let labelled = try targets(of: file, for: model, preparation, positive: reader.plan.positive)
         let (hasTargets, team) = (labelled != nil, reader.team)
-        switch (model, labelled ?? file.rows) {
+        var (scorer, rows) = (model, labelled ?? file.rows)
+        if let scaled = model.onScaledRows, let sparse = rows.sparse {
+            scorer = scaled.model
+            rows = .sparse(try scaled.scales.applied(to: sparse))
+        }
+        switch (scorer, rows) {
         case (.linear(let model), .sparse(let rows)): return try score(rows, hasTargets, by: model, team)
         case (.softmax(let model), .sparse(let rows)): return try score(rows, hasTargets, by: model, team)
         case (.dense(let model), .dense(let rows)): return try score(rows, hasTargets, by: model, team)
@@ -56,12 +61,12 @@ extension PredictCommand {
         }
     }
 
-    /// Replaces the number in each line with the name of its class, if the labels of the training data were texts.
-    private func named(_ lines: String, _ encoding: TableEncoding?) -> String {
-        guard form == .labels, let names = encoding?.classNames else { return lines }
-        let fields = Dictionary(
-            uniqueKeysWithValues: names.enumerated().map { (Substring("\($0)"), field($1.printable)) })
-        return lines.split(separator: "\n").map { (fields[$0] ?? String($0)) + "\n" }.joined()
+    /// The labels as `--out` gets them: the names of their classes, if the labels of the training data were texts.
+    private func names(of labels: [Label], _ encoding: TableEncoding?) -> [String] {
+        let names = encoding?.classNames ?? []
+        return labels.map { label in
+            Int(label.text).flatMap { names.indices.contains($0) ? field(names[$0].printable) : nil } ?? label.text
+        }
     }
 
     private func score(_ rows: SparseDataset, _ hasTargets: Bool, by model: LinearModel, _ team: WorkerTeam) throws
@@ -69,7 +74,8 @@ extension PredictCommand {
     {
         let objective = LinearObjective(loss: model.loss, intercept: model.intercept != nil)
         let evaluator = try LinearEvaluator(data: rows, objective: objective, features: model.weights.count)
-        let evaluation = evaluator.evaluate(try SharedParameters(model), team: team)
+        let evaluation = evaluator.evaluate(try SharedParameters(model), team: team, withAUC: hasTargets)
+        let names = names(of: [model.negativeLabel, model.positiveLabel], model.trailer.table)
         return Prediction(
             rows: rows.rowCount, lossName: "\(model.loss.rawValue) loss", evaluation: hasTargets ? evaluation : nil,
             // The loss is half the squared error.
@@ -77,7 +83,7 @@ extension PredictCommand {
             positiveClass: model.loss.isClassification
                 ? model.trailer.table?.classNames?.enumerated().first { "\($0.0)" == model.positiveLabel.text }?.1
                     ?? model.positiveLabel.text : nil,
-            lines: given.out == nil ? "" : named(form.lines(evaluator.predictions, of: model), model.trailer.table))
+            lines: given.out == nil ? nil : form.lines(evaluator.predictions, of: model, names: names))
     }
 
     private func score(_ rows: SparseDataset, _ hasTargets: Bool, by model: SoftmaxModel, _ team: WorkerTeam) throws
@@ -94,7 +100,8 @@ extension PredictCommand {
         return Prediction(
             rows: rows.rowCount, lossName: hasProbabilities ? "log-loss" : nil, evaluation: evaluation,
             classes: model.trailer.table?.classNames ?? model.labels.map(\.text),
-            lines: given.out == nil ? "" : named(scores.lines(form), model.trailer.table))
+            lines: given.out == nil
+                ? nil : scores.lines(form, names: names(of: model.labels, model.trailer.table), separator: separator))
     }
 
     private func score(_ raw: DenseDataset, _ hasTargets: Bool, by model: DenseModel, _ team: WorkerTeam) throws
@@ -110,8 +117,8 @@ extension PredictCommand {
             rows: rows.rowCount, lossName: isSoftmax ? "log-loss" : "squared loss, standardised",
             evaluation: evaluation, meanSquaredError: isSoftmax ? nil : evaluation.map { 2 * $0.loss * scale * scale },
             classes: isSoftmax ? model.classNames : nil,
-            lines: isSoftmax
-                ? form.lines(scores, classes: model.classNames.map { field($0.printable) })
-                : PredictionForm.lines(scores, outputs: outputs))
+            lines: form.lines(
+                scores, outputs: outputs, names: isSoftmax ? model.classNames.map { field($0.printable) } : nil,
+                separator: isSoftmax ? separator : " "))
     }
 }

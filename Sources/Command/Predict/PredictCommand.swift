@@ -44,13 +44,16 @@ struct PredictCommand: VerbCommand {
         var positiveClass: String?
         /// For ratings: how many users and items the model does not have.
         var unknown: RatingsDataset.Unknown?
-        /// A line for each row; empty without `--out`.
-        let lines: String
+        /// A line for each row; nil without `--out`.
+        let lines: BlockText?
     }
 
     var form: PredictionForm { given.write.flatMap(PredictionForm.init) ?? .labels }
 
     private var writesCSV: Bool { given.out?.lowercased().hasSuffix(".csv") == true }
+
+    /// What stands between the numbers of a line. A regression with several outputs always has blanks.
+    var separator: Unicode.Scalar { writesCSV ? "," : " " }
 
     /// A name as `--out` gets it. In a CSV file it stays one field, and a spreadsheet does not calculate it.
     func field(_ name: String) -> String {
@@ -85,10 +88,9 @@ struct PredictCommand: VerbCommand {
         } else {
             found = try Stage.predicting.time { try predict(input, by: model, DataReader(plan, team: team)) }
         }
-        if let out = given.out {
-            try Stage.writing.time {
-                try AtomicFile.write(text(of: found), to: console.file(out), option: "\(Options.output.out)")
-            }
+        if let out = given.out, var text = found.lines {
+            text.head = head(of: found)
+            try Stage.writing.time { try text.write(to: console.file(out), option: "\(Options.output.out)") }
         }
         output.show(table(found).rendered())
         let record: JSONObject = [
@@ -100,11 +102,11 @@ struct PredictCommand: VerbCommand {
     }
 
     /// In a CSV file, scores and probabilities stand below the names of their classes.
-    private func text(of found: Prediction) -> String {
+    private func head(of found: Prediction) -> String {
         guard writesCSV, form != .labels, let names = found.classes ?? found.positiveClass.map({ [$0] }) else {
-            return found.lines
+            return ""
         }
-        return names.map { field($0.printable) }.joined(separator: ",") + "\n" + PredictionForm.withCommas(found.lines)
+        return names.map { field($0.printable) }.joined(separator: ",") + "\n"
     }
 
     private func table(_ found: Prediction) -> TextTable {

@@ -60,6 +60,10 @@ package struct TextFile: ~Copyable {
         guard recognised(try blocks.head(4_096)) else {
             throw InputError(at: name, found: "another kind of file", expected: expected)
         }
+        if isRegular, let whole = readInBlocks() {
+            try checkUnchanged()
+            return whole
+        }
         if !isStandardInput { bytes.reserveCapacity(Int(status.st_size) + 1) }
         let most = availableMemoryBytes().map { max($0 / 2, Int(status.st_size)) } ?? .max
         while true {
@@ -74,6 +78,21 @@ package struct TextFile: ~Copyable {
         try checkUnchanged()
         bytes.append(0)
         return bytes
+    }
+
+    /// The bytes of a large regular file and a zero byte, read by all cores. Nil if the file is small or a read fails.
+    private func readInBlocks() -> [UInt8]? {
+        let (size, length, descriptor) = (Int(status.st_size), 2 << 20, descriptor)
+        guard size > length else { return nil }
+        let hasFailed = Locked(false)
+        let bytes: [UInt8] = unsafe Blocks.array(of: size + 1, length: length) { block, bytes in
+            let (begin, end) = (block.lowerBound, min(size, block.upperBound))
+            if unsafe pread(descriptor, bytes + begin, end - begin, begin) != end - begin {
+                hasFailed.withLock { $0 = true }
+            }
+            if block.contains(size) { unsafe bytes[size] = 0 }
+        }
+        return hasFailed.withLock { $0 } ? nil : bytes
     }
 
     /// Whether the file can be mapped; otherwise it can only be read from start to end.

@@ -52,9 +52,7 @@ extension SparseDataset {
     }
 
     package func binary(_ classes: BinaryClasses) throws(InputError) -> SparseDataset {
-        let mapped = try PageBuffer<Float>(count: rowCount)
-        unsafe mapPositive(classes.positive, to: mapped.pointer)
-        return withLabels(LabelPages(mapped), classes: classes)
+        withLabels(try signs(positive: classes.positive), classes: classes)
     }
 
     package func binaryClasses(_ rule: PositiveRule, needsPositive: Bool = true) throws(InputError) -> BinaryClasses {
@@ -113,12 +111,16 @@ extension SparseDataset {
         throw InputError.oneClass(labels.joined(separator: ", "), in: name)
     }
 
-    private func mapPositive(_ positive: [Label], to target: UnsafeMutablePointer<Float>) {
-        let set = Set(positive)
-        let only = positive.count == 1 ? positive[0] : nil
-        for row in 0..<rowCount {
-            let label = labels[row]
-            unsafe target[row] = only.map { $0 == label } ?? set.contains(label) ? 1 : -1
+    private func signs(positive: [Label]) throws(InputError) -> LabelPages {
+        guard positive.count == 1 else {
+            let ascending = positive.sorted()
+            return try labels.mapped { ascending.place(of: $0) == nil ? -1 : 1 }
+        }
+        // Without a branch, which random labels would make the processor mispredict.
+        let only = positive[0]
+        return try labels.mapped { label in
+            let isPositive = (label.value == only.value ? 1 : 0) & (label.remainder == only.remainder ? 1 : 0)
+            return Float(2 &* isPositive &- 1)
         }
     }
 }
@@ -141,5 +143,17 @@ extension LabelSummary {
         case .real(let minimum, let maximum, _):
             return "from \(minimum.text) to \(maximum.text) (more than \(Self.limit) distinct ones)"
         }
+    }
+}
+
+extension [Label] {
+    /// The index of a label in an ascending array; nil if it is not there.
+    @inline(__always) func place(of label: Label) -> Int? {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if self[middle] < label { low = middle + 1 } else { high = middle }
+        }
+        return low < count && self[low] == label ? low : nil
     }
 }

@@ -14,12 +14,16 @@ package enum Checksum {
 
     /// The checksum of an array.
     package static func of(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
-        var sum: UInt64 = 0
-        for (number, begin) in stride(from: 0, to: bytes.count, by: blockBytes).enumerated() {
-            let end = min(bytes.count, begin + blockBytes)
-            unsafe sum &+= ofBlock(number, UnsafeRawBufferPointer(rebasing: bytes[begin..<end]))
+        if bytes.count <= blockBytes { return unsafe bytes.isEmpty ? 0 : ofBlock(0, bytes) }
+        let blocks = Blocks.map(of: bytes.count, length: 4 * blockBytes) { part in
+            var sum: UInt64 = 0
+            for begin in stride(from: part.lowerBound, to: part.upperBound, by: blockBytes) {
+                let block = begin..<min(part.upperBound, begin + blockBytes)
+                unsafe sum &+= ofBlock(begin / blockBytes, UnsafeRawBufferPointer(rebasing: bytes[block]))
+            }
+            return sum
         }
-        return sum
+        return blocks.reduce(0, &+)
     }
 
     /// What block `number` adds to the checksum of its array.

@@ -6,6 +6,7 @@ internal import Platform
 final class LabelPages: Sendable {
     let buffer: PageBuffer<Float>
     private let exact: ExactLabels?
+    private let counted = Locked<LabelSummary?>(nil)
 
     /// Creates labels that floats hold exactly.
     init(_ buffer: consuming PageBuffer<Float>) {
@@ -18,13 +19,16 @@ final class LabelPages: Sendable {
         _ values: consuming PageBuffer<Double>, remainders: [LabelRemainder] = []
     ) throws(InputError) {
         let buffer = try PageBuffer<Float>(count: values.count)
-        var isExact = remainders.isEmpty
-        for row in 0..<values.count {
-            let value = unsafe values.pointer[row]
-            unsafe buffer.pointer[row] = Float(value)
-            isExact = unsafe isExact && Double(buffer.pointer[row]) == value
+        let (doubles, floats) = unsafe (values.pointer, buffer.pointer)
+        let rounded = Blocks.sum(of: values.count) { rows in
+            var rounded = 0
+            for row in rows {
+                unsafe floats[row] = Float(doubles[row])
+                unsafe rounded &+= Double(floats[row]) == doubles[row] ? 0 : 1
+            }
+            return rounded
         }
-        if isExact {
+        if rounded == 0 && remainders.isEmpty {
             self.init(buffer)
             return
         }
@@ -41,10 +45,32 @@ final class LabelPages: Sendable {
 
     var count: Int { buffer.count }
 
-    subscript(row: Int) -> Label {
-        guard let exact else { return unsafe Label(Double(buffer.pointer[row])) }
-        let remainder = unsafe exact.remainders.count == 0 ? 0 : exact.remainders.pointer[row]
-        return unsafe Label(exact.values.pointer[row], remainder: remainder)
+    subscript(row: Int) -> Label { unsafe view[row] }
+
+    /// Plain pointers, through which threads read the labels without counting references. Valid while this object is
+    /// alive.
+    var view: LabelView {
+        unsafe LabelView(floats: buffer.pointer, doubles: doubles, remainders: remainders)
+    }
+
+    /// The distinct labels. They are counted once, since many decisions depend on them.
+    var summary: LabelSummary {
+        counted.withLock { known in
+            let summary = known ?? LabelSummary(of: self)
+            known = summary
+            return summary
+        }
+    }
+
+    /// New labels: `change` of each label. It is called on several threads at once.
+    @inline(__always) func mapped(_ change: (Label) -> Float) throws(InputError) -> LabelPages {
+        let changed = try PageBuffer<Float>(count: count)
+        let (old, new) = unsafe (view, changed.pointer)
+        Blocks.forEach(of: count, length: Blocks.usualLength / 4) { rows in
+            for row in rows { unsafe new[row] = change(old[row]) }
+        }
+        withExtendedLifetime(self) {}
+        return LabelPages(changed)
     }
 
     /// The labels as Doubles; nil if floats hold them exactly.
@@ -59,10 +85,11 @@ final class LabelPages: Sendable {
     /// Bytes of memory.
     var byteCount: Int { 4 * count + (exact.map { 8 * count + 2 * $0.remainders.count } ?? 0) }
 
-    /// A copy of `count` labels: label k of the copy is label `row(k)` of the original.
+    /// A copy of `count` labels: label k of the copy is label `row(k)` of the original. `row` is called on several
+    /// threads at once.
     func copy(_ count: Int, row: (Int) -> Int) throws(InputError) -> LabelPages {
         let copied = try PageBuffer<Float>(count: count)
-        for k in 0..<count { unsafe copied.pointer[k] = buffer.pointer[row(k)] }
+        unsafe Self.gather(copied.pointer, from: buffer.pointer, count: count, row)
         return try reordered(copied, row: row)
     }
 
@@ -72,9 +99,29 @@ final class LabelPages: Sendable {
         guard let exact else { return LabelPages(copied) }
         let values = try PageBuffer<Double>(count: count)
         let remainders = try PageBuffer<Int16>(count: exact.remainders.count == 0 ? 0 : count)
-        for k in 0..<count { unsafe values.pointer[k] = exact.values.pointer[row(k)] }
-        for k in 0..<remainders.count { unsafe remainders.pointer[k] = exact.remainders.pointer[row(k)] }
+        unsafe Self.gather(values.pointer, from: exact.values.pointer, count: count, row)
+        unsafe Self.gather(remainders.pointer, from: exact.remainders.pointer, count: remainders.count, row)
         return LabelPages(copied, ExactLabels(values: values, remainders: remainders))
+    }
+
+    private static func gather<Number>(
+        _ target: UnsafeMutablePointer<Number>, from source: UnsafePointer<Number>, count: Int, _ row: (Int) -> Int
+    ) {
+        Blocks.forEach(of: count, length: Blocks.usualLength / 4) { block in
+            for k in block { unsafe target[k] = source[row(k)] }
+        }
+    }
+}
+
+/// The arrays of `LabelPages`.
+@unsafe struct LabelView {
+    let floats: UnsafePointer<Float>
+    let doubles: UnsafePointer<Double>?
+    let remainders: UnsafeBufferPointer<Int16>
+
+    @inline(__always) subscript(row: Int) -> Label {
+        guard let doubles = unsafe doubles else { return unsafe Label(Double(floats[row])) }
+        return unsafe Label(doubles[row], remainder: remainders.isEmpty ? 0 : remainders[row])
     }
 }
 

@@ -1,5 +1,7 @@
 // Counts the labels of a data set. Any thread may use it.
 
+internal import Platform
+
 /// The labels of a data set: the distinct ones with their counts, or only their range if there are too many to be classes.
 @_documentation(visibility: internal)
 public enum LabelSummary: Sendable, Equatable {
@@ -24,46 +26,58 @@ public enum LabelSummary: Sendable, Equatable {
 }
 
 extension LabelSummary {
+    private static let blockRows = 1 << 15
+    /// The integers that are counted in a table. That is much faster than hashing, and most classes are among them.
+    private static let tabulated = -1..<255
+
     /// Counts the labels, which must be finite.
     init(of labels: LabelPages) {
+        defer { withExtendedLifetime(labels) {} }
+        let view = unsafe labels.view
         var counts: [Label: Int] = [:]
-        // The first four distinct labels go in an array, where a linear search is faster than hashing.
-        var first: [(label: Label, rows: Int)] = []
-        var run: (label: Label, rows: Int) = (0, 0)
-        func count(_ run: (label: Label, rows: Int)) {
-            if run.rows == 0 { return }
-            if let place = first.firstIndex(where: { $0.label == run.label }) {
-                first[place].rows += run.rows
-            } else if first.count < 4 {
-                first.append(run)
+        for block in Blocks.map(of: labels.count, length: Self.blockRows, { unsafe Self.counts(view, $0) }) {
+            counts.merge(block, uniquingKeysWith: +)
+            if counts.count > Self.limit {
+                unsafe self = Self.range(view, count: labels.count)
+                return
+            }
+        }
+        self = .distinct(counts.map { Count(label: $0.key, rows: $0.value) }.sorted { $0.label < $1.label })
+    }
+
+    /// How many of these rows have each label. Stops early once there are more than `limit` labels.
+    private static func counts(_ labels: LabelView, _ rows: Range<Int>) -> [Label: Int] {
+        let (first, end) = (tabulated.lowerBound, tabulated.upperBound)
+        var table = [Int](repeating: 0, count: tabulated.count)
+        var counts: [Label: Int] = [:]
+        for row in rows {
+            let label = unsafe labels[row]
+            if label.value >= Double(first), label.value < Double(end), label.isWhole {
+                table[Int(label.value) &- first] &+= 1
             } else {
-                counts[run.label, default: 0] += run.rows
+                counts[label, default: 0] += 1
+                if counts.count > limit { break }
             }
         }
-        for row in 0..<labels.count {
-            let label = labels[row]
-            if label == run.label {
-                run.rows += 1
-                continue
+        for (whole, rows) in zip(tabulated, table) where rows > 0 { counts[Label(Double(whole))] = rows }
+        return counts
+    }
+
+    private static func range(_ labels: LabelView, count: Int) -> LabelSummary {
+        let blocks = Blocks.map(of: count) { rows in
+            let first = unsafe labels[rows.lowerBound]
+            var found = (least: first, greatest: first, sum: 0.0)
+            for row in rows {
+                let label = unsafe labels[row]
+                found.least = min(found.least, label)
+                found.greatest = max(found.greatest, label)
+                found.sum += label.value
             }
-            count(run)
-            if counts.count > Self.limit { break }
-            run = (label, 1)
+            return found
         }
-        count(run)
-        for (label, rows) in first { counts[label] = rows }
-        if counts.count > Self.limit {
-            var (least, greatest, sum) = (labels[0], labels[0], 0.0)
-            for row in 0..<labels.count {
-                let label = labels[row]
-                least = min(least, label)
-                greatest = max(greatest, label)
-                sum += label.value
-            }
-            self = .real(minimum: least, maximum: greatest, mean: sum / Double(labels.count))
-        } else {
-            self = .distinct(counts.map { Count(label: $0.key, rows: $0.value) }.sorted { $0.label < $1.label })
-        }
+        return .real(
+            minimum: blocks.map(\.least).min()!, maximum: blocks.map(\.greatest).max()!,
+            mean: blocks.reduce(0) { $0 + $1.sum } / Double(count))
     }
 }
 
@@ -98,5 +112,5 @@ extension LabelSummary {
 
 extension SparseDataset {
     /// Counts the labels in one pass.
-    public func labelSummary() -> LabelSummary { LabelSummary(of: labels) }
+    public func labelSummary() -> LabelSummary { labels.summary }
 }

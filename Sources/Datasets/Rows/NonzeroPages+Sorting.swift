@@ -1,6 +1,7 @@
 // Sorts the features within each sparse row. The reading thread calls it, and the workers sort.
 
 internal import Platform
+internal import Synchronization
 
 extension NonzeroPages {
     /// The rows with ascending features. If a row has a feature several times, its values are added.
@@ -9,25 +10,43 @@ extension NonzeroPages {
         values: consuming PageBuffer<Float>,
         team: WorkerTeam
     ) throws(InputError) -> NonzeroPages {
-        let (rows, workers) = (rowOffsets.count - 1, team.count)
-        // Each worker sorts its own rows.
+        let rows = rowOffsets.count - 1
+        let length = max(1, Blocks.usualLength / 8 / (1 + indices.count / max(1, rows)))
+        // Each block sorts its own rows.
         nonisolated(unsafe) let (offsets, features, numbers) = unsafe (
             rowOffsets.pointer, indices.pointer, values.pointer
         )
-        team.run { rank in
+        // Relaxed: the end of the loop orders the stores before the load.
+        let hasRepeats = Atomic(false)
+        team.forEachBlock(of: rows, length: length) { block in
             var pairs: [UInt64] = []
-            for row in rows * rank / workers..<rows * (rank + 1) / workers {
+            for row in block {
                 let own = unsafe offsets[row]..<offsets[row + 1]
                 pairs.removeAll(keepingCapacity: true)
                 for k in own { unsafe pairs.append(UInt64(features[k]) << 32 | UInt64(numbers[k].bitPattern)) }
                 pairs.sort()
                 for (k, pair) in zip(own, pairs) {
-                    unsafe (features[k], numbers[k]) = (
-                        UInt32(pair >> 32), Float(bitPattern: UInt32(truncatingIfNeeded: pair))
-                    )
+                    unsafe features[k] = UInt32(pair >> 32)
+                    unsafe numbers[k] = Float(bitPattern: UInt32(truncatingIfNeeded: pair))
                 }
+                let repeats = own.dropFirst().contains { unsafe features[$0] == features[$0 - 1] }
+                if repeats && !hasRepeats.load(ordering: .relaxed) { hasRepeats.store(true, ordering: .relaxed) }
             }
         }
+        var next = indices.count
+        if hasRepeats.load(ordering: .relaxed) { next = unsafe addRepeats(offsets, features, numbers, rows: rows) }
+        try indices.resize(to: next)
+        try values.resize(to: next)
+        return NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
+    }
+
+    /// Joins equal neighbours within each row, and closes the gaps. Returns the number of nonzeros that are left.
+    ///
+    /// One thread does this, because each row moves to memory that the rows before it have to leave first.
+    private static func addRepeats(
+        _ offsets: UnsafeMutablePointer<Int>, _ features: UnsafeMutablePointer<UInt32>,
+        _ numbers: UnsafeMutablePointer<Float>, rows: Int
+    ) -> Int {
         let most = Float.greatestFiniteMagnitude
         var (next, start) = (0, 0)
         for row in 0..<rows {
@@ -43,8 +62,6 @@ extension NonzeroPages {
             unsafe offsets[row + 1] = next
             start = end
         }
-        try indices.resize(to: next)
-        try values.resize(to: next)
-        return NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
+        return next
     }
 }

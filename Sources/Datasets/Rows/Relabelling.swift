@@ -1,4 +1,4 @@
-// Makes views of data sets with changed labels. One thread does this before a run.
+// Makes views of data sets with changed labels. The coordinator calls it before a run, and `change` runs on all cores.
 
 package import Platform
 
@@ -20,8 +20,6 @@ extension DenseDataset {
 
 extension LabelPages {
     func changed(_ change: (Float) -> Float) throws(InputError) -> LabelPages {
-        let changed = try PageBuffer<Float>(count: count)
-        for row in 0..<count { unsafe changed.pointer[row] = change(buffer.pointer[row]) }
-        return LabelPages(changed)
+        try mapped { change(Float($0.value)) }
     }
 }

@@ -1,4 +1,4 @@
-// Converts the labels of sparse rows to classes. One thread does this before a run.
+// Converts the labels of sparse rows to classes. The coordinator calls it before a run.
 
 public import Platform
 
@@ -24,12 +24,12 @@ extension SparseDataset {
                 at: name, found: "label \(stranger.text)",
                 expected: "one of the model's \(known.count) classes \(names)")
         }
-        let indices = try PageBuffer<Float>(count: rowCount)
-        for row in 0..<rowCount { unsafe indices.pointer[row] = numbers[self.labels[row]]! }
+        let ownNumbers = own.map { numbers[$0]! }
+        let indices = try self.labels.mapped { ownNumbers[own.place(of: $0)!] }
         return SparseDataset(
             name: name, featureCount: featureCount, countsFromZero: countsFromZero, classLabels: known,
             nonzeros: nonzeros,
-            labels: LabelPages(indices), permutation: permutation)
+            labels: indices, permutation: permutation)
     }
 
     /// The `classLabels` of `classified()`, without a copy of the labels.

@@ -1,4 +1,4 @@
-// Holds out sparse rows for testing if there is no test file. One thread does this before a run.
+// Holds out sparse rows for testing if there is no test file. The coordinator calls it before a run.
 
 package import Platform
 
@@ -15,31 +15,54 @@ extension SparseDataset {
     package func split(_ holdOut: HoldOut, seed: UInt64, groups: inout RowGroups?) throws(InputError) -> (
         train: SparseDataset, test: SparseDataset
     ) {
-        let isHeld: [Bool]
+        let (rest, held): ([Int], [Int])
         switch holdOut {
-        case .share(let share): isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
+        case .share(let share):
+            let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
+            rest = numbers { !isHeld[$0] }
+            held = numbers { isHeld[$0] }
         case .every(let k):
             try requireRows(toHoldOutEvery: k, of: rowCount, name: name)
-            isHeld = (1...rowCount).map { $0.isMultiple(of: k) }
+            rest = numbers { !($0 + 1).isMultiple(of: k) }
+            held = numbers { ($0 + 1).isMultiple(of: k) }
         }
-        let rest = isHeld.indices.filter { !isHeld[$0] }
         groups = groups?.copy(rest.count) { rest[$0] }
-        return (try copy(rest), try copy(isHeld.indices.filter { isHeld[$0] }))
+        return (try copy(rest), try copy(held))
+    }
+
+    /// The numbers of the chosen rows, ascending.
+    @inline(__always) private func numbers(where isChosen: (Int) -> Bool) -> [Int] {
+        let starts = Blocks.starts(of: rowCount) { $0.count(where: isChosen) }
+        return unsafe [Int](unsafeUninitializedCapacity: starts[starts.count - 1]) { buffer, initialised in
+            let numbers = unsafe buffer
+            Blocks.forEach(of: rowCount) { rows in
+                var next = starts[rows.lowerBound / Blocks.usualLength]
+                for row in rows where isChosen(row) {
+                    unsafe numbers.initializeElement(at: next, to: row)
+                    next += 1
+                }
+            }
+            initialised = starts[starts.count - 1]
+        }
     }
 
     package func copy(_ chosen: [Int]) throws(InputError) -> SparseDataset {
-        let from = unsafe rows
-        let count = chosen.reduce(0) { unsafe $0 + from.rowOffsets[$1 + 1] - from.rowOffsets[$1] }
+        let (from, length) = unsafe (rows, blockRows)
+        let starts = Blocks.starts(of: chosen.count, length: length) { places in
+            places.reduce(0) { unsafe $0 + from.rowOffsets[chosen[$1] + 1] - from.rowOffsets[chosen[$1]] }
+        }
         let offsets = try PageBuffer<Int>(count: chosen.count + 1)
-        let indices = try PageBuffer<UInt32>(count: count, hugePages: true)
-        let values = try PageBuffer<Float>(count: count, hugePages: true)
-        var next = 0
-        for (place, row) in chosen.enumerated() {
-            let (start, end) = unsafe (from.rowOffsets[row], from.rowOffsets[row + 1])
-            unsafe (indices.pointer + next).update(from: from.indices + start, count: end - start)
-            unsafe (values.pointer + next).update(from: from.values + start, count: end - start)
-            next += end - start
-            unsafe offsets.pointer[place + 1] = next
+        let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
+        let values = try PageBuffer<Float>(count: indices.count, hugePages: true)
+        Blocks.forEach(of: chosen.count, length: length) { places in
+            var next = starts[places.lowerBound / length]
+            for place in places {
+                let (start, end) = unsafe (from.rowOffsets[chosen[place]], from.rowOffsets[chosen[place] + 1])
+                unsafe (indices.pointer + next).update(from: from.indices + start, count: end - start)
+                unsafe (values.pointer + next).update(from: from.values + start, count: end - start)
+                next += end - start
+                unsafe offsets.pointer[place + 1] = next
+            }
         }
         return SparseDataset(
             name: name, featureCount: featureCount, countsFromZero: countsFromZero, classes: classes,

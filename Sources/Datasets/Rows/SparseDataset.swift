@@ -118,6 +118,9 @@ public final class SparseDataset: Sendable {
     /// The mean of norm(x)^2 over the rows.
     package var meanRowNormSquared: Double { nonzeros.sumOfSquares / Double(max(1, rowCount)) }
 
+    /// The rows in a block of a pass over the nonzeros: those that have about `Blocks.usualLength` of them.
+    package var blockRows: Int { max(1, Blocks.usualLength / (1 + nonzeroCount / max(1, rowCount))) }
+
     /// Bytes of all arrays.
     public var byteCount: Int { nonzeroCount * 8 + rowCount * 8 + 8 + labels.byteCount }
 
@@ -161,6 +164,9 @@ public final class SparseDataset: Sendable {
 
 /// The pages of the row offsets, indices and values, shared by the views of one data set.
 final class NonzeroPages: Sendable {
+    /// The values in a block of a vectorised pass.
+    static let blockValues = 1 << 18
+
     let rowOffsets: PageBuffer<Int>
     let indices: PageBuffer<UInt32>
     let values: PageBuffer<Float>
@@ -169,7 +175,11 @@ final class NonzeroPages: Sendable {
     /// The sum of the squares of all values. It is computed once, since several step sizes depend on it.
     var sumOfSquares: Double {
         squares.withLock { known in
-            let sum = unsafe known ?? Kernels.sumOfSquares(values.pointer, count: values.count)
+            let sum =
+                known
+                ?? Blocks.sum(of: values.count, length: Self.blockValues) {
+                    unsafe Kernels.sumOfSquares(values.pointer + $0.lowerBound, count: $0.count)
+                }
             known = sum
             return sum
         }

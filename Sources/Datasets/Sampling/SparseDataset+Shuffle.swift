@@ -13,7 +13,7 @@ extension SparseDataset {
     }
 
     private func moved(to order: RowPermutation, team: WorkerTeam) throws(InputError) -> SparseDataset {
-        let (count, workers, current, length) = (rowCount, team.count, permutation, order.groupLength)
+        let (count, current, length) = (rowCount, permutation, order.groupLength)
         // Adjacent rows move in groups. This holds the current position of each group's first row.
         let sources = try PageBuffer<UInt32>(count: (count + length - 1) / length)
         let offsets = try PageBuffer<Int>(count: count + 1)
@@ -25,26 +25,24 @@ extension SparseDataset {
         nonisolated(unsafe) let (firstRows, newOffsets) = unsafe (sources.pointer, offsets.pointer)
         nonisolated(unsafe) let (newIndices, newValues) = unsafe (indices.pointer, values.pointer)
         nonisolated(unsafe) let newLabels = unsafe floats.pointer
-        let groups = sources.count
-        @Sendable func own(_ rank: Int) -> Range<Int> { groups * rank / workers..<groups * (rank + 1) / workers }
+        let (groups, blockGroups) = (sources.count, max(1, blockRows / length))
         @Sendable func members(of group: Int) -> Int { min(length, count - group * length) }
 
-        let lengths = try PageBuffer<Int>(count: workers)
+        let lengths = try PageBuffer<Int>(count: (groups + blockGroups - 1) / blockGroups)
         nonisolated(unsafe) let ownLengths = unsafe lengths.pointer
-        team.run { rank in
+        team.forEachBlock(of: groups, length: blockGroups) { own in
             var sum = 0
-            for group in own(rank) {
+            for group in own {
                 let row = order[group * length]
                 let source = current?.place(ofRow: row) ?? row
                 unsafe firstRows[group] = UInt32(source)
                 unsafe sum += from.rowOffsets[source + members(of: group)] - from.rowOffsets[source]
             }
-            unsafe ownLengths[rank] = sum
+            unsafe ownLengths[own.lowerBound / blockGroups] = sum
         }
-        let ends = (0..<workers).map { unsafe lengths.pointer[$0] }
-        team.run { rank in
-            var next = ends[..<rank].reduce(0, +)
-            let own = own(rank)
+        let starts = (0..<lengths.count).reduce(into: [0]) { unsafe $0.append($0[$1] + ownLengths[$1]) }
+        team.forEachBlock(of: groups, length: blockGroups) { own in
+            var next = starts[own.lowerBound / blockGroups]
             for group in own {
                 unsafe Self.prefetch(from, firstRows, group, before: own.upperBound)
                 let (source, place, rows) = unsafe (Int(firstRows[group]), group * length, members(of: group))
@@ -97,12 +95,12 @@ extension RatingsDataset {
     }
 
     private func moved(to order: RowPermutation, team: WorkerTeam) throws(InputError) -> RatingsDataset {
-        let (count, workers, current) = (rowCount, team.count, permutation)
+        let (count, current) = (rowCount, permutation)
         let moved = try PageBuffer<Rating>(count: count, hugePages: true)
         // Each worker writes to its own positions.
         nonisolated(unsafe) let (from, to) = unsafe (rows, moved.pointer)
-        team.run { rank in
-            for place in count * rank / workers..<count * (rank + 1) / workers {
+        team.forEachBlock(of: count, length: Blocks.usualLength / 16) { places in
+            for place in places {
                 let row = order[place]
                 unsafe to[place] = from[current?.place(ofRow: row) ?? row]
             }

@@ -1,4 +1,4 @@
-// Sums up the values of each feature of sparse rows. One thread does this before a run.
+// Sums up the values of each feature of sparse rows. The coordinator calls it before a run.
 
 internal import Platform
 
@@ -26,24 +26,51 @@ struct FeatureMoments {
         return variance > 0 ? variance.squareRoot() : nil
     }
 
-    /// The features of every `step`th row in the order in which they occur, and the number of these rows.
-    static func all(of data: SparseDataset, every step: Int = 1) throws(InputError) -> ([FeatureMoments], rows: Int) {
-        // For each feature, its place in `all` plus 1.
-        let places = try PageBuffer<UInt32>(count: data.featureCount)
-        let rows = unsafe data.rows
-        var all: [FeatureMoments] = []
-        for row in stride(from: 0, to: data.rowCount, by: step) {
-            for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row + 1] {
-                let (feature, value) = unsafe (rows.indices[k], Double(rows.values[k]))
-                if value == 0 { continue }
-                if unsafe places.pointer[Int(feature)] == 0 {
-                    all.append(FeatureMoments(feature: feature, origin: value))
-                    unsafe places.pointer[Int(feature)] = UInt32(all.count)
+    /// The features that have a value other than 0, ascending.
+    static func all(of data: SparseDataset) throws(InputError) -> [FeatureMoments] {
+        let (tiles, features) = (NonzeroTiles(data), data.featureCount)
+        // For each band and feature, its place in the moments of its tile plus 1.
+        let table = try PageBuffer<UInt32>(count: tiles.bands * features)
+        let found = unsafe tiles.map { tile in
+            let places = unsafe table.pointer + tile.band * features
+            var own: [FeatureMoments] = []
+            unsafe tile.visit { feature, value in
+                if value == 0 { return }
+                if unsafe places[feature] == 0 {
+                    own.append(FeatureMoments(feature: UInt32(feature), origin: Double(value)))
+                    unsafe places[feature] = UInt32(own.count)
                 }
-                unsafe all[Int(places.pointer[Int(feature)]) - 1].add(value)
+                unsafe own[Int(places[feature]) - 1].add(Double(value))
+            }
+            own.sort { $0.feature < $1.feature }
+            return own
+        }
+        if tiles.bands == 1 { return Array(found.joined()) }
+        var joined = [FeatureMoments?](repeating: nil, count: features)
+        for later in found.joined() {
+            joined[Int(later.feature)] = joined[Int(later.feature)]?.joined(with: later) ?? later
+        }
+        return joined.compactMap(\.self)
+    }
+
+    /// The features of every `step`th row in any order, and the number of these rows. For small samples.
+    static func sample(of data: SparseDataset, every step: Int) -> ([FeatureMoments], rows: Int) {
+        var found: [UInt32: FeatureMoments] = [:]
+        for row in stride(from: 0, to: data.rowCount, by: step) {
+            for (feature, value) in data.features(ofRow: row) where value != 0 {
+                found[feature, default: FeatureMoments(feature: feature, origin: Double(value))].add(Double(value))
             }
         }
-        return (all, (data.rowCount + step - 1) / step)
+        return (Array(found.values), (data.rowCount + step - 1) / step)
+    }
+
+    private func joined(with later: FeatureMoments) -> FeatureMoments {
+        let shift = later.origin - origin
+        var both = self
+        both.count += later.count
+        both.sum += later.sum + Double(later.count) * shift
+        both.squares += later.squares + shift * (2 * later.sum + Double(later.count) * shift)
+        return both
     }
 
     private mutating func add(_ value: Double) {

@@ -1,4 +1,4 @@
-// Scales sparse rows in a way that a linear model can absorb. One thread does this before and after a run.
+// Scales sparse rows in a way that a linear model can absorb. The coordinator calls it before and after a run.
 
 package import Platform
 
@@ -19,8 +19,8 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         fitting data: SparseDataset, _ scaling: ColumnScaling, except kept: Set<UInt32>, hasIntercept: Bool,
         centresTargets: Bool
     ) throws(InputError) {
-        let (all, rows) = scaling == .unscaled ? ([], 0) : try FeatureMoments.all(of: data)
-        for own in all.sorted(by: { $0.feature < $1.feature }) where scaling == .all || !own.isIndicator {
+        let (all, rows) = (scaling == .unscaled ? [] : try FeatureMoments.all(of: data), data.rowCount)
+        for own in all where scaling == .all || !own.isIndicator {
             if kept.contains(own.feature) { continue }
             let deviation = hasIntercept ? own.deviation(rows: rows) : nil
             let isCentred = deviation != nil && 2 * own.count > rows
@@ -48,9 +48,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     package func applied(to data: SparseDataset) throws(InputError) -> SparseDataset {
         var labels = data.labels
         if targetOffset != 0 && data.classes == nil && data.classLabels == nil {
-            let centred = try PageBuffer<Float>(count: data.rowCount)
-            for row in 0..<data.rowCount { unsafe centred.pointer[row] = Self.finite(labels[row].value - targetOffset) }
-            labels = LabelPages(centred)
+            labels = try labels.mapped { [targetOffset] in Self.finite($0.value - targetOffset) }
         }
         let end = features.last.map { Int($0) + 1 } ?? 0
         return SparseDataset(
@@ -60,35 +58,44 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     }
 
     private func nonzeros(of data: SparseDataset, scaledBelow end: Int) throws(InputError) -> NonzeroPages {
-        var places = [UInt32](repeating: .max, count: end)
-        for (place, feature) in features.enumerated() { places[Int(feature)] = UInt32(place) }
+        // For each feature, its place in `features` plus 1.
+        let table = try PageBuffer<UInt32>(count: end)
+        let places = unsafe table.pointer
+        Blocks.forEach(of: features.count) { block in
+            for place in block { unsafe places[Int(features[place])] = UInt32(place + 1) }
+        }
         func place(_ feature: UInt32) -> Int? {
-            feature < end && places[Int(feature)] != .max ? Int(places[Int(feature)]) : nil
+            unsafe feature < end && places[Int(feature)] > 0 ? Int(places[Int(feature)]) - 1 : nil
         }
         // A centred feature gets a value in the rows that lack it, too. No feature has the index that ends the list.
-        let centred = zip(features, offsets).filter { $1 != 0 }.map(\.0) + [UInt32.max]
+        let centred = centredFeatures + [UInt32.max]
         let rows = unsafe data.rows
-        let others = (0..<data.nonzeroCount).count { k in unsafe place(rows.indices[k]).map { offsets[$0] == 0 } ?? true
+        let length = data.blockRows
+        let starts = Blocks.starts(of: data.rowCount, length: length) { block in
+            let own = unsafe rows.rowOffsets[block.lowerBound]..<rows.rowOffsets[block.upperBound]
+            let others = own.count { k in unsafe place(rows.indices[k]).map { offsets[$0] == 0 } ?? true }
+            return others + (centred.count - 1) * block.count
         }
-        let count = others + (centred.count - 1) * data.rowCount
         let rowOffsets = try PageBuffer<Int>(count: data.rowCount + 1)
-        let indices = try PageBuffer<UInt32>(count: count, hugePages: true)
-        let values = try PageBuffer<Float>(count: count, hugePages: true)
-        var next = 0
-        for row in 0..<data.rowCount {
-            var (k, c) = unsafe (rows.rowOffsets[row], 0)
-            while true {
-                let stored = unsafe k < rows.rowOffsets[row + 1] ? rows.indices[k] : UInt32.max
-                let feature = min(stored, centred[c])
-                if feature == .max { break }
-                var value = unsafe feature == stored ? rows.values[k] : 0
-                if let own = place(feature) { value = Self.finite((Double(value) - offsets[own]) / divisors[own]) }
-                unsafe (indices.pointer[next], values.pointer[next]) = (feature, value)
-                next += 1
-                if feature == stored { k += 1 }
-                if feature == centred[c] { c += 1 }
+        let indices = try PageBuffer<UInt32>(count: starts[starts.count - 1], hugePages: true)
+        let values = try PageBuffer<Float>(count: indices.count, hugePages: true)
+        Blocks.forEach(of: data.rowCount, length: length) { block in
+            var next = starts[block.lowerBound / length]
+            for row in block {
+                var (k, c) = unsafe (rows.rowOffsets[row], 0)
+                while true {
+                    let stored = unsafe k < rows.rowOffsets[row + 1] ? rows.indices[k] : UInt32.max
+                    let feature = min(stored, centred[c])
+                    if feature == .max { break }
+                    var value = unsafe feature == stored ? rows.values[k] : 0
+                    if let own = place(feature) { value = Self.finite((Double(value) - offsets[own]) / divisors[own]) }
+                    unsafe (indices.pointer[next], values.pointer[next]) = (feature, value)
+                    next += 1
+                    if feature == stored { k += 1 }
+                    if feature == centred[c] { c += 1 }
+                }
+                unsafe rowOffsets.pointer[row + 1] = next
             }
-            unsafe rowOffsets.pointer[row + 1] = next
         }
         withExtendedLifetime(data) {}
         return NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
@@ -100,39 +107,69 @@ package struct FeatureScales: Codable, Sendable, Equatable {
 
     // MARK: Parameters
 
+    /// Whether a feature is so far from 0 that its product with its weight cancels most digits of the intercept, as
+    /// Unix times do. A model for unscaled rows then needs more digits than a Float has.
+    package var needsDoubles: Bool { zip(offsets, divisors).contains { abs($0) > 1_000 * $1 } }
+
+    /// The features that have an offset, ascending.
+    package var centredFeatures: [UInt32] { zip(features, offsets).filter { $1 != 0 }.map(\.0) }
+
+    /// The same scales for the features, and none for the targets.
+    package var withoutTargets: FeatureScales {
+        var scales = self
+        scales.targetOffset = 0
+        return scales
+    }
+
     /// The parameters that predict on unscaled rows what `parameters` predict on scaled ones. Each feature has
     /// `outputs` consecutive weights, and the intercepts come last.
     package func folded(_ parameters: [Float], outputs: Int) -> [Float] {
-        let plain = weights(parameters, outputs, /)
-        return intercepts(plain, outputs, sign: 1, plain: plain)
+        var plain = weights(parameters, outputs, /)
+        guard hasOffsets else { return plain }
+        for (j, shift) in zip(plain.indices.suffix(outputs), shifts(plain, outputs)) {
+            plain[j] = Float(Double(plain[j]) + shift)
+        }
+        return plain
     }
 
-    /// The inverse of `folded`.
-    package func unfolded(_ parameters: [Float], outputs: Int) -> [Float] {
-        intercepts(weights(parameters, outputs, *), outputs, sign: -1, plain: parameters)
+    /// What rounding to Float has taken from each intercept of `plain`. 0 for one that is not finite.
+    package func interceptRemainders(of plain: [Float], foldedFrom parameters: [Float], outputs: Int) -> [Double] {
+        zip(plain.indices.suffix(outputs), shifts(plain, outputs)).map { j, shift in
+            plain[j].isFinite ? Double(parameters[j]) + shift - Double(plain[j]) : 0
+        }
+    }
+
+    /// The inverse of `folded`. `remainders` are the `interceptRemainders`, if they were kept.
+    package func unfolded(_ parameters: [Float], outputs: Int, remainders: [Double]? = nil) -> [Float] {
+        var scaled = weights(parameters, outputs, *)
+        guard hasOffsets else { return scaled }
+        for (output, shift) in shifts(parameters, outputs).enumerated() {
+            let j = scaled.count - outputs + output
+            scaled[j] = Float(Double(scaled[j]) + (remainders?[output] ?? 0) - shift)
+        }
+        return scaled
     }
 
     private func weights(_ parameters: [Float], _ outputs: Int, _ scale: (Double, Double) -> Double) -> [Float] {
-        var result = parameters
-        for (feature, divisor) in zip(features, divisors) {
-            for j in Int(feature) * outputs..<(Int(feature) + 1) * outputs {
-                result[j] = Float(scale(Double(result[j]), divisor))
+        var result = unsafe parameters.withUnsafeBufferPointer { unsafe Blocks.copy(of: $0) }
+        unsafe result.withUnsafeMutableBufferPointer { buffer in
+            let weights = unsafe buffer
+            Blocks.forEach(of: features.count, length: max(1, Blocks.usualLength / outputs)) { places in
+                for place in places {
+                    for j in Int(features[place]) * outputs..<(Int(features[place]) + 1) * outputs {
+                        unsafe weights[j] = Float(scale(Double(weights[j]), divisors[place]))
+                    }
+                }
             }
         }
         return result
     }
 
-    /// The shift comes from the `plain` weights as they are rounded, because large offsets magnify their errors.
-    private func intercepts(_ parameters: [Float], _ outputs: Int, sign: Double, plain: [Float]) -> [Float] {
-        guard hasOffsets else { return parameters }
-        var result = parameters
-        for (output, j) in result.indices.suffix(outputs).enumerated() {
-            var shift = targetOffset
-            for (feature, offset) in zip(features, offsets) {
-                shift -= offset * Double(plain[Int(feature) * outputs + output])
-            }
-            result[j] = Float(Double(result[j]) + sign * shift)
+    /// What folding adds to each intercept. It comes from the `plain` weights as they are rounded, because large
+    /// offsets magnify their errors.
+    private func shifts(_ plain: [Float], _ outputs: Int) -> [Double] {
+        (0..<outputs).map { output in
+            zip(features, offsets).reduce(targetOffset) { $0 - $1.1 * Double(plain[Int($1.0) * outputs + output]) }
         }
-        return result
     }
 }

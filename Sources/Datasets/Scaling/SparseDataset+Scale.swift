@@ -1,4 +1,4 @@
-// Finds sparse features that differ much in size. One thread does this before a run.
+// Finds sparse features that differ much in size. The coordinator calls it before a run.
 
 internal import Kernels
 public import Platform
@@ -14,28 +14,19 @@ extension SparseDataset {
         // With far more features than nonzeros, per-feature tables would cost more than the data set itself.
         guard featureCount > 1, featureCount / 16 <= nonzeroCount else { return nil }
         // In most data all magnitudes are within `largeRatio` of each other, so the per-feature pass can be skipped.
-        let range = unsafe magnitudeRange(rows.values, count: nonzeroCount)
-        if range.greatest < Self.largeRatio * range.least { return nil }
-        let maxima = try PageBuffer<Float>(count: featureCount)
-        let squares = try PageBuffer<Double>(count: featureCount)
-        let rows = unsafe rows
-        for k in 0..<nonzeroCount {
-            let (feature, value) = unsafe (Int(rows.indices[k]), rows.values[k].magnitude)
-            unsafe maxima.pointer[feature] = max(maxima.pointer[feature], value)
-            unsafe squares.pointer[feature] += Double(value) * Double(value)
+        let values = unsafe rows.values
+        let ranges = Blocks.map(of: nonzeroCount, length: NonzeroPages.blockValues) {
+            unsafe magnitudeRange(values + $0.lowerBound, count: $0.count)
         }
-        withExtendedLifetime(self) {}
-        let present = (0..<featureCount).filter { unsafe maxima.pointer[$0] > 0 }
-        guard present.count > 1, let largest = present.max(by: { unsafe maxima.pointer[$0] < maxima.pointer[$1] })
-        else {
-            return nil
-        }
-        let usual = present.map { unsafe maxima.pointer[$0] }.sorted()[(present.count - 1) / 2]
-        let isLarge = { (feature: Int) in unsafe maxima.pointer[feature] >= Self.largeRatio * usual }
-        let sum = present.reduce(0.0) { unsafe $0 + squares.pointer[$1] }
-        let large = present.reduce(0.0) { unsafe $0 + (isLarge($1) ? squares.pointer[$1] : 0) }
-        guard isLarge(largest), large > 0.9 * sum else { return nil }
-        let greatest = unsafe maxima.pointer[largest]
+        guard let least = ranges.map(\.least).min(), let greatest = ranges.map(\.greatest).max(),
+            greatest >= Self.largeRatio * least
+        else { return nil }
+        let sizes = try FeatureSizes(self)
+        let usual = sizes.medianMaximum
+        guard greatest >= Self.largeRatio * usual,
+            sizes.squares(fromMaximum: Self.largeRatio * usual) > 0.9 * sizes.squares(fromMaximum: 0)
+        else { return nil }
+        let largest = sizes.firstFeature(withMaximum: greatest)
         return
             "feature \(largest + (countsFromZero ? 0 : 1)) reaches \(greatest.short), but most others at most \(usual.short); "
             + "a step size small enough for this feature hardly changes the other weights: "
@@ -46,13 +37,74 @@ extension SparseDataset {
     /// other, from the 1 of the intercept, or from their own deviation. A sample of the rows decides.
     package func hasMixedUnits() throws(InputError) -> Bool {
         guard featureCount / 16 <= nonzeroCount else { return false }
-        let (all, rows) = try FeatureMoments.all(of: self, every: max(1, rowCount / 256))
+        let (all, rows) = FeatureMoments.sample(of: self, every: max(1, rowCount / 256))
         let measured = all.filter { !$0.isIndicator }
         let common = measured.filter { 10 * $0.count >= 9 * rows }
         // In texts, most values belong to rare words.
         guard 2 * common.reduce(0, { $0 + $1.count }) > measured.reduce(0, { $0 + $1.count }) else { return false }
         let sizes: [Double] = common.map(\.size) + common.compactMap { $0.deviation(rows: rows) } + [1]
         return sizes.max()! >= 10 * sizes.min()!
+    }
+}
+
+/// The largest magnitude and the sum of squares of each feature.
+private struct FeatureSizes: ~Copyable {
+    private struct Size: BitwiseCopyable {
+        var maximum: Float
+        var squares: Double
+    }
+
+    private let sizes: PageBuffer<Size>
+
+    init(_ data: SparseDataset) throws(InputError) {
+        sizes = try data.sums { (size: inout Size, value) in
+            size.maximum = max(size.maximum, value.magnitude)
+            size.squares += Double(value) * Double(value)
+        } join: { size, later in
+            size.maximum = max(size.maximum, later.maximum)
+            size.squares += later.squares
+        }
+    }
+
+    /// The lower median of the maxima above 0, of which there must be one.
+    ///
+    /// Positive floats have the order of their bits. So counting finds the median byte by byte, without a sort.
+    var medianMaximum: Float {
+        let all = unsafe UnsafeBufferPointer(start: sizes.pointer, count: sizes.count)
+        var (known, rank): (UInt64, Int?) = (0, nil)
+        for shift in [24, 16, 8, 0] {
+            let blocks = Blocks.map(of: all.count) { features in
+                var counts = [Int](repeating: 0, count: 256)
+                for feature in features {
+                    let bits = unsafe UInt64(all[feature].maximum.bitPattern)
+                    if bits > 0 && bits >> (shift + 8) == known { counts[Int(bits >> shift & 255)] += 1 }
+                }
+                return counts
+            }
+            let counts = (0..<256).map { byte in blocks.reduce(0) { $0 + $1[byte] } }
+            var (rest, byte) = (rank ?? (counts.reduce(0, +) - 1) / 2, 0)
+            while rest >= counts[byte] {
+                rest -= counts[byte]
+                byte += 1
+            }
+            known = known << 8 | UInt64(byte)
+            rank = rest
+        }
+        return Float(bitPattern: UInt32(known))
+    }
+
+    /// The sum of the squares of the features whose maximum is at least `least`.
+    func squares(fromMaximum least: Float) -> Double {
+        let all = unsafe sizes.pointer
+        return Blocks.sum(of: sizes.count) { features in
+            features.reduce(0) { unsafe $0 + (all[$1].maximum >= least ? all[$1].squares : 0) }
+        }
+    }
+
+    /// The first feature with this maximum, which one must have.
+    func firstFeature(withMaximum maximum: Float) -> Int {
+        let all = unsafe sizes.pointer
+        return Blocks.map(of: sizes.count) { $0.first { unsafe all[$0].maximum == maximum } }.compactMap(\.self)[0]
     }
 }
 

@@ -15,6 +15,9 @@ public struct AtomicFile: ~Copyable {
     /// The temporary name of the new file; nil while it has none.
     private var temporary: String?
     private var descriptor: Int32
+    /// The bytes that were written, and those of them that are on their way to the disk.
+    private var writtenBytes = 0
+    private var startedBytes = 0
 
     /// Opens the temporary file. `option` is the option that named `path`, for error messages.
     ///
@@ -49,10 +52,19 @@ public struct AtomicFile: ~Copyable {
             let written = unsafe rest.withUnsafeBytes { unsafe Glibc.write(descriptor, $0.baseAddress, $0.count) }
             if written > 0 {
                 rest = rest.extracting(droppingFirst: written)
+                writtenBytes += written
             } else if errno != EINTR {
                 throw FileWriteError(path: path, reason: Self.reason(errno))
             }
         }
+    }
+
+    /// Lets the disk begin with what was written so far, once that is much. `commit` then waits for less.
+    package mutating func startWritingToDisk() {
+        guard replacesTarget, writtenBytes - startedBytes >= 8 << 20 else { return }
+        // Linux starts to write these pages and does not wait. It keeps them in its cache, because they are dirty.
+        posix_fadvise(descriptor, startedBytes, writtenBytes - startedBytes, POSIX_FADV_DONTNEED)
+        startedBytes = writtenBytes
     }
 
     /// Appends `text` as UTF-8.

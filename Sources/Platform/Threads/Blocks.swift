@@ -1,5 +1,7 @@
 // Runs a loop over rows or features on all cores. Any thread may use it.
 
+internal import Synchronization
+
 /// Loops that are cut into blocks of a fixed length, which the calling thread and the spare cores claim one by one.
 ///
 /// The blocks depend only on `count` and `length`, so a sum over them in order does not depend on the number of
@@ -10,6 +12,9 @@
 package enum Blocks {
     /// A length for loops that take about a nanosecond for each element.
     package static let usualLength = 1 << 16
+
+    /// The number of threads that would share a long loop of the calling thread. No result may depend on it.
+    package static var threadCount: Int { SpareThreads.count }
 
     /// Calls `body` with each block of `0..<count`. All blocks but the last have `length` elements.
     package static func forEach(of count: Int, length: Int = usualLength, _ body: (Range<Int>) -> Void) {
@@ -40,14 +45,63 @@ package enum Blocks {
         map(of: count, length: length, body).reduce(.zero, +)
     }
 
+    /// Whether `predicate` is true for all blocks. Blocks are skipped once one has failed, and no thread starts if the
+    /// first one fails.
+    package static func allSatisfy(
+        of count: Int, length: Int = usualLength, _ predicate: (Range<Int>) -> Bool
+    ) -> Bool {
+        guard predicate(0..<min(count, length)) else { return false }
+        // Relaxed: the end of the loop orders the stores before the last load.
+        let holds = Atomic(true)
+        forEach(of: count, length: length) { block in
+            guard block.lowerBound > 0, holds.load(ordering: .relaxed) else { return }
+            if !predicate(block) { holds.store(false, ordering: .relaxed) }
+        }
+        return holds.load(ordering: .relaxed)
+    }
+
+    /// Where the output of each block starts, if `size` gives its length. One more element holds the total.
+    package static func starts(of count: Int, length: Int = usualLength, size: (Range<Int>) -> Int) -> [Int] {
+        var starts = [0]
+        for size in map(of: count, length: length, size) { starts.append(starts[starts.count - 1] + size) }
+        return starts
+    }
+
+    /// A copy of `elements`.
+    package static func copy<Element: BitwiseCopyable>(of elements: UnsafeBufferPointer<Element>) -> [Element] {
+        let length = max(1, Page.hugeBytes / MemoryLayout<Element>.stride)
+        return unsafe array(of: elements.count, length: length) { block, target in
+            unsafe (target + block.lowerBound).initialize(
+                from: elements.baseAddress! + block.lowerBound, count: block.count)
+        }
+    }
+
     /// An array of `count` elements. `fill` must initialise those of its block, and gets the start of the whole array.
     package static func array<Element>(
         of count: Int, length: Int = usualLength, _ fill: (Range<Int>, UnsafeMutablePointer<Element>) -> Void
     ) -> [Element] {
         unsafe [Element](unsafeUninitializedCapacity: count) { buffer, initialised in
             guard let start = buffer.baseAddress else { return }
+            unsafe Page.adviseHuge(within: UnsafeMutableRawBufferPointer(buffer))
             forEach(of: count, length: length) { unsafe fill($0, start) }
             initialised = count
+        }
+    }
+}
+
+extension WorkerTeam {
+    /// Like `Blocks.forEach`, but on this team, unless more cores are spare than the team has threads.
+    ///
+    /// The team's workers get consecutive blocks. Has the same restrictions as `run`.
+    package func forEachBlock(of count: Int, length: Int, _ body: @Sendable (Range<Int>) -> Void) {
+        let (blocks, workers) = ((count + length - 1) / length, self.count)
+        if min(blocks, Affinity.processCPUCount) > workers, Blocks.threadCount > workers {
+            return Blocks.forEach(of: count, length: length, body)
+        }
+        run { rank in
+            for number in blocks * rank / workers..<blocks * (rank + 1) / workers {
+                body(number * length..<min(count, (number + 1) * length))
+            }
         }
     }
 }

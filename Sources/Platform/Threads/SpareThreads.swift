@@ -26,11 +26,14 @@ internal import Synchronization
     private let unfinished = Futex(0)
     private let generation = Futex(0)
 
-    /// Calls `task` once with each number below `tasks`.
+    /// The most threads that work on a loop of the calling thread, itself included.
     ///
     /// A pinned thread gets no help, because it belongs to a team that has the other cores.
+    static var count: Int { Affinity.ofCallingThread().count > 1 ? shared.limit : 1 }
+
+    /// Calls `task` once with each number below `tasks`.
     static func run(tasks: Int, _ task: (Int) -> Void) {
-        if tasks > 1, Affinity.ofCallingThread().count > 1, shared.share(tasks, task) { return }
+        if tasks > 1, count > 1, shared.share(tasks, task) { return }
         for number in 0..<tasks { task(number) }
     }
 

@@ -83,7 +83,7 @@ final class InPlaceRunner: Runner {
     }
 
     func fill() throws(InputError) {
-        for (j, x) in try InPlaceSetup.start(run.plan).enumerated() { run.model[j] = x }
+        run.model.load(try InPlaceSetup.start(run.plan))
         switch run.plan.options.controlModels {
         case .shared:
             keep()
@@ -148,9 +148,9 @@ final class InPlaceRunner: Runner {
 
     var hasChanged: Bool {
         guard let start = try? InPlaceSetup.start(run.plan), !start.isEmpty else {
-            return (0..<run.model.count).contains { run.model[$0] != 0 }
+            return !run.model.isZero
         }
-        return start.indices.contains { run.model[$0] != start[$0] }
+        return !Blocks.allSatisfy(of: start.count) { block in block.allSatisfy { run.model[$0] == start[$0] } }
     }
 
     func figures(_ wanted: EvaluationFigures, ofKept: Bool) throws(InputError) -> ModelFigures {
@@ -180,7 +180,9 @@ extension ProblemEvaluator {
             if norm != nil { wanted.remove(.gradient) }
             var gradient = [Double](repeating: 0, count: wanted.contains(.gradient) ? x.count : 0)
             let found = try evaluate(x, wanted, gradient: &gradient)
-            if wanted.contains(.gradient) { norm = gradient.reduce(0) { $0 + $1 * $1 } }
+            if wanted.contains(.gradient) {
+                norm = Blocks.sum(of: gradient.count) { [gradient] in gradient[$0].reduce(0) { $0 + $1 * $1 } }
+            }
             return ModelFigures(
                 train: found.train, test: found.test, penalty: found.penalty, gradientNormSquared: norm)
         }

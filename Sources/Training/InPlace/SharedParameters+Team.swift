@@ -11,19 +11,10 @@ func lines(of rank: Int, among ranks: Int, floats count: Int) -> Range<Int> {
 }
 
 extension SharedParameters {
-    /// One thread reads a shorter model faster than a team wakes up.
-    private static let fewestForTeam = 1 << 18
-
-    /// The coordinates, for a caller that is the only one to touch its part of them. Atomic<Float> has the layout of a Float.
-    var floats: UnsafeMutablePointer<Float> {
-        unsafe UnsafeMutableRawPointer(pointer).assumingMemoryBound(to: Float.self)
-    }
-
     /// Calls `body` for parts of the coordinates that together cover all.
     private func inParts(_ team: WorkerTeam, _ body: @Sendable (Range<Int>) -> Void) {
-        let (count, ranks) = (count, team.count)
-        if count < Self.fewestForTeam || ranks == 1 { return body(0..<count) }
-        team.run { rank in body(lines(of: rank, among: ranks, floats: count)) }
+        if count <= Self.blockLength { return body(0..<count) }
+        team.forEachBlock(of: count, length: Self.blockLength, body)
     }
 
     func copy(from other: SharedParameters, team: WorkerTeam) {
@@ -41,8 +32,7 @@ extension SharedParameters {
         // Relaxed: the end of the team's run orders the store before the load.
         let isFinite = Atomic(true)
         inParts(team) { part in
-            let isPartFinite = withSpan { x in part.allSatisfy { x[$0].isFinite } }
-            if !isPartFinite { isFinite.store(false, ordering: .relaxed) }
+            if !areFinite(part) { isFinite.store(false, ordering: .relaxed) }
         }
         return isFinite.load(ordering: .relaxed)
     }

@@ -3,6 +3,7 @@
 internal import Datasets
 internal import Glibc
 internal import Objectives
+internal import Platform
 
 /// Rows with a class or a target each.
 protocol RowLabels {
@@ -33,15 +34,23 @@ extension RowLabels {
     func minorityShare(classes: Int) -> Double { 1 - (shares(of: classes).max() ?? 0) }
 
     private func mean(_ value: (_ label: Double) -> Double) -> Double {
-        (0..<rowCount).reduce(0) { $0 + value(Double(label(ofRow: $1))) } / Double(rowCount)
+        let sum = Blocks.sum(of: rowCount) { rows in rows.reduce(0.0) { $0 + value(Double(label(ofRow: $1))) } }
+        return sum / Double(rowCount)
     }
 
     /// The share of the rows in each class. The label -1 is class 0.
     private func shares(of classes: Int) -> [Double] {
-        var counts = [Int](repeating: 0, count: classes)
-        for row in 0..<rowCount {
-            counts[Int(Float.minimum(Float.maximum(label(ofRow: row), 0), Float(classes - 1)))] += 1
+        let blocks = Blocks.map(of: rowCount, length: Blocks.usualLength / 2) { rows in
+            var counts = [Int](repeating: 0, count: classes)
+            let last = Float(classes - 1)
+            for row in rows {
+                // Comparisons in this form compile to instructions for the maximum and the minimum, not to branches.
+                let label = label(ofRow: row)
+                let atLeastZero = label > 0 ? label : 0
+                counts[Int(atLeastZero < last ? atLeastZero : last)] += 1
+            }
+            return counts
         }
-        return counts.map { Double($0) / Double(rowCount) }
+        return (0..<classes).map { k in Double(blocks.reduce(0) { $0 + $1[k] }) / Double(rowCount) }
     }
 }

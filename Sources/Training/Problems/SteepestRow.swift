@@ -12,8 +12,15 @@ final class SteepestRow: Sendable {
         guard rows.loss == .squared else { return nil }
         return { [self] () throws(InputError) in
             if let value = known.withLock({ $0 }) { return value }
+            let blocks = Blocks.map(of: rows.count, length: Blocks.usualLength / 8) { block in
+                Result { () throws(InputError) in
+                    let reader = try RowReader(rows)
+                    defer { withExtendedLifetime(reader) {} }
+                    return block.reduce(0) { max($0, reader.load($1).normSquared) }
+                }
+            }
             var largest = 0.0
-            try rows.forEachRow { largest = max(largest, $1.normSquared) }
+            for block in blocks { largest = max(largest, try block.get()) }
             known.withLock { $0 = largest }
             return largest
         }

@@ -100,7 +100,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
                 var index = UInt32(
                     truncatingIfNeeded: Decimal.eightDigits(text &<< UInt64(truncatingIfNeeded: 64 &- 8 &* length)))
                 var q = unsafe p + (length &+ 1)
-                if unsafe UInt(bitPattern: length &- 1) > 6 || p[length] != UInt8(ascii: ":") {
+                if unsafe UInt(bitPattern: length &- 1) > 7 || p[length] != UInt8(ascii: ":") {
                     if unsafe !startOfToken(&p) { break }
                     guard let long = unsafe longIndex(p) else { throw unsafe pairFault(at: p, previous) }
                     index = long.index

@@ -70,7 +70,9 @@ struct RowRounds: ~Copyable {
         if countsFromZero {
             // The parser has subtracted 1 from each index.
             let first = unsafe indices.pointer
-            for k in 0..<indices.count { unsafe first[k] = first[k] &+ 1 }
+            Blocks.forEach(of: indices.count, length: NonzeroPages.blockValues) { block in
+                for k in block { unsafe first[k] = first[k] &+ 1 }
+            }
         }
         let nonzeros: NonzeroPages
         if hasFields == true {
@@ -88,18 +90,11 @@ struct RowRounds: ~Copyable {
 
     /// Pass 1: determines the lines of each chunk, and counts their rows and nonzeros.
     private func count(_ text: UnsafeBufferPointer<UInt8>, _ chunks: inout [Chunk]) {
-        var end = 0
-        for k in chunks.indices {
-            // A chunk has the lines that begin in its share of bytes. If a line spans several chunks, its end is searched for only once.
-            let limit = min((k + 1) * chunkBytes, text.count)
-            let next = end >= limit ? end : unsafe endOfLine(in: text, from: limit - 1)
-            chunks[k].text = end..<next
-            end = next
-        }
         // The text is only read, and does not change before the team has finished.
         nonisolated(unsafe) let text = unsafe text
-        team.share(&chunks) { _, chunk in
-            let range = chunk.text
+        team.share(&chunks) { [chunkBytes] k, chunk in
+            let range = unsafe wholeLines(in: text, beginningIn: k * chunkBytes..<min((k + 1) * chunkBytes, text.count))
+            chunk.text = range
             unsafe chunk.counts = RowCounts.of(
                 text.baseAddress! + range.lowerBound, text.baseAddress! + range.upperBound)
         }

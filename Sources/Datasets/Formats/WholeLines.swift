@@ -1,0 +1,11 @@
+// Divides a text among threads at the ends of its lines. Any thread may use it.
+
+/// The whole lines that begin within `share`, which must not be empty. Shares that cover a text get each line once.
+///
+/// A line may span many shares. Only the share in which it begins searches for its end.
+package func wholeLines(in text: UnsafeBufferPointer<UInt8>, beginningIn share: Range<Int>) -> Range<Int> {
+    let before = unsafe UnsafeBufferPointer(rebasing: text[..<share.upperBound])
+    let begin = share.lowerBound == 0 ? 0 : unsafe endOfLine(in: before, from: share.lowerBound - 1)
+    if begin == share.upperBound { return begin..<begin }
+    return unsafe begin..<endOfLine(in: text, from: share.upperBound - 1)
+}

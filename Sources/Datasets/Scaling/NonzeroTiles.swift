@@ -1,0 +1,104 @@
+// Divides a pass that sums up each feature of sparse rows among all cores. The coordinator uses it before a run.
+
+package import Platform
+
+/// The nonzeros of a data set, cut into bands of rows and ranges of features.
+///
+/// The bands depend only on the data. Each has sums of its own, which are then joined in order. Many features leave
+/// room for only one band, so the threads also divide the features, which changes no sum.
+struct NonzeroTiles {
+    /// The nonzeros of some rows in some features.
+    @unsafe struct Tile {
+        fileprivate let data: CSRRows
+        let band: Int
+        let rows: Range<Int>
+        let features: Range<Int>
+
+        /// Calls `body` with the nonzeros in the order of the rows.
+        @inline(__always) func visit(_ body: (_ feature: Int, _ value: Float) -> Void) {
+            for row in unsafe rows {
+                let own = unsafe data.rowOffsets[row]..<data.rowOffsets[row + 1]
+                var k = unsafe data.firstNonzero(from: features.lowerBound, in: own)
+                while k < own.upperBound, unsafe Int(data.indices[k]) < features.upperBound {
+                    unsafe body(Int(data.indices[k]), data.values[k])
+                    k += 1
+                }
+            }
+        }
+    }
+
+    /// Each range of features takes a search in each row, so more ranges gain little.
+    private static let mostRanges = 32
+
+    private let data: SparseDataset
+    let bands: Int
+    /// Where each range of features begins, and the end of the last.
+    private let bounds: [Int]
+
+    init(_ data: SparseDataset) {
+        self.data = data
+        let blocks = data.nonzeroCount / NonzeroPages.blockValues
+        // Joining the bands takes a 256th of the pass.
+        bands = max(1, min(256, blocks, data.rowCount, data.nonzeroCount / 256 / max(1, data.featureCount)))
+        let ranges = blocks < 2 ? 1 : max(1, min(Self.mostRanges, Blocks.threadCount / bands, blocks / bands))
+        // The quantiles of a sample give each range about as many nonzeros. Its size is a prime, so that it does not
+        // follow the length of the rows.
+        let size = ranges == 1 ? 0 : 1_021
+        let sample = (0..<size).map { unsafe Int(data.rows.indices[$0 * data.nonzeroCount / size]) }.sorted()
+        bounds = [0] + (1..<ranges).map { sample[$0 * size / ranges] } + [data.featureCount]
+    }
+
+    /// The results of `body` for all tiles: band by band, and within a band by ascending features.
+    func map<Result>(_ body: (Tile) -> Result) -> [Result] {
+        defer { withExtendedLifetime(data) {} }
+        let (rows, count, ranges) = unsafe (data.rows, data.rowCount, bounds.count - 1)
+        return Blocks.map(of: bands * ranges, length: 1) { number in
+            let (band, range) = number.lowerBound.quotientAndRemainder(dividingBy: ranges)
+            return unsafe body(
+                Tile(
+                    data: rows, band: band, rows: count * band / bands..<count * (band + 1) / bands,
+                    features: bounds[range]..<bounds[range + 1]))
+        }
+    }
+}
+
+extension SparseDataset {
+    /// A sum for each feature, which starts as zero bytes. `add` adds a value to it, and `join` the sum of later rows.
+    /// Both run on several threads at once.
+    @inline(__always) func sums<Sum: BitwiseCopyable>(
+        add: (inout Sum, Float) -> Void, join: (inout Sum, Sum) -> Void
+    ) throws(InputError) -> PageBuffer<Sum> {
+        let (tiles, features) = (NonzeroTiles(self), featureCount)
+        // Bands share no cache line.
+        let width = tiles.bands == 1 ? features : features + 32
+        var sums = try PageBuffer<Sum>(count: tiles.bands * width)
+        let first = unsafe sums.pointer
+        _ = unsafe tiles.map { tile in
+            let own = unsafe first + tile.band * width
+            unsafe tile.visit { unsafe add(&own[$0], $1) }
+        }
+        for band in 1..<tiles.bands {
+            for feature in 0..<features { unsafe join(&first[feature], first[band * width + feature]) }
+        }
+        if tiles.bands > 1 { try sums.resize(to: features) }
+        return sums
+    }
+
+    /// The number of rows that have each feature.
+    package func rowsOfFeatures() throws(InputError) -> PageBuffer<UInt32> {
+        try sums(add: { count, _ in count += 1 }, join: { $0 += $1 })
+    }
+}
+
+extension CSRRows {
+    /// The first of the `nonzeros` of a row whose feature is at least `feature`; their end if there is none.
+    @inlinable @inline(__always) package func firstNonzero(from feature: Int, in nonzeros: Range<Int>) -> Int {
+        if feature == 0 { return nonzeros.lowerBound }
+        var (low, high) = (nonzeros.lowerBound, nonzeros.upperBound)
+        while low < high {
+            let middle = (low + high) / 2
+            if unsafe Int(indices[middle]) < feature { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}

@@ -1,0 +1,176 @@
+// Computes the AUC of many scores on all cores. The coordinator uses it.
+
+internal import Kernels
+internal import Platform
+
+/// Returns the area under the ROC curve: the probability that a positive row has a higher score than a negative one, where ties count half.
+///
+/// `scores` and `labels` (+1 or -1) must have the same length. nil if a class is missing.
+@_documentation(visibility: internal)
+public func areaUnderROC(scores: some Sequence<Float>, labels: some Sequence<Float>) -> Double? {
+    let (scores, labels) = (Array(scores), Array(labels))
+    return areaUnderROC(rows: min(scores.count, labels.count)) { RankKey(score: scores[$0], label: labels[$0]) }
+}
+
+/// The AUC of a softmax of the classes 0 and 1, from the two scores of each row; nil if a score is not finite.
+func areaUnderROC(pairs: [Float], classes: [Float]) -> Double? {
+    guard Blocks.allSatisfy(of: pairs.count, { pairs[$0].allSatisfy(\.isFinite) }) else { return nil }
+    return areaUnderROC(rows: classes.count) { RankKey(score: pairs[2 * $0 + 1] - pairs[2 * $0], label: classes[$0]) }
+}
+
+/// The AUC of the rows `0..<rows`. `key` is called on several threads at once.
+func areaUnderROC(rows: Int, key: (Int) -> RankKey) -> Double? {
+    let count = max(1, min(256, rows / 4_096))
+    return areaUnderROC(parts: (0..<count).map { rows * $0 / count..<rows * ($0 + 1) / count }, key: key)
+}
+
+/// The AUC of the rows in `parts`, of which there may be a few hundred. `key` is called on several threads at once.
+func areaUnderROC(parts: [Range<Int>], key: (Int) -> RankKey) -> Double? {
+    let rows = parts.reduce(0) { $0 + $1.count }
+    guard rows >= ScoreBuckets.fewestRows else {
+        var words = parts.joined().map { key($0).word }
+        return PairCounts(sorting: &words).area
+    }
+    return ScoreBuckets(parts: parts, rows: rows, key: key).pairs(key: key).area
+}
+
+/// A row's score as an integer with the same order, and then a bit for its class.
+struct RankKey {
+    let word: UInt64
+
+    @inline(__always) init(score: Float, label: Float) {
+        let bits = (score + 0).bitPattern  // + 0: -0 becomes 0
+        let ordered = bits ^ (UInt32(bitPattern: Int32(bitPattern: bits) &>> 31) | 0x8000_0000)
+        word = UInt64(ordered) &<< 1 | (label > 0 ? 1 : 0)
+    }
+
+    fileprivate var score: UInt64 { word &>> 1 }
+}
+
+/// The rows of each class among some rows, and how their pairs are ordered.
+private struct PairCounts {
+    var positives = 0
+    var negatives = 0
+    /// Twice the Mann-Whitney statistic. Each pair of a positive and a negative row counts 2 if the positive row has the
+    /// higher score, and 1 if they tie.
+    var twicePairs = 0.0
+
+    /// Rows that all have the same score.
+    init(tiedPositives: Int = 0, tiedNegatives: Int = 0) {
+        positives = tiedPositives
+        negatives = tiedNegatives
+        twicePairs = Double(tiedPositives) * Double(tiedNegatives)
+    }
+
+    /// The rows with the words of these keys.
+    init(sorting words: inout [UInt64]) {
+        sortByKey(&words)
+        var start = 0
+        while start < words.count {
+            var (end, tied) = (start, 0)
+            while end < words.count && words[end] >> 1 == words[start] >> 1 {
+                tied += Int(words[end] & 1)
+                end += 1
+            }
+            append(higher: PairCounts(tiedPositives: tied, tiedNegatives: end - start - tied))
+            start = end
+        }
+    }
+
+    /// Adds rows whose scores are all higher.
+    mutating func append(higher: PairCounts) {
+        twicePairs += higher.twicePairs + 2 * Double(higher.positives) * Double(negatives)
+        positives += higher.positives
+        negatives += higher.negatives
+    }
+
+    var area: Double? {
+        positives > 0 && negatives > 0 ? twicePairs / 2 / Double(positives) / Double(negatives) : nil
+    }
+}
+
+/// Ranges of scores with about as many rows each, which threads sort separately (sample sort).
+///
+/// Bucket 2k + 1 has the scores that equal bound k, and bucket 2k those between the bounds k - 1 and k. A score that
+/// many rows share becomes a bound, so ties never need sorting.
+private struct ScoreBuckets {
+    static let fewestRows = 1 << 15
+
+    private let parts: [Range<Int>]
+    /// Ascending, and a power of two in number. The last one is above all scores.
+    private let bounds: [UInt64]
+    /// The parts in a task.
+    private let length: Int
+
+    init(parts: [Range<Int>], rows: Int, key: (Int) -> RankKey) {
+        self.parts = parts
+        var count = 4
+        while count < 128 && count * 8_192 < rows { count *= 2 }
+        let filled = parts.filter { !$0.isEmpty }
+        let each = (16 * count + filled.count - 1) / filled.count
+        let sample = filled.flatMap { part in (0..<each).map { key(part.lowerBound + $0 * part.count / each).score } }
+            .sorted()
+        bounds = (1..<count).map { sample[$0 * sample.count / count] } + [.max]
+        length = max(1, 4_096 * parts.count / rows)
+    }
+
+    func pairs(key: (Int) -> RankKey) -> PairCounts {
+        let tasks = Blocks.map(of: parts.count, length: length) { classify(parts[$0], key) }
+        var starts = [Int](repeating: 0, count: tasks.count * bounds.count)
+        var ends = [0]
+        var next = 0
+        for bound in bounds.indices {
+            for task in tasks.indices {
+                starts[task * bounds.count + bound] = next
+                next += tasks[task].between[bound]
+            }
+            ends.append(next)
+        }
+        let words = unsafe [UInt64](unsafeUninitializedCapacity: next) { buffer, initialised in
+            let words = unsafe buffer
+            Blocks.forEach(of: parts.count, length: length) { [starts] own in
+                let task = own.lowerBound / length
+                var places = Array(starts[task * bounds.count..<(task + 1) * bounds.count])
+                for (row, bucket) in zip(parts[own].joined(), tasks[task].buckets) where bucket & 1 == 0 {
+                    unsafe words.initializeElement(at: places[Int(bucket / 2)], to: key(row).word)
+                    places[Int(bucket / 2)] += 1
+                }
+            }
+            initialised = next
+        }
+        let found = Blocks.map(of: bounds.count, length: 1) { [ends] block in
+            let bound = block.lowerBound
+            var own = Array(words[ends[bound]..<ends[bound + 1]])
+            var counts = PairCounts(sorting: &own)
+            let tied = [0, 1].map { bit in tasks.indices.reduce(0) { $0 + tasks[$1].tied[2 * bound + bit] } }
+            counts.append(higher: PairCounts(tiedPositives: tied[1], tiedNegatives: tied[0]))
+            return counts
+        }
+        return found.reduce(into: PairCounts()) { $0.append(higher: $1) }
+    }
+
+    /// The bucket of each row. For each bound also the rows below it, and the rows of each class that equal it.
+    private func classify(_ parts: ArraySlice<Range<Int>>, _ key: (Int) -> RankKey)
+        -> (buckets: [UInt8], between: [Int], tied: [Int])
+    {
+        var buckets: [UInt8] = []
+        buckets.reserveCapacity(parts.reduce(0) { $0 + $1.count })
+        var between = [Int](repeating: 0, count: bounds.count)
+        var tied = [Int](repeating: 0, count: 2 * bounds.count)
+        for part in parts {
+            for row in part {
+                let key = key(row)
+                // The number of bounds below the score, by a binary search without branches. Scores have 32 bits.
+                var (bound, step) = (0, bounds.count / 2)
+                while step > 0 {
+                    bound &+= step & (Int(truncatingIfNeeded: bounds[bound &+ step &- 1] &- key.score) &>> 63)
+                    step &>>= 1
+                }
+                let isTied = bounds[bound] == key.score
+                if isTied { tied[2 * bound + Int(key.word & 1)] += 1 } else { between[bound] += 1 }
+                buckets.append(UInt8(truncatingIfNeeded: 2 &* bound &+ (isTied ? 1 : 0)))
+            }
+        }
+        return (buckets, between, tied)
+    }
+}

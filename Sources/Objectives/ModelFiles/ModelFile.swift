@@ -1,0 +1,113 @@
+// Writes linear and softmax models in LIBLINEAR's text format, on all cores. The coordinator uses it after a run.
+
+package import Datasets
+internal import Kernels
+package import Platform
+
+/// The header and the weights of a model's file. After the line `w`, each line has the weights of one feature, and the
+/// last one the intercepts.
+package struct ModelFile {
+    /// What a Float lacks of each intercept in the file; nil if the file has only the digits of floats. The trailer
+    /// keeps them, so that a reader of floats loses nothing.
+    package private(set) var interceptRemainders: [Double]?
+    private let header: String
+    private let columns: Int
+    private var weights: [Float]
+    /// The lines whose numbers have all the digits of a Double, ascending.
+    private var exactLines: [Int] = []
+
+    /// The file of a linear model. The intercept is the last parameter. `scales` are folded into the weights.
+    ///
+    /// Throws if a label is not a whole number, as LIBLINEAR requires.
+    package init(
+        loss: LossKind, labels: (positive: Label, negative: Label), parameters: [Float], hasIntercept: Bool,
+        scales: FeatureScales? = nil
+    ) throws(InputError) {
+        try self.init(
+            solver: Self.solvers[loss]!, labels: loss.isClassification ? [labels.positive, labels.negative] : [],
+            columns: 1, parameters, hasIntercept: hasIntercept, scales)
+    }
+
+    package init(_ model: SoftmaxModel, scales: FeatureScales? = nil) throws(InputError) {
+        // With two classes, only the joint solver has two columns.
+        let loss = model.labels.count == 2 || model.oneVersusRest == .squared ? nil : model.oneVersusRest
+        try self.init(
+            solver: loss.map { Self.solvers[$0]! } ?? SoftmaxModel.solver, labels: model.labels,
+            columns: model.labels.count, model.parameters, hasIntercept: model.intercept, scales)
+    }
+
+    /// The LIBLINEAR solver that gives the same predictions as each loss.
+    private static let solvers: [LossKind: String] = [
+        .logistic: "L2R_LR", .hinge: "L2R_L1LOSS_SVC_DUAL", .squared: "L2R_L2LOSS_SVR",
+    ]
+
+    private init(
+        solver: String, labels: [Label], columns: Int, _ parameters: [Float], hasIntercept: Bool,
+        _ scales: FeatureScales?
+    ) throws(InputError) {
+        if let label = labels.first(where: { !LinearModel.isLabel($0) }) {
+            throw InputError(at: "the model", found: "the label \(label.text)", expected: "whole numbers as labels")
+        }
+        let features = parameters.count / columns - (hasIntercept ? 1 : 0)
+        header =
+            "solver_type \(solver)\nnr_class \(max(2, columns))\n"
+            + (labels.isEmpty ? "" : "label \(labels.map(\.text).joined(separator: " "))\n")
+            + "nr_feature \(features)\nbias \(hasIntercept ? 1 : -1)\nw\n"
+        self.columns = columns
+        guard let scales, scales.needsDoubles else {
+            weights = Self.balanced(scales?.folded(parameters, outputs: columns) ?? parameters, columns: columns)
+            return
+        }
+        // Nothing may round the weights after the intercepts have made up for them.
+        let scaled = Self.balanced(parameters, columns: columns)
+        weights = scales.folded(scaled, outputs: columns)
+        interceptRemainders = scales.interceptRemainders(of: weights, foldedFrom: scaled, outputs: columns)
+        exactLines = scales.centredFeatures.map { Int($0) } + [features]
+    }
+
+    /// With two columns, LIBLINEAR predicts by the sign of the first score alone. So the two weights of each feature
+    /// are shifted to a sum of 0, which changes no probability.
+    private static func balanced(_ weights: [Float], columns: Int) -> [Float] {
+        guard columns == 2 else { return weights }
+        return unsafe Blocks.array(of: weights.count) { block, balanced in
+            for k in stride(from: block.lowerBound, to: block.upperBound, by: 2) {
+                let half = Float((Double(weights[k]) - Double(weights[k + 1])) / 2)
+                unsafe balanced[k] = half
+                unsafe balanced[k + 1] = 0 - half
+            }
+        }
+    }
+
+    /// The text of the file, without a trailer.
+    package var text: BlockText {
+        let most = exactLines.isEmpty ? FloatText.mostBytes : FloatText.mostDoubleBytes
+        var text = unsafe BlockText(lines: weights.count / columns, mostBytesPerLine: columns * (most + 1) + 1) {
+            lines, text in
+            var next = lines.lowerBound
+            for line in exactLines where lines.contains(line) {
+                unsafe write(next..<line, to: &text)
+                unsafe writeExactly(line, to: &text)
+                next = line + 1
+            }
+            unsafe write(next..<lines.upperBound, to: &text)
+        }
+        text.head = header
+        return text
+    }
+
+    private func write(_ lines: Range<Int>, to text: inout UnsafeMutablePointer<UInt8>) {
+        unsafe weights.withUnsafeBufferPointer { all in
+            let own = unsafe UnsafeBufferPointer(rebasing: all[lines.lowerBound * columns..<lines.upperBound * columns])
+            unsafe FloatText.writeLines(own, columns: columns, hasLastBlank: true, to: &text)
+        }
+    }
+
+    private func writeExactly(_ line: Int, to text: inout UnsafeMutablePointer<UInt8>) {
+        for column in 0..<columns {
+            let remainder = line == exactLines.last ? interceptRemainders?[column] ?? 0 : 0
+            unsafe FloatText.write(Double(weights[line * columns + column]) + remainder, to: &text)
+            unsafe text.put(" ")
+        }
+        unsafe text.put("\n")
+    }
+}

@@ -1,0 +1,73 @@
+// Parses the weights of a model in LIBLINEAR's text format, on all cores. The reading thread uses it.
+
+internal import Datasets
+internal import Platform
+
+/// The lines of a model's file that hold nothing but plain numbers.
+enum WeightLines {
+    private static let chunkBytes = 256 << 10
+
+    /// Reads lines of `columns` finite numbers from `start` on, as long as the lines are such and the numbers at most
+    /// `most`. Returns the numbers, and where the first other line begins. A zero byte must end `bytes`.
+    static func read(_ bytes: [UInt8], from start: Int, columns: Int, most: Int) -> (weights: [Float], end: Int) {
+        unsafe bytes.withUnsafeBufferPointer { bytes in
+            let text = unsafe UnsafeBufferPointer(rebasing: bytes[start..<bytes.count - 1])
+            let firstLines = Blocks.starts(of: text.count, length: chunkBytes) { share in
+                let own = unsafe wholeLines(in: text, beginningIn: share)
+                return unsafe newlines(in: UnsafeBufferPointer(rebasing: text[own]))
+            }
+            let lines = min(firstLines[firstLines.count - 1], most / columns)
+            var end = 0
+            let weights = unsafe [Float](unsafeUninitializedCapacity: most) { buffer, initialised in
+                guard let target = buffer.baseAddress else { return }
+                unsafe Page.adviseHuge(within: UnsafeMutableRawBufferPointer(buffer))
+                let chunks = Blocks.map(of: text.count, length: chunkBytes) { share in
+                    let (own, number) = unsafe (wholeLines(in: text, beginningIn: share), share.lowerBound / chunkBytes)
+                    let wanted = min(lines, firstLines[number])..<min(lines, firstLines[number + 1])
+                    var p = unsafe text.baseAddress! + own.lowerBound
+                    let count = unsafe parse(
+                        &p, lines: wanted.count, columns, into: target + wanted.lowerBound * columns)
+                    return (lines: count, range: own, end: unsafe p - text.baseAddress!)
+                }
+                for chunk in chunks where !chunk.range.isEmpty {
+                    initialised += chunk.lines * columns
+                    end = chunk.end
+                    if end < chunk.range.upperBound { break }
+                }
+            }
+            return (weights, start + end)
+        }
+    }
+
+    private static func newlines(in text: UnsafeBufferPointer<UInt8>) -> Int {
+        var count = 0
+        // Sums of 128 bytes fit into a byte, so the compiler can add 32 of them at once.
+        for first in stride(from: 0, to: text.count, by: 128) {
+            var some: UInt8 = 0
+            for k in first..<min(text.count, first + 128) { some &+= unsafe text[k] == UInt8(ascii: "\n") ? 1 : 0 }
+            count += Int(some)
+        }
+        return count
+    }
+
+    /// Parses up to `lines` lines, and moves `next` past them. Returns their number.
+    private static func parse(
+        _ next: inout UnsafePointer<UInt8>, lines: Int, _ columns: Int, into target: UnsafeMutablePointer<Float>
+    ) -> Int {
+        let powers = unsafe Decimal.powers
+        var p = unsafe next
+        for line in 0..<lines {
+            for column in 0..<columns {
+                while unsafe ModelText.isBlank(p[0]) { unsafe p += 1 }
+                let weight = unsafe Decimal.parse(&p, powers: powers)
+                guard weight.isFinite, unsafe ModelText.isBlank(p[0]) || p[0] == UInt8(ascii: "\n") else { return line }
+                unsafe target[line &* columns &+ column] = weight
+            }
+            while unsafe ModelText.isBlank(p[0]) { unsafe p += 1 }
+            guard unsafe p[0] == UInt8(ascii: "\n") else { return line }
+            unsafe p += 1
+            unsafe next = p
+        }
+        return lines
+    }
+}

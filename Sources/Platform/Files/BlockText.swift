@@ -1,0 +1,91 @@
+// Formats many lines on all cores, and writes them to a file meanwhile. One thread at a time uses a text.
+
+/// A long text that is formatted only when it is needed, block by block. So it need not fit into memory.
+@safe package struct BlockText {
+    /// Writes these lines to `text`, and moves it to their end. It runs on several threads at once, and may overwrite
+    /// `spareBytes` bytes after that end.
+    package typealias Format = (_ lines: Range<Int>, _ text: inout UnsafeMutablePointer<UInt8>) -> Void
+
+    package static let spareBytes = 64
+    private static let blockBytes = 256 << 10
+    /// The blocks that are formatted while the previous ones are written. One writer cannot keep up with more threads.
+    private static let roundBlocks = 64
+
+    /// The texts before and after the lines.
+    package var head = ""
+    package var tail = ""
+    private let lineCount: Int
+    private let mostBytesPerLine: Int
+    private let format: Format
+
+    package init(lines: Int, mostBytesPerLine: Int, format: @escaping Format) {
+        lineCount = lines
+        self.mostBytesPerLine = max(1, mostBytesPerLine)
+        unsafe self.format = format
+    }
+
+    /// The whole text. Throws if there is no memory for formatting.
+    package func string() throws(InputError) -> String {
+        var bytes = Array(head.utf8)
+        unsafe try forEachPiece { piece in
+            unsafe bytes.append(contentsOf: piece)
+            return true
+        }
+        return String(decoding: bytes + tail.utf8, as: UTF8.self)
+    }
+
+    /// Writes the text as the whole content of `path`. `option` names the file in errors.
+    package func write(to path: String, option: String? = nil) throws {
+        var file = try AtomicFile(replacing: path, option: option)
+        try file.write(head)
+        var failure: FileWriteError?
+        unsafe try forEachPiece { piece in
+            do throws(FileWriteError) { unsafe try file.write(piece.span.bytes) } catch { failure = error }
+            file.startWritingToDisk()
+            return failure == nil
+        }
+        if let failure { throw failure }
+        try file.write(tail)
+        try file.commit()
+    }
+
+    /// Calls `take` with the blocks in order, until it returns false. It runs on any thread, but on one at a time.
+    private func forEachPiece(_ take: (UnsafeBufferPointer<UInt8>) -> Bool) throws(InputError) {
+        let blockLines = max(1, Self.blockBytes / mostBytesPerLine)
+        let blocks = (lineCount + blockLines - 1) / blockLines
+        // Two rounds of blocks take turns in the slots.
+        let slots = min(blocks, 2 * Self.roundBlocks)
+        let slotBytes = min(lineCount, blockLines) * mostBytesPerLine + Self.spareBytes
+        let memory = try PageBuffer<UInt8>(count: slots * slotBytes)
+        let lengths = try PageBuffer<Int>(count: slots)
+        var (formatted, goesOn) = (0..<0, true)
+        while goesOn && formatted.lowerBound < blocks {
+            let round = formatted.upperBound..<min(blocks, formatted.upperBound + Self.roundBlocks)
+            let takers = formatted.isEmpty ? 0 : 1
+            Blocks.forEach(of: takers + round.count, length: 1) { [formatted] task in
+                if task.lowerBound < takers {
+                    goesOn = formatted.allSatisfy { block in
+                        let start = unsafe memory.pointer + block % slots * slotBytes
+                        return unsafe take(UnsafeBufferPointer(start: start, count: lengths.pointer[block % slots]))
+                    }
+                    return
+                }
+                let block = round.lowerBound + task.lowerBound - takers
+                let start = unsafe memory.pointer + block % slots * slotBytes
+                var end = unsafe start
+                unsafe format(block * blockLines..<min(lineCount, (block + 1) * blockLines), &end)
+                unsafe lengths.pointer[block % slots] = end - start
+            }
+            formatted = round
+            Stage.advance(to: Double(round.lowerBound) / Double(blocks))
+        }
+    }
+}
+
+extension UnsafeMutablePointer<UInt8> {
+    /// Writes an ASCII character, and moves on.
+    @inlinable package mutating func put(_ character: Unicode.Scalar) {
+        unsafe pointee = UInt8(ascii: character)
+        unsafe self += 1
+    }
+}

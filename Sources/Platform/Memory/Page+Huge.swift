@@ -1,0 +1,14 @@
+// Asks the kernel for huge pages in memory from malloc. Any thread may use it.
+
+internal import Glibc
+
+extension Page {
+    /// Asks for huge pages in a large array that is about to be filled. They take 512 times fewer page faults.
+    package static func adviseHuge(within memory: UnsafeMutableRawBufferPointer) {
+        guard memory.count >= 4 * hugeBytes, let base = memory.baseAddress else { return }
+        let address = Int(bitPattern: base)
+        let skipped = (hugeBytes - address % hugeBytes) % hugeBytes
+        // Only advice: the call fails harmlessly on a kernel without huge pages.
+        unsafe madvise(base + skipped, (memory.count - skipped) / hugeBytes * hugeBytes, MADV_HUGEPAGE)
+    }
+}
