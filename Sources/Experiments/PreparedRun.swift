@@ -175,7 +175,7 @@ public struct PreparedRun: Sendable {
             throw InputError(
                 at: "\(Setting("tune")) with by=held-out", "cannot be combined with \(Setting.partition) by:COLUMN")
         }
-        tuner.heldOut = try request.heldOut ?? RunRequest.holdingOut(problem, team: WorkerTeam(placement: placement))
+        tuner.heldOut = try request.heldOut ?? RunRequest.holdingOut(problem)
         return tuner
     }
 
@@ -313,7 +313,7 @@ public struct PreparedRun: Sendable {
     }
 
     private func notes(on record: RunRecord) -> [Note] {
-        var notes: [Note] = []
+        var notes = [pilot?.note].compactMap(\.self)
         let hasThreads = !options.clock.kind.isVirtual && options.clock.processes == nil && options.replay == nil
         for (worker, cpu) in zip(placement.workers, record.settings.cpus) where cpu == nil && hasThreads {
             if let lost = worker.cpu {

@@ -21,7 +21,7 @@ public struct RunRequest {
     public var tuningTrials: Int?
     /// Whether that search holds out a quarter of the training rows, and judges by their loss. Only for the library's problems.
     public var tunesByHeldOutRows = false
-    /// Whether a pilot on a sample of the training rows may raise the step size. Only for the library's problems.
+    /// Whether a pilot on a sample of the training rows may change the step size. Only for the library's problems.
     public var pilotsStepSize = false
     /// The name of the series in tables. Default: the algorithm with its settings.
     public var label: String?
@@ -77,10 +77,10 @@ public struct RunRequest {
     var hasPilot: Bool { pilotsStepSize && !tunesStepSize }
 
     /// `problem` with a quarter of its training rows as the test rows.
-    package static func holdingOut(_ problem: any MinibatchProblem, team: WorkerTeam) throws(InputError)
+    package static func holdingOut(_ problem: any MinibatchProblem) throws(InputError)
         -> any MinibatchProblem
     {
-        if let sample = try (problem as? any SampledProblem)?.sample(share: 1, team: team) { return sample }
+        if let sample = try (problem as? any SampledProblem)?.sample(share: 1) { return sample }
         throw InputError(
             at: "\(Setting("tune")) with by=held-out", "needs a built-in model, and enough rows to hold some out")
     }

@@ -102,7 +102,7 @@ final class RunScheduler {
         var untuned = series.filter {
             (runs[$0.lowerBound].tuner != nil || runs[$0.lowerBound].awaitsPilot) && $0.contains(where: isMissing)
         }[...]
-        var pilot = Pilot(on: machine, team: team)
+        var pilot = Pilot(on: machine)
         while let first = untuned.first {
             let some = Array(
                 untuned.prefix(runs[first.lowerBound].options.clock.kind.isVirtual ? max(1, mostAtOnce) : 1))

@@ -16,9 +16,17 @@ extension [PreparedRun] {
     func makeSideBySide(
         width: Int, stop: StopRequest, _ take: ([(index: Int, result: TrainingResult)]) -> Void
     ) throws {
-        let queue = Locked((next: 0, ended: [(index: Int, result: TrainingResult)](), failure: (any Error)?.none))
+        try makeSideBySide(width: width, stop: stop, by: { try $0.make(team: $1, stop: $2) }, take)
+    }
+
+    /// The same, with another way to `make` a run. Its team has one thread.
+    func makeSideBySide<Result: Sendable>(
+        width: Int, stop: StopRequest, by make: @Sendable (PreparedRun, WorkerTeam, StopRequest) throws -> Result,
+        _ take: ([(index: Int, result: Result)]) -> Void
+    ) throws {
+        let queue = Locked((next: 0, ended: [(index: Int, result: Result)](), failure: (any Error)?.none))
         func collect() {
-            var ended: [(index: Int, result: TrainingResult)] = []
+            var ended: [(index: Int, result: Result)] = []
             queue.withLock { Swift.swap(&ended, &$0.ended) }
             take(ended)
         }
@@ -33,7 +41,7 @@ extension [PreparedRun] {
                             return queue.failure == nil ? queue.next : count
                         }
                         guard next < count else { return }
-                        let result = try self[next].make(team: evaluator, stop: stop)
+                        let result = try make(self[next], evaluator, stop)
                         queue.withLock { $0.ended.append((next, result)) }
                     }
                 } catch { queue.withLock { $0.failure = $0.failure ?? error } }

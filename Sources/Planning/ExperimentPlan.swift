@@ -200,7 +200,7 @@ package struct ExperimentPlan {
             // Trials with many workers would take about as long as the runs.
             run.needs.isInPlace || run.workers <= WorkerCount.usual
         else { return }
-        var pilot = Pilot(on: machine, team: team)
+        var pilot = Pilot(on: machine)
         let result = try Stage.pilot.time {
             try pilot.search(for: run, mostAtOnce: machine.defaultWorkerCount, stop: request.stop ?? StopRequest())
         }

@@ -90,7 +90,7 @@ package struct LoadedVariant {
                 rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
         }
         if request.tuning?.byHeldOutRows == true && heldOut == nil {
-            heldOut = try RunRequest.holdingOut(rows.problem, team: team)
+            heldOut = try RunRequest.holdingOut(rows.problem)
         }
     }
 

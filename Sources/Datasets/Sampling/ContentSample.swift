@@ -1,4 +1,4 @@
-// Draws a sample of the training rows, and holds out a part of it. The threads of a team hash the rows.
+// Draws a sample of the training rows, and holds out a part of it. The main thread calls it, and all cores hash the rows.
 
 package import Platform
 
@@ -10,37 +10,57 @@ package protocol HashedRows: AnyObject, Sendable {
     func copy(_ chosen: [Int]) throws(InputError) -> Self
 }
 
+/// The rows of a sample, both parts ascending.
+struct ChosenRows {
+    let train: [Int]
+    let held: [Int]
+
+    /// The training rows in a fixed random order.
+    var shuffledTrain: [Int] {
+        let order = RowPermutation(count: train.count, seed: 1)
+        return unsafe Blocks.array(of: train.count, length: 1 << 11) { block, rows in
+            for place in block { unsafe (rows + place).initialize(to: train[order[place]]) }
+        }
+    }
+}
+
 extension HashedRows {
+    /// A key for each of some rows.
+    typealias Keys = (Range<Int>) -> [UInt64]
+
     /// About `share` of the rows, of which a quarter is held out. Nil if a part would be empty.
     ///
     /// Equal rows stay together. Otherwise the held-out rows would reward a model that has learnt the others by heart.
-    package func sample(share: Double, team: WorkerTeam) throws(InputError) -> (train: Self, held: Self)? {
-        var parts = choose(share, team) { self.hashes(of: $0) }
-        let expected = [0.75, 0.25].map { $0 * share * Double(rowCount) }
-        // Such sizes show that there are only a few different rows. New rows will then be the same ones again.
-        if zip(parts, expected).contains(where: { !(0.5...1.5).contains(Double($0.count) / $1) }) {
-            parts = choose(share, team) { $0.map { UInt64($0) } }
-        }
-        return parts.contains([]) ? nil : (try copy(parts[0]), try copy(parts[1]))
+    package func sample(share: Double) throws(InputError) -> (train: Self, held: Self)? {
+        guard let chosen = choose(share: share) else { return nil }
+        return (try copy(chosen.train), try copy(chosen.held))
     }
 
-    /// The rows for training and the held-out rows, both ascending.
-    private func choose(_ share: Double, _ team: WorkerTeam, _ keys: @Sendable (Range<Int>) -> [UInt64]) -> [[Int]] {
-        let (rows, threads, limit) = (rowCount, team.count, UInt64(min(1, share) * 0x1p32))
-        let found = Locked([[[Int]]](repeating: [], count: threads))
-        team.run { rank in
-            var own: [[Int]] = [[], []]
-            let end = rows * (rank + 1) / threads
-            for first in stride(from: rows * rank / threads, to: end, by: 4_096) {
-                for (offset, key) in keys(first..<min(end, first + 4_096)).enumerated() {
-                    let hash = scrambled(scrambled(key &+ Checksum.factor))
-                    if hash >> 32 < limit { own[hash & 3 == 0 ? 1 : 0].append(first + offset) }
-                }
-            }
-            found.withLock { [own] in $0[rank] = own }
+    /// The rows of `sample`. With `groups`, the sample has all rows of a group or none.
+    func choose(share: Double, groups: Keys? = nil) -> ChosenRows? {
+        var chosen = choose(share, keys: hashes, groups: groups)
+        let expected = share * Double(rowCount)
+        let sizes = [Double(chosen.train.count) / (0.75 * expected), Double(chosen.held.count) / (0.25 * expected)]
+        // Such sizes show that there are only a few different rows. New rows will then be the same ones again.
+        if !sizes.allSatisfy((0.5...1.5).contains) {
+            chosen = choose(share, keys: { $0.map { UInt64($0) } }, groups: nil)
         }
-        let all = found.withLock { $0 }
-        return [0, 1].map { part in all.flatMap { $0[part] } }
+        return chosen.train.isEmpty || chosen.held.isEmpty ? nil : chosen
+    }
+
+    private func choose(_ share: Double, keys: Keys, groups: Keys?) -> ChosenRows {
+        func hash(_ key: UInt64) -> UInt64 { scrambled(scrambled(key &+ Checksum.factor)) }
+        let limit = UInt64(min(1, share) * 0x1p32)
+        let blocks = Blocks.map(of: rowCount, length: 2_048) { rows in
+            let own = keys(rows)
+            var (train, held) = ([Int](), [Int]())
+            for (offset, group) in (groups?(rows) ?? own).enumerated() where hash(group) >> 32 < limit {
+                let row = rows.lowerBound + offset
+                if hash(own[offset]) & 3 == 0 { held.append(row) } else { train.append(row) }
+            }
+            return ChosenRows(train: train, held: held)
+        }
+        return ChosenRows(train: blocks.flatMap(\.train), held: blocks.flatMap(\.held))
     }
 }
 

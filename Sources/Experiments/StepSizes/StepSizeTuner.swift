@@ -57,7 +57,7 @@ struct StepSizeTuner {
     mutating func next() -> [Task] {
         if let budget { return trials.count < budget ? nearest.map { [($0, 0)] } ?? [] : [] }
         if stage == .widening {
-            let wider = schedules.indices.flatMap(neighbours).filter(isOpen)
+            let wider = searched.flatMap(neighbours).filter(isOpen)
             if !wider.isEmpty { return wider.map { ($0, 0) } }
             stage = .refining
             return [-1, 1].map { (ranked[0].moved(by: $0), 0) }
@@ -73,7 +73,8 @@ struct StepSizeTuner {
         }
         trials[task.candidate, default: [:]][task.seed] = StepSizeTuning.Trial(
             stepSize: stepSize(of: task.candidate).start ?? 0, schedule: schedules[task.candidate.schedule].description,
-            record, byHeldOutRows: heldOut != nil, isTarget: isTarget)
+            record, byHeldOutRows: heldOut != nil,
+            endsByChance: heldOut != nil && schedules[task.candidate.schedule] == StepSize(nil), isTarget: isTarget)
     }
 
     /// Whether several trials have changed the loss, all by exactly as much.
@@ -97,6 +98,10 @@ struct StepSizeTuner {
         tuning.byHeldOutRows = heldOut == nil ? nil : true
         return tuning
     }
+
+    /// The schedules of the trials. With a large constant step size, the last loss is a matter of luck, which a run on
+    /// other rows does not repeat. So held-out rows judge only the last schedule, which falls if any does.
+    private var searched: Range<Int> { heldOut == nil ? schedules.indices : schedules.indices.suffix(1) }
 
     private func all(_ candidate: Candidate) -> [StepSizeTuning.Trial] {
         trials[candidate, default: [:]].sorted { $0.key < $1.key }.map(\.value)
@@ -139,7 +144,7 @@ struct StepSizeTuner {
     private var nearest: Candidate? {
         guard let best = ranked.first else { return Candidate(schedule: schedules.count - 1, power: start) }
         let wider = (0...2 * Self.reach).flatMap { distance in
-            schedules.indices.flatMap { schedule in
+            searched.flatMap { schedule in
                 [distance, -distance].map { Candidate(schedule: schedule, power: best.power + $0) }
             }
         }

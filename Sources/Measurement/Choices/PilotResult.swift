@@ -1,5 +1,7 @@
 // Defines what a record says about `--step-size pilot`. Any thread may use these plain values.
 
+internal import Platform
+
 /// The trials on a sample of the training rows, and the step size that they have given.
 package struct PilotResult: Codable, Sendable, Equatable {
     package struct Trial: Codable, Sendable, Equatable {
@@ -14,7 +16,7 @@ package struct PilotResult: Codable, Sendable, Equatable {
 
     fileprivate static let key = "pilot"
 
-    /// By increasing step size, from `auto` on. Empty if the sample was too small for the run.
+    /// In the order of the search, which begins at `auto`. Empty if the sample was too small for the run.
     package var trials: [Trial] = []
     /// The rows of the sample, the held-out ones included.
     package var rows = 0
@@ -26,6 +28,8 @@ package struct PilotResult: Codable, Sendable, Equatable {
     package var seconds = 0.0
     /// True if the run failed with the pilot's choice, and was repeated with `auto`; otherwise nil.
     package var wasDiscarded: Bool?
+    /// True if the sample was too small for the rare features, which may have kept the step size small; otherwise nil.
+    package var wasLimited: Bool?
 
     package init() {}
 
@@ -36,13 +40,19 @@ package struct PilotResult: Codable, Sendable, Equatable {
         wasDiscarded == true ? "the run diverged with the pilot's step size, so it was repeated with auto" : nil
     }
 
+    package var note: Note? {
+        guard wasLimited == true else { return nil }
+        return Note(
+            "many features are too rare for the pilot's sample, so the step size may be too small; \(Setting("tune")) step-size:by=held-out tries all rows"
+        )
+    }
+
     /// `options` repeat the run without a pilot.
     package func figure(repeatedBy options: String) -> AlgorithmFigure {
         var text: FigureText = "the pilot has too few rows, so the step size is auto"
         if !trials.isEmpty {
-            text =
-                stepSize == nil
-                ? "a pilot kept the step size auto" : "a pilot chose the step size \(Int(factor.rounded())) x auto"
+            let size = factor < 1 ? "auto / \(Int((1 / factor).rounded()))" : "\(Int(factor.rounded())) x auto"
+            text = stepSize == nil ? "a pilot kept the step size auto" : "a pilot chose the step size \(size)"
             if momentum != nil { text += " and added momentum" }
             text += " in \(.seconds(seconds)); to repeat: \(options)"
         }

@@ -19,14 +19,15 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         /// The mean `objective` of all seeds, if all were run and none has diverged.
         package var meanObjective: Double?
 
+        /// If the run `endsByChance`, the objective is the highest of the last third of the evaluations.
         package init(
-            stepSize: Double, schedule: String, _ record: RunRecord, byHeldOutRows: Bool,
+            stepSize: Double, schedule: String, _ record: RunRecord, byHeldOutRows: Bool, endsByChance: Bool,
             isTarget: (TrainingPoint) -> Bool
         ) {
             func value(_ point: TrainingPoint) -> Double? { byHeldOutRows ? point.loss : point.objective }
             let (values, all) = (record.points.compactMap(value), record.evaluations)
             let kept = record.status == .diverged ? nil : record.points[record.keptPoint]
-            let last = kept.flatMap(value)
+            let last = kept.flatMap(value).map { values.suffix(endsByChance ? values.count / 3 : 0).reduce($0, max) }
             testLoss = record.test == nil || byHeldOutRows ? nil : kept?.loss
             (self.stepSize, self.schedule, objective) = (stepSize, schedule, last?.isFinite == true ? last : nil)
             blewUp = objective != nil && values.contains { $0 - values[0] > abs(values[0]) } ? true : nil

@@ -8,31 +8,58 @@ package import Platform
 package protocol SampledProblem: MinibatchProblem {
     /// The same model on about `share` of the training rows. A quarter of these become its test rows. Nil if there are
     /// too few.
-    func sample(share: Double, team: WorkerTeam) throws(InputError) -> Self?
+    func sample(share: Double) throws(InputError) -> Self?
     /// The share of the training rows that are not of the most frequent class; 1 without classes.
     var minorityShare: Double { get }
 }
 
-extension LinearProblem: SampledProblem {
-    package func sample(share: Double, team: WorkerTeam) throws(InputError) -> LinearProblem? {
-        try train.sample(share: share, team: team).map { LinearProblem(objective: objective, train: $0, test: $1) }
+extension SampledProblem {
+    /// The test loss of the best constant prediction. It is infinite if the training rows lack a class of the test rows.
+    package var constantLoss: Double { capabilities.constantLoss?() ?? .infinity }
+}
+
+/// A problem in which each row uses few of the parameters.
+package protocol SparseRowsProblem: SampledProblem {
+    /// Like `sample`, but with parameters only for the features of the sample. `SparseSample` defines `neededGrowth`.
+    func compactSample(share: Double, isShuffled: Bool) throws(InputError) -> (problem: Self, neededGrowth: Double)?
+}
+
+extension LinearProblem: SparseRowsProblem {
+    package func sample(share: Double) throws(InputError) -> LinearProblem? {
+        try train.sample(share: share).map { LinearProblem(objective: objective, train: $0, test: $1) }
+    }
+
+    package func compactSample(share: Double, isShuffled: Bool) throws(InputError) -> (
+        problem: LinearProblem, neededGrowth: Double
+    )? {
+        guard let sample = try SparseSample(of: train, share: share, isShuffled: isShuffled) else { return nil }
+        return (LinearProblem(objective: objective, train: sample.train, test: sample.held), sample.neededGrowth)
     }
 
     package var minorityShare: Double { objective.loss == .squared ? 1 : train.minorityShare(classes: 2) }
 }
 
-extension SoftmaxProblem: SampledProblem {
-    package func sample(share: Double, team: WorkerTeam) throws(InputError) -> SoftmaxProblem? {
-        guard let (rows, held) = try train.sample(share: share, team: team) else { return nil }
+extension SoftmaxProblem: SparseRowsProblem {
+    package func sample(share: Double) throws(InputError) -> SoftmaxProblem? {
+        guard let (rows, held) = try train.sample(share: share) else { return nil }
         return try SoftmaxProblem(l2: objective.l2, intercept: objective.intercept, train: rows, test: held)
+    }
+
+    package func compactSample(share: Double, isShuffled: Bool) throws(InputError) -> (
+        problem: SoftmaxProblem, neededGrowth: Double
+    )? {
+        guard let sample = try SparseSample(of: train, share: share, isShuffled: isShuffled) else { return nil }
+        let problem = try SoftmaxProblem(
+            l2: objective.l2, intercept: objective.intercept, train: sample.train, test: sample.held)
+        return (problem, sample.neededGrowth)
     }
 
     package var minorityShare: Double { train.minorityShare(classes: objective.classes) }
 }
 
 extension DenseProblem: SampledProblem {
-    package func sample(share: Double, team: WorkerTeam) throws(InputError) -> DenseProblem? {
-        guard let (rows, held) = try train.sample(share: share, team: team) else { return nil }
+    package func sample(share: Double) throws(InputError) -> DenseProblem? {
+        guard let (rows, held) = try train.sample(share: share) else { return nil }
         return try DenseProblem(network: network, train: rows, test: held)
     }
 
@@ -40,8 +67,23 @@ extension DenseProblem: SampledProblem {
 }
 
 extension RatingsProblem: SampledProblem {
-    package func sample(share: Double, team: WorkerTeam) throws(InputError) -> RatingsProblem? {
-        try train.sample(share: share, team: team).map { RatingsProblem(shape, train: $0, test: $1, counts: $0.counts) }
+    package func sample(share: Double) throws(InputError) -> RatingsProblem? {
+        try train.sample(share: share).map { RatingsProblem(shape, train: $0, test: $1, counts: $0.counts) }
+    }
+
+    /// The same model on a `RatingsSample`, with parameters only for its users and items.
+    package func compactSample(share: Double, isShuffled: Bool) throws(InputError) -> (
+        problem: RatingsProblem, relativeDensity: Double
+    )? {
+        guard let sample = try RatingsSample(of: train, share: share, isShuffled: isShuffled) else { return nil }
+        let unscaled = try MatrixFactorisation(
+            users: sample.userCount, items: sample.itemCount, factors: shape.factors, mean: shape.mean,
+            deviation: shape.deviation, l2: shape.scaled(to: 1).l2)
+        let all = sample.train.counts
+        let problem = RatingsProblem(
+            unscaled.scaled(to: shape.scale), train: sample.train, test: sample.held,
+            counts: (Array(all.users[..<sample.userCount]), Array(all.items[..<sample.itemCount])))
+        return (problem, sample.relativeDensity)
     }
 
     package var minorityShare: Double { 1 }

@@ -1,0 +1,57 @@
+// Renumbers the features, users or items of a sample without gaps. All cores mark and look up numbers at once.
+
+internal import Platform
+internal import Synchronization
+
+/// The numbers that a sample uses, with a bit for each possible number. Renumbering keeps their order.
+struct UsedNumbers: ~Copyable {
+    /// Marks numbers during `init`. Several threads may use it at once.
+    @safe struct Marker {
+        fileprivate let words: UnsafeMutablePointer<Atomic<UInt64>>
+
+        @inline(__always) func mark(_ number: UInt32) {
+            let (word, bit) = (Int(number >> 6), UInt64(1) &<< (number & 63))
+            // Relaxed: the bits are read only after the loop has ended. The load keeps the lines of frequent numbers shared.
+            if unsafe words[word].load(ordering: .relaxed) & bit == 0 {
+                unsafe words[word].bitwiseOr(bit, ordering: .relaxed)
+            }
+        }
+    }
+
+    private static let wordsPerBlock = 1 << 14
+
+    private let words: PageBuffer<UInt64>
+    /// For each word, the used numbers in all earlier words.
+    private let earlier: PageBuffer<UInt32>
+    /// How many numbers are used.
+    let count: Int
+
+    /// `markAll` marks the used numbers, which are below `limit`.
+    init(below limit: Int, _ markAll: (Marker) -> Void) throws(InputError) {
+        let (wordCount, length) = (limit / 64 + 1, Self.wordsPerBlock)
+        let words = try PageBuffer<UInt64>(count: wordCount)
+        let earlier = try PageBuffer<UInt32>(count: wordCount)
+        let (bits, sums) = unsafe (words.pointer, earlier.pointer)
+        markAll(unsafe Marker(words: UnsafeMutableRawPointer(bits).assumingMemoryBound(to: Atomic<UInt64>.self)))
+        let counts = Blocks.map(of: wordCount, length: length) { block in
+            block.reduce(0) { unsafe $0 + bits[$1].nonzeroBitCount }
+        }
+        Blocks.forEach(of: wordCount, length: length) { block in
+            var sum = counts[..<(block.lowerBound / length)].reduce(0, +)
+            for word in block {
+                unsafe sums[word] = UInt32(truncatingIfNeeded: sum)
+                unsafe sum += bits[word].nonzeroBitCount
+            }
+        }
+        self.words = words
+        self.earlier = earlier
+        count = counts.reduce(0, +)
+    }
+
+    /// The new number of a used one, below `count`.
+    @inline(__always) subscript(number: UInt32) -> UInt32 {
+        let word = Int(number >> 6)
+        let lower = unsafe words.pointer[word] & (UInt64(1) &<< (number & 63) &- 1)
+        return unsafe earlier.pointer[word] &+ UInt32(truncatingIfNeeded: lower.nonzeroBitCount)
+    }
+}

@@ -1,0 +1,58 @@
+// The pilot's rule for dense rows, and for all runs without a rule of their own. The main thread uses it.
+
+internal import Measurement
+internal import Theory
+internal import Training
+
+/// Doubles the step size while that clearly lowers the loss of held-out rows, and then takes half of it.
+struct CautiousRule: PilotRule {
+    /// The sample is an eighth of the rows, within these limits.
+    private static let sampleRows = 2_000.0...100_000.0
+    /// A step size is better if it gains this share of the best constant's loss.
+    private static let margin = 0.01
+    private static let momentum = 0.9
+
+    let problem: any SampledProblem
+    /// The updates of a run that ends within its first epoch.
+    let steps: Int?
+
+    func search(_ setup: StepLadder.Setup) throws -> PilotResult {
+        var setup = setup
+        let rowsPerUpdate = setup.request.workers * setup.request.options.batchSize
+        let share = problem.usualShare(within: Self.sampleRows, atLeast: 8 * Double(rowsPerUpdate))
+        setup.request.options.steps = steps.map { max(min($0, 20), Int(share * Double($0))) }
+        guard let sample = try problem.sample(share: share) else { return PilotResult() }
+        var (result, lossToBeat) = (PilotResult(), Double.infinity)
+        for momentum in setup.request.pilotsMomentum ? [nil, Self.momentum] : [nil] {
+            guard let ladder = StepLadder(setup, on: sample, momentum: momentum) else { return PilotResult() }
+            let found = try Self.climb(ladder, hasAllRows: share == 1)
+            if found.loss <= lossToBeat {
+                (result, lossToBeat) = (ladder.result(choosing: found.rung), found.lossToBeat)
+            }
+        }
+        return result
+    }
+
+    /// The rung for the run, the lowest loss that has gained the margin, and the loss that would gain it again.
+    static func climb(_ ladder: StepLadder, hasAllRows: Bool) throws -> (rung: Int, loss: Double, lossToBeat: Double) {
+        var (best, least, previous) = (0, Double.infinity, Double.infinity)
+        var lossToBeat = Double.greatestFiniteMagnitude
+        try StepSizeSearch(rungs: 0...StepLadder.upwards.upperBound, below: 0, above: 1).run { rung in
+            guard let loss = try ladder.loss(at: rung) else { return (.tooLarge, false) }
+            let constant = ladder.constantLoss
+            defer { previous = loss }
+            // A model that has hardly begun to learn cannot gain the margin in one doubling, so the search goes on.
+            guard loss < lossToBeat else { return (.usable, loss < previous && loss > (1 - 3 * margin) * constant) }
+            (best, least, lossToBeat) = (rung, loss, loss - margin * constant)
+            return (.usable, true)
+        }
+        // The run makes more updates than the trials, and the held-out rows may have been easy by chance.
+        // So the step size is halved, unless the sample has all rows and the next doubling still lowered the loss.
+        if hasAllRows, least.isFinite, StepLadder.upwards.contains(best + 1), let next = try ladder.loss(at: best + 1),
+            next < least
+        {
+            best += 1
+        }
+        return (max(0, best - 1), least, lossToBeat)
+    }
+}

@@ -1,0 +1,28 @@
+// The pilot's rule for single ratings. The main thread uses it.
+
+internal import Measurement
+internal import Training
+
+/// Searches upwards as `CautiousRule` does, and otherwise downwards: with `auto`, the factors learn noise by heart.
+struct RatingsRule: PilotRule {
+    private static let mostRows = 100_000.0
+    /// A sample with fewer ratings for each user and item overfits sooner than the run, and would choose too small a step.
+    private static let leastRelativeDensity = 0.5
+
+    let problem: RatingsProblem
+
+    func search(_ setup: StepLadder.Setup) throws -> PilotResult {
+        let share = min(1, Self.mostRows / Double(problem.rowCount))
+        guard let sample = try problem.compactSample(share: share, isShuffled: setup.shufflesOnce) else {
+            return PilotResult()
+        }
+        let lower = sample.relativeDensity >= Self.leastRelativeDensity ? Array(StepLadder.downwards) : []
+        // Most searches upwards end at the first doubling.
+        let order = [0, 1] + lower + StepLadder.upwards.dropFirst()
+        guard let ladder = StepLadder(setup.afterShuffle, on: sample.problem, order: order) else {
+            return PilotResult()
+        }
+        let higher = try CautiousRule.climb(ladder, hasAllRows: share == 1).rung
+        return ladder.result(choosing: higher > 0 ? higher : try ladder.best(along: lower))
+    }
+}

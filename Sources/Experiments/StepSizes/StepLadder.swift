@@ -1,0 +1,111 @@
+// Makes the trials of a pilot on one sample. The main thread uses it.
+
+internal import Datasets
+internal import Measurement
+internal import Platform
+internal import Training
+
+/// The held-out losses of the step sizes 2^rung times `auto`. A trial is made when a rule first asks for it.
+///
+/// Spare cores make the next trials at the same time. Those that no rule asks for change nothing.
+final class StepLadder {
+    /// What all trials of a pilot share.
+    struct Setup {
+        /// The run as a trial, still on all rows. Its first step size is that of rung 0.
+        var request: RunRequest
+        let machine: Topology
+        let mostAtOnce: Int
+        let stop: StopRequest
+
+        /// Whether a sample should be drawn in a random order. Otherwise each trial would shuffle a copy of its own.
+        var shufflesOnce: Bool { request.options.order == .shuffleOnce }
+
+        /// The setup for a sample that was drawn as `shufflesOnce` says.
+        var afterShuffle: Setup {
+            var setup = self
+            if shufflesOnce { setup.request.options.order = .blocks }
+            return setup
+        }
+    }
+
+    static let upwards = 1...14
+    static let downwards = (-6...(-1)).reversed()
+    /// Few searches need more trials.
+    private static let mostAtOnce = 8
+    /// A step size is better if it gains this share of the best constant's loss.
+    private static let leastGain = 0.001
+    /// A walk ends at a loss that exceeds the lowest by this share of the best constant's loss.
+    private static let clearLoss = 0.01
+
+    private let first: PreparedRun
+    private let momentum: Double?
+    private let order: [Int]
+    private let width: Int
+    private let stop: StopRequest
+    private let sampleRows: Int
+    private var losses: [Int: Double?] = [:]
+    private var asked: [Int] = []
+    /// The held-out loss of the best constant. If that is infinite, a loss of the first trial takes its place.
+    private(set) var constantLoss: Double
+
+    /// Spare cores take the rungs in this `order`. Nil if the sample is too small for the run.
+    init?(_ setup: Setup, on sample: any SampledProblem, momentum: Double? = nil, order: [Int] = [0] + upwards) {
+        var request = setup.request
+        request.problem = sample
+        guard let first = try? PreparedRun.all(of: request, on: setup.machine)[0] else { return nil }
+        self.first = first
+        self.momentum = momentum
+        self.order = order
+        width = [first, first].width(most: min(setup.mostAtOnce, Self.mostAtOnce))
+        stop = setup.stop
+        sampleRows = sample.rowCount + (sample.summary.test?.rows ?? 0)
+        constantLoss = sample.constantLoss
+    }
+
+    /// The held-out loss at the end of a trial; nil if it has diverged, or if a stop is requested.
+    func loss(at rung: Int) throws -> Double? {
+        if !asked.contains(rung) { asked.append(rung) }
+        if losses[rung] == nil {
+            let rungs = Array(order.drop { $0 != rung }.filter { losses[$0] == nil }.prefix(width))
+            let trials = rungs.map { first.starting(at: stepSize(at: $0), momentum: momentum) }
+            try trials.makeSideBySide(width: width, stop: stop, by: Self.losses) { ended in
+                for (index, found) in ended {
+                    losses[rungs[index]] = .some(found?.end)
+                    if rungs[index] == 0, !constantLoss.isFinite, let found { constantLoss = found.start ?? found.end }
+                }
+            }
+        }
+        return losses[rung] ?? nil
+    }
+
+    /// Walks from rung 0 along `rungs` until the loss is clearly above the lowest, and returns the best rung.
+    func best(along rungs: some Sequence<Int>) throws -> Int {
+        var (best, least) = (0, try loss(at: 0) ?? .greatestFiniteMagnitude)
+        for rung in rungs {
+            guard let loss = try loss(at: rung), loss <= least + Self.clearLoss * constantLoss else { break }
+            if loss < least - Self.leastGain * constantLoss { (best, least) = (rung, loss) }
+        }
+        return best
+    }
+
+    /// The trials that were asked for, with the step size of `rung` as the choice.
+    func result(choosing rung: Int) -> PilotResult {
+        var result = PilotResult()
+        result.trials = asked.map { PilotResult.Trial(stepSize: stepSize(at: $0), heldOutLoss: losses[$0] ?? nil) }
+        result.rows = sampleRows
+        result.stepSize = rung == 0 ? nil : stepSize(at: rung)
+        result.momentum = momentum
+        return result
+    }
+
+    private func stepSize(at rung: Int) -> Double {
+        StepSize.rounded(Double(sign: .plus, exponent: rung, significand: first.needs.stepSize))
+    }
+
+    @Sendable private static func losses(
+        of trial: PreparedRun, team: WorkerTeam, stop: StopRequest
+    ) throws -> (start: Double?, end: Double)? {
+        try TrainingRun(problem: trial.problem, workers: trial.workers, team: team, options: trial.options, stop: stop)
+            .runAsTrial()
+    }
+}
