@@ -42,6 +42,9 @@ class Data:
     )  # further columns of a table, as codes; for ratings, users and items
     network: bool = False
     test_rows: int | None = None  # by default a fifth
+    needs_penalty: bool = (
+        False  # whether SGD without a penalty stays clearly below the reference
+    )
 
     @property
     def cut(self) -> int:
@@ -345,6 +348,27 @@ def rare_hinge(r: Generator) -> Data:
     )
 
 
+def customers(r: Generator, spread: float) -> Data:
+    """Four small categories, and 12,000 ids with five training rows each. `spread` is the deviation of the ids' logits."""
+    n, sizes = 75_000, (3, 7, 12, 24, 12_000)
+    codes = [r.integers(0, size, n) for size in sizes]
+    small = signal(r, sparse.hstack([one_hot(column) for column in codes[:-1]], "csr"))
+    logits = 0.7 * small + spread * r.normal(size=sizes[-1])[codes[-1]] - 1
+    return Data(
+        "logistic", np.empty((n, 0)), coins(r, logits), codes, needs_penalty=True
+    )
+
+
+@kind
+def rare_ids(r: Generator) -> Data:
+    return customers(r, spread=1.5)
+
+
+@kind
+def rare_ids_noise(r: Generator) -> Data:
+    return customers(r, spread=0)
+
+
 # Many classes, ratings and networks
 
 
@@ -385,6 +409,25 @@ def ratings(r: Generator) -> Data:
     )
     return Data(
         "ratings", np.empty((len(users), 0)), stars.round().clip(1, 5), [users, items]
+    )
+
+
+@kind
+def noisy_ratings(r: Generator) -> Data:
+    """One to five stars from biases and much noise, as in course evaluations. A user has 25 ratings."""
+    users, items = np.divmod(r.choice(2000 * 700, 50_000, replace=False), 700)
+    stars = (
+        3.3
+        + r.normal(0, 0.4, 2000)[users]
+        + r.normal(0, 0.6, 700)[items]
+        + r.normal(0, 1.15, len(users))
+    )
+    return Data(
+        "ratings",
+        np.empty((len(users), 0)),
+        stars.round().clip(1, 5),
+        [users, items],
+        needs_penalty=True,
     )
 
 

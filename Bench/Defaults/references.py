@@ -51,7 +51,9 @@ def features(data: Data, scale_sparse: bool) -> tuple[Matrix, Matrix]:
         if sparse.issparse(data.x) and data.x.nnz > np.prod(data.x.shape) / 2
         else data.x
     )
-    if not sparse.issparse(x):
+    if x.shape[1] == 0:
+        x = sparse.csr_matrix(x)
+    elif not sparse.issparse(x):
         x = StandardScaler().fit(x[: data.cut]).transform(x)
     elif scale_sparse:
         x = MaxAbsScaler().fit(x[: data.cut]).transform(x)
@@ -65,7 +67,11 @@ def converged(data: Data) -> float:
     if data.network:
         return network(data, learning_rate_init=0.01, max_iter=60, alpha=0.01)
     if data.task == "ratings":
-        return min(alternating_least_squares(data, penalty) for penalty in (3, 10))
+        return min(
+            alternating_least_squares(data, penalty, factors)
+            for penalty in (3, 10)
+            for factors in (0, 4)
+        )
     best = np.inf
     for found in linear_models(data):
         if found > best:
