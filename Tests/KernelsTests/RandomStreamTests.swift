@@ -67,4 +67,12 @@ import Testing
         let standardError = (variance / Double(count)).squareRoot()
         #expect(abs(found.reduce(0, +) / Double(count) - mean) < 4.5 * standardError)
     }
+
+    @Test(arguments: 0..<2, 0..<5) func `skipping words is the same as drawing them`(drawn: Int, words: Int) {
+        var stream = RandomStream(seed: 3, for: .holdOut)
+        for _ in 0..<drawn { _ = stream.next() }
+        var later = stream.skipping(words: words)
+        for _ in 0..<words { _ = stream.next() }
+        #expect((0..<3).map { _ in later.next() } == (0..<3).map { _ in stream.next() })
+    }
 }

@@ -19,7 +19,9 @@ internal import Platform
     ) throws(InputError) {
         let buffer = try PageBuffer<UInt8>(count: text.count + more.count + Self.readAhead)
         let target = unsafe buffer.pointer
-        if let base = text.baseAddress { unsafe target.update(from: base, count: text.count) }
+        Blocks.forEach(of: text.count, length: 1 << 20) { block in
+            unsafe (target + block.lowerBound).update(from: text.baseAddress! + block.lowerBound, count: block.count)
+        }
         for k in more.indices { unsafe target[text.count + k] = more[k] }
         for k in records.joined() where unsafe target[k] != UInt8(ascii: "\n") { unsafe target[k] = UInt8(ascii: " ") }
         self.buffer = buffer

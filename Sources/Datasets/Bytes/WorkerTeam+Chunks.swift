@@ -4,6 +4,18 @@ internal import Platform
 internal import Synchronization
 
 extension WorkerTeam {
+    /// Runs `body` on all columns, which have these numbers of texts. The workers share the small columns. The large ones
+    /// run one after another on the calling thread, so that `Blocks` can divide each of them.
+    func share<Column>(
+        columns: inout [Column], sizes: [Int], _ body: @Sendable (_ number: Int, _ column: inout Column) -> Void
+    ) {
+        let areLarge = sizes.map { $0 > 4 * Blocks.shortLength }
+        share(&columns) { k, column in
+            if !areLarge[k] { body(k, &column) }
+        }
+        for k in columns.indices where areLarge[k] { body(k, &columns[k]) }
+    }
+
     /// Runs `body` on all chunks, which the workers claim one by one. Before that, the first worker to arrive prepares
     /// the next round of `source`.
     func share<Chunk>(

@@ -121,7 +121,8 @@ public struct DenseReader: Sendable {
     }
 
     private func readArray(_ input: DataInput) throws(InputError) -> Result {
-        let bytes = try ByteReader(input.decoder)
+        let bytes = try ByteReader(
+            input.decoder, plainFile: input.isPlainFile ? (input.file.descriptor, input.name) : nil)
         let rows = try Self.array(input.name, input.format, bytes)
         let labels = try labelPath(input).map(Self.labels(at:))
         let groups = try options.groups.flatMap { path throws(InputError) in

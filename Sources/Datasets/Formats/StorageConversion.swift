@@ -1,4 +1,4 @@
-// Converts between sparse and dense rows. The reading thread uses it.
+// Converts between sparse and dense rows. The reading thread calls it, and all cores work.
 
 package import Platform
 
@@ -17,13 +17,20 @@ extension SparseDataset {
         memory.add(8 * width, times: rowCount)
         try memory.requireFit(at: name, "\(rowCount) dense rows")
         let values = try PageBuffer<Float>(count: rowCount * width, hugePages: true)
-        var isBinary = Array(repeating: true, count: width)
-        for row in 0..<rowCount {
-            for (index, value) in features(ofRow: row) where index < width {
-                unsafe values.pointer[row * width + Int(index)] += value
-                if value != 0 && value != 1 { isBinary[Int(index)] = false }
+        let (source, target) = unsafe (rows, values.pointer)
+        let areBinary = Blocks.map(of: rowCount, length: max(256, Blocks.length(forRowsOf: width))) { block in
+            var isBinary = Array(repeating: true, count: width)
+            for row in block {
+                for k in unsafe source.rowOffsets[row]..<source.rowOffsets[row + 1] {
+                    let (column, value) = unsafe (Int(source.indices[k]), source.values[k])
+                    guard column < width else { continue }
+                    unsafe target[row * width + column] += value
+                    if value != 0 && value != 1 { isBinary[column] = false }
+                }
             }
+            return isBinary
         }
+        let isBinary = (0..<width).map { column in areBinary.allSatisfy { $0[column] } }
         let all = (0..<width).map {
             isBinary[$0] ? DenseColumn(column: "\($0 + 1)", category: "1") : DenseColumn(name: "\($0 + 1)")
         }
@@ -38,20 +45,31 @@ extension DenseDataset {
     ///
     /// - Precondition: the rows are from an array, so they have no categories.
     package func asSparse() throws(InputError) -> SparseDataset {
-        let count = (0..<values.count).count { values[$0] != 0 }
+        defer { withExtendedLifetime(self) {} }
+        let (source, width) = unsafe (values.numbers, columnCount)
+        if let place = Blocks.firstIndex(of: values.count, where: { unsafe source[$0].isNaN }) {
+            throw InputError(at: name, found: "NaN in row \(place / width + 1)", expected: "numbers for the hinge loss")
+        }
+        let length = Blocks.length(forRowsOf: width)
+        let places = consecutiveRanges(
+            Blocks.map(of: rowCount, length: length) { rows in
+                (rows.lowerBound * width..<rows.upperBound * width).count { unsafe source[$0] != 0 }
+            })
+        let count = places.last?.upperBound ?? 0
         let offsets = try PageBuffer<Int>(count: rowCount + 1)
         let indices = try PageBuffer<UInt32>(count: count, hugePages: true)
         let numbers = try PageBuffer<Float>(count: count, hugePages: true)
-        var next = 0
-        for row in 0..<rowCount {
-            for (column, value) in values(ofRow: row).enumerated() where value != 0 {
-                if value.isNaN {
-                    throw InputError(at: name, found: "NaN in row \(row + 1)", expected: "numbers for the hinge loss")
+        let (ends, columns, target) = unsafe (offsets.pointer + 1, indices.pointer, numbers.pointer)
+        Blocks.forEach(of: rowCount, length: length) { rows in
+            var next = places[rows.lowerBound / length].lowerBound
+            for row in rows {
+                for column in 0..<width where unsafe source[row * width + column] != 0 {
+                    unsafe columns[next] = UInt32(column)
+                    unsafe target[next] = Float(source[row * width + column])
+                    next += 1
                 }
-                unsafe (indices.pointer[next], numbers.pointer[next]) = (UInt32(column), Float(value))
-                next += 1
+                unsafe ends[row] = next
             }
-            unsafe offsets.pointer[row + 1] = next
         }
         return SparseDataset(
             name: name, featureCount: columnCount,

@@ -1,4 +1,4 @@
-// Converts labels to classes. One thread does this before a run.
+// Converts labels to classes. One thread calls it before a run, and all cores work.
 
 public import Platform
 
@@ -18,7 +18,7 @@ extension DenseDataset {
         let own = counts.map { count in classNames.map { $0[Int(count.label.value)] } ?? count.label.text }
         let names = names ?? own
         let numbers = Spellings(names)
-        var classes: [Label: Float] = [:]
+        var classes: [(label: Label, number: Float)] = []
         for (count, text) in zip(counts, own) {
             guard let number = numbers[text] else {
                 let known = names.prefix(20).joined(separator: ", ") + (names.count > 20 ? ", …" : "")
@@ -26,10 +26,17 @@ extension DenseDataset {
                     at: name, found: "label \"\(text)\"", expected: "one of the model's \(names.count) classes \(known)"
                 )
             }
-            classes[count.label] = Float(number)
+            classes.append((count.label, Float(number)))
         }
         let indices = try PageBuffer<Float>(count: rowCount)
-        for row in 0..<rowCount { unsafe indices.pointer[row] = classes[labels[row]]! }
+        let target = unsafe indices.pointer
+        let sorted = classes.sorted { $0.label < $1.label }
+        Blocks.forEach(of: rowCount, length: Blocks.shortLength) { rows in
+            for row in rows {
+                let label = labels[row]
+                unsafe target[row] = sorted[sorted.partitioningIndex { $0.label >= label }].number
+            }
+        }
         return with(labels: LabelPages(indices), classNames: names)
     }
 

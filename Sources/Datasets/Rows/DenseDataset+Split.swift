@@ -1,4 +1,4 @@
-// Holds out rows for testing if there is no test file. One thread does this before a run.
+// Holds out rows for testing if there is no test file. One thread calls it before a run, and all cores work.
 
 internal import Kernels
 public import Platform
@@ -12,7 +12,8 @@ extension DenseDataset {
         train: DenseDataset, test: DenseDataset
     ) {
         let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
-        let (rest, held) = (isHeld.indices.filter { !isHeld[$0] }, isHeld.indices.filter { isHeld[$0] })
+        let rest = Blocks.indices(of: rowCount) { !isHeld[$0] }
+        let held = Blocks.indices(of: rowCount) { isHeld[$0] }
         return (try copy(rest.count) { rest[$0] }, try copy(held.count) { held[$0] })
     }
 
@@ -23,9 +24,12 @@ extension DenseDataset {
     public func classMismatch(with test: DenseDataset) -> String? {
         guard let classNames, test.classNames == classNames else { return nil }
         func shares(_ data: DenseDataset) -> [Double] {
-            var counts = [Int](repeating: 0, count: classNames.count)
-            for row in 0..<data.rowCount { counts[Int(data.label(ofRow: row))] += 1 }
-            return counts.map { Double($0) / Double(data.rowCount) }
+            let counts = Blocks.map(of: data.rowCount) { rows in
+                var counts = [Int](repeating: 0, count: classNames.count)
+                for row in rows { counts[Int(data.label(ofRow: row))] += 1 }
+                return counts
+            }
+            return classNames.indices.map { k in Double(counts.reduce(0) { $0 + $1[k] }) / Double(data.rowCount) }
         }
         let (own, others) = (shares(self), shares(test))
         let differences = classNames.indices.map { others[$0] - own[$0] }
@@ -78,12 +82,16 @@ func heldOut(_ share: Double, of count: Int, name: String, seed: UInt64) throws(
             at: .holdOut, found: "\(100 * share)% of \(count) rows of \(name)",
             expected: "a share that leaves rows for training and for testing")
     }
-    var stream = RandomStream(seed: seed, for: .holdOut)
-    var isHeld = [Bool](repeating: false, count: count)
-    var left = wanted
-    for row in 0..<count where stream.next(upperBound: UInt64(count - row)) < UInt64(left) {
-        isHeld[row] = true
-        left -= 1
+    let start = RandomStream(seed: seed, for: .holdOut)
+    let draws: [UInt32] = unsafe Blocks.array(of: count) { rows, draws in
+        var stream = start.skipping(words: rows.lowerBound)
+        for row in rows { unsafe draws[row] = UInt32(stream.next(upperBound: UInt64(count - row))) }
     }
-    return isHeld
+    // Only this comparison depends on the earlier rows.
+    var left = UInt32(wanted)
+    return draws.map { draw in
+        let isHeld = draw < left
+        left &-= isHeld ? 1 : 0
+        return isHeld
+    }
 }

@@ -195,21 +195,33 @@ public final class DenseDataset: Sendable {
         let count = rowCount * columnCount
         defer { withExtendedLifetime(self) {} }
         if let packed = unsafe packedRows {
-            var row = [Float](repeating: 0, count: columnCount)
-            return unsafe row.withUnsafeMutableBufferPointer { row in
-                let row = row.baseAddress!
-                return (0..<rowCount).reduce(0.0) { sum, number in
-                    unsafe packed.expand(number, into: row)
-                    return unsafe sum + sumOfSquares(row, count: columnCount)
-                } / Double(rowCount)
+            let sum = Blocks.sum(of: rowCount, length: max(Blocks.shortLength, Self.squaresPerBlock / columnCount)) {
+                rows in
+                unsafe withUnsafeTemporaryAllocation(of: Float.self, capacity: columnCount) { buffer in
+                    let row = buffer.baseAddress!
+                    return rows.reduce(0.0) { sum, number in
+                        unsafe packed.expand(number, into: row)
+                        return unsafe sum + sumOfSquares(row, count: columnCount)
+                    }
+                }
             }
+            return sum / Double(rowCount)
         }
-        return switch unsafe rows.values {
-        case .floats(let values): unsafe sumOfSquares(values, count: count) / Double(rowCount)
+        switch unsafe rows.values {
+        case .floats(let values):
+            let sum = Blocks.sum(of: count, length: Self.squaresPerBlock) {
+                unsafe sumOfSquares(values + $0.lowerBound, count: $0.count)
+            }
+            return sum / Double(rowCount)
         case .bytes(let values, let divisor):
-            unsafe Double(sumOfSquares(values, count: count)) / (Double(divisor) * Double(divisor)) / Double(rowCount)
+            let sum = Blocks.sum(of: count, length: Self.squaresPerBlock) {
+                unsafe sumOfSquares(values + $0.lowerBound, count: $0.count)
+            }
+            return Double(sum) / (Double(divisor) * Double(divisor)) / Double(rowCount)
         }
     }
+
+    private static let squaresPerBlock = 1 << 18
 
     /// Bytes of all arrays.
     public var byteCount: Int { values.byteCount + labels.byteCount }
@@ -259,7 +271,9 @@ public final class DenseDataset: Sendable {
     /// Says how many values are missing, before standardising fills them in; nil if none is.
     package var missingNote: String? {
         if case .bytes = values { return nil }
-        let count = (0..<values.count).count { values[$0].isNaN }
+        defer { withExtendedLifetime(self) {} }
+        let numbers = unsafe values.numbers
+        let count = Blocks.matches(of: values.count) { unsafe numbers[$0].isNaN }
         return count == 0
             ? nil : "\(name): \(count) missing value\(count == 1 ? " is" : "s are") filled in from the training rows"
     }

@@ -26,11 +26,29 @@ enum DenseValues: Sendable {
         }
     }
 
-    subscript(place: Int) -> Double {
+    subscript(place: Int) -> Double { unsafe numbers[place] }
+
+    /// The values through a plain pointer, which threads can share without counting references.
+    @unsafe enum Numbers {
+        case bytes(UnsafePointer<UInt8>, divisor: Float)
+        case floats(UnsafePointer<Float>)
+        case doubles(UnsafePointer<Double>)
+
+        @inline(__always) subscript(place: Int) -> Double {
+            switch unsafe self {
+            case .bytes(let values, let divisor): unsafe Double(Float(values[place]) / divisor)
+            case .floats(let values): unsafe Double(values[place])
+            case .doubles(let values): unsafe values[place]
+            }
+        }
+    }
+
+    /// Valid while `self` exists.
+    var numbers: Numbers {
         switch self {
-        case .bytes(let pages, let divisor): unsafe Double(Float(pages.buffer.pointer[place]) / divisor)
-        case .floats(let pages): unsafe Double(pages.buffer.pointer[place])
-        case .doubles(let pages): unsafe pages.buffer.pointer[place]
+        case .bytes(let pages, let divisor): unsafe .bytes(pages.buffer.pointer, divisor: divisor)
+        case .floats(let pages): unsafe .floats(pages.buffer.pointer)
+        case .doubles(let pages): unsafe .doubles(pages.buffer.pointer)
         }
     }
 
@@ -47,7 +65,10 @@ enum DenseValues: Sendable {
     func narrowed() throws(InputError) -> DenseValues {
         guard case .doubles(let pages) = self else { return self }
         let narrow = try PageBuffer<Float>(count: count)
-        for k in 0..<count { unsafe narrow.pointer[k] = Float(pages.buffer.pointer[k]) }
+        let target = unsafe narrow.pointer
+        Blocks.forEach(of: count) { block in
+            for k in block { unsafe target[k] = Float(pages.buffer.pointer[k]) }
+        }
         return .floats(ValuePages(narrow))
     }
 
@@ -124,8 +145,9 @@ final class ValuePages<Value: DenseElement>: Sendable {
 
     fileprivate func copy(_ count: Int, width: Int, row: (Int) -> Int) throws(InputError) -> ValuePages {
         let copied = try PageBuffer<Value>(count: count * width)
-        for k in 0..<count {
-            unsafe (copied.pointer + k * width).update(from: buffer.pointer + row(k) * width, count: width)
+        let (source, target) = unsafe (buffer.pointer, copied.pointer)
+        Blocks.forEach(of: count, length: Blocks.length(forRowsOf: width)) { block in
+            for k in block { unsafe (target + k * width).update(from: source + row(k) * width, count: width) }
         }
         return ValuePages(copied)
     }

@@ -154,14 +154,18 @@ extension DenseDataset {
         let narrow = try values.narrowed()
         guard case .floats(let pages) = narrow else { preconditionFailure("\(name): packed rows of bytes") }
         let packed = unsafe packing.rows(of: pages.buffer.pointer)
-        for row in 0..<rowCount { unsafe packed.expand(row, into: matrix.pointer + row * packing.width) }
+        let (target, width) = unsafe (matrix.pointer, packing.width)
+        Blocks.forEach(of: rowCount, length: Blocks.length(forRowsOf: width)) { rows in
+            for row in rows { unsafe packed.expand(row, into: target + row * width) }
+        }
+        withExtendedLifetime(narrow) {}
         return .floats(ValuePages(matrix))
     }
 }
 
 extension Array {
     /// The first index whose element satisfies the condition. All elements after it must satisfy the condition, too.
-    fileprivate func partitioningIndex(where isBehind: (Element) -> Bool) -> Int {
+    func partitioningIndex(where isBehind: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
             let middle = (low + high) / 2

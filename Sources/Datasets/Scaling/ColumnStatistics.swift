@@ -1,5 +1,5 @@
-// Computes the mean, the standard deviation and the range of each column of a dense data set. One thread does this, in
-// two passes over the rows.
+// Computes the mean, the standard deviation and the range of each column of a dense data set. One thread calls it,
+// and all cores make two passes over the rows.
 
 internal import Platform
 
@@ -57,13 +57,19 @@ extension DenseDataset {
     private func statistics(of packing: PackedColumns) -> [ColumnStatistics] {
         let stored = storedStatistics()
         // The number of rows of each category.
-        var counts = [Int](repeating: 0, count: packing.width)
-        for (k, field) in packing.fields.enumerated() where field.categories != nil {
-            for row in 0..<rowCount {
-                let value = values[row * packing.fields.count + k]
-                if value >= 0 { counts[field.first + Int(value)] += 1 }
+        let (values, fields) = unsafe (values.numbers, packing.fields)
+        let texts = fields.indices.filter { fields[$0].categories != nil }
+        let blocks = Blocks.map(of: rowCount, length: Blocks.usualLength / 2) { rows in
+            var counts = [Int](repeating: 0, count: packing.width)
+            for row in rows {
+                for k in texts {
+                    let value = unsafe values[row * fields.count + k]
+                    if value >= 0 { counts[fields[k].first + Int(value)] += 1 }
+                }
             }
+            return counts
         }
+        let counts = (0..<packing.width).map { column in blocks.reduce(0) { $0 + $1[column] } }
         return zip(packing.fields, stored).flatMap { field, stored -> [ColumnStatistics] in
             if field.categories == nil { return [stored] }
             return field.indicators.map { column in
@@ -84,42 +90,67 @@ extension DenseDataset {
     ) -> [ColumnStatistics] {
         // Sum the differences from the first row, so that a column far from 0 loses no precision.
         let origins = (0..<width).map { c in unsafe values[c].number.isNaN ? 0 : values[c].number }
-        var counts = [Int](repeating: 0, count: width)
-        var sums = [Double](repeating: 0, count: width)
-        var least = [Value](repeating: .highest, count: width)
-        var greatest = [Value](repeating: .lowest, count: width)
-        unsafe sum(values, rowCount, origins, &counts, &sums, &least, &greatest)
-        let means = (0..<width).map { c in counts[c] == 0 ? 0 : origins[c] + sums[c] / Double(counts[c]) }
-        var squares = [Double](repeating: 0, count: width)
-        unsafe sumSquares(values, rowCount, means, &squares)
+        let totals = tiles(rowCount, width) { unsafe Self.totals(values, $0, $1, width: width, origins) }
+        let counts = totals.map { $0.reduce(0) { $0 + $1.count } }
+        let means = (0..<width).map { c in
+            counts[c] == 0 ? 0 : origins[c] + totals[c].reduce(0) { $0 + $1.sum } / Double(counts[c])
+        }
+        let squares = tiles(rowCount, width) { unsafe sumSquares(values, $0, $1, width: width, means) }
         return (0..<width).map { c in
             if counts[c] == 0 {
                 return ColumnStatistics(missing: rowCount, mean: 0, deviation: 0, minimum: 0, maximum: 0)
             }
+            let (least, greatest) = (totals[c].map(\.least).min()!, totals[c].map(\.greatest).max()!)
             // If all values are equal, their mean may still differ from them, because it is rounded.
-            let isConstant = least[c] == greatest[c]
+            let isConstant = least == greatest
             return ColumnStatistics(
-                missing: rowCount - counts[c], mean: isConstant ? least[c].number : means[c],
-                deviation: isConstant ? 0 : (squares[c] / Double(counts[c])).squareRoot(),
-                minimum: Double("\(least[c])")!, maximum: Double("\(greatest[c])")!)
+                missing: rowCount - counts[c], mean: isConstant ? least.number : means[c],
+                deviation: isConstant ? 0 : (squares[c].reduce(0, +) / Double(counts[c])).squareRoot(),
+                minimum: Double("\(least)")!, maximum: Double("\(greatest)")!)
         }
+    }
+
+    /// For each column, a result for each block of rows. `body` returns those of some columns for one block.
+    ///
+    /// Dividing the columns, too, gives all cores work on a few long rows.
+    private static func tiles<Result>(
+        _ rowCount: Int, _ width: Int, _ body: (_ rows: Range<Int>, _ columns: Range<Int>) -> [Result]
+    ) -> [[Result]] {
+        let (height, span) = (Blocks.usualLength, 64)
+        let (down, across) = ((rowCount + height - 1) / height, (width + span - 1) / span)
+        let length = Blocks.length(forRowsOf: min(rowCount, height) * min(width, span))
+        let results = Blocks.elements(of: down * across, length: length) { tile in
+            let (row, column) = (tile / across * height, tile % across * span)
+            return body(row..<min(rowCount, row + height), column..<min(width, column + span))
+        }
+        return (0..<width).map { c in (0..<down).map { results[$0 * across + c / span][c % span] } }
     }
 
     // Both loops use spans without checks: checking each access to an array would cost more than the sum.
 
+    private static func totals<Value: DenseElement>(
+        _ values: UnsafePointer<Value>, _ rows: Range<Int>, _ columns: Range<Int>, width: Int, _ origins: [Double]
+    ) -> [(count: Int, sum: Double, least: Value, greatest: Value)] {
+        var counts = [Int](repeating: 0, count: columns.count)
+        var sums = [Double](repeating: 0, count: columns.count)
+        var least = [Value](repeating: .highest, count: columns.count)
+        var greatest = [Value](repeating: .lowest, count: columns.count)
+        unsafe sum(values + columns.lowerBound, rows, width, Array(origins[columns]), &counts, &sums, &least, &greatest)
+        return counts.indices.map { (counts[$0], sums[$0], least[$0], greatest[$0]) }
+    }
+
     private static func sum<Value: DenseElement>(
-        _ values: UnsafePointer<Value>, _ rowCount: Int, _ origins: [Double], _ counts: inout [Int],
+        _ values: UnsafePointer<Value>, _ rows: Range<Int>, _ width: Int, _ origins: [Double], _ counts: inout [Int],
         _ sums: inout [Double], _ least: inout [Value], _ greatest: inout [Value]
     ) {
-        let width = counts.count
         let origins = origins.span
         var counts = counts.mutableSpan
         var sums = sums.mutableSpan
         var least = least.mutableSpan
         var greatest = greatest.mutableSpan
-        for row in 0..<rowCount {
+        for row in rows {
             let row = unsafe values + row * width
-            for c in 0..<width {
+            for c in 0..<origins.count {
                 let value = unsafe row[c]
                 let isPresent = value == value
                 unsafe counts[unchecked: c] &+= isPresent ? 1 : 0
@@ -132,19 +163,21 @@ extension DenseDataset {
     }
 
     private static func sumSquares<Value: DenseElement>(
-        _ values: UnsafePointer<Value>, _ rowCount: Int, _ means: [Double], _ squares: inout [Double]
-    ) {
-        let width = means.count
-        let means = means.span
-        var squares = squares.mutableSpan
-        for row in 0..<rowCount {
-            let row = unsafe values + row * width
-            for c in 0..<width {
+        _ values: UnsafePointer<Value>, _ rows: Range<Int>, _ columns: Range<Int>, width: Int, _ allMeans: [Double]
+    ) -> [Double] {
+        let ownMeans = Array(allMeans[columns])
+        let means = ownMeans.span
+        var sums = [Double](repeating: 0, count: columns.count)
+        var squares = sums.mutableSpan
+        for row in rows {
+            let row = unsafe values + row * width + columns.lowerBound
+            for c in 0..<means.count {
                 let value = unsafe row[c]
                 let difference = unsafe value == value ? value.number - means[unchecked: c] : 0
                 unsafe squares[unchecked: c] += difference * difference
             }
         }
+        return sums
     }
 }
 

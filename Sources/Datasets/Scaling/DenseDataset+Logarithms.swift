@@ -1,4 +1,4 @@
-// Takes logarithms of dense columns by the rule for sparse tables. One thread does this before a run.
+// Takes logarithms of dense columns by the rule for sparse tables. One thread calls it, and all cores work.
 
 internal import Platform
 
@@ -10,9 +10,18 @@ extension DenseDataset {
     }
 
     var heavyTailedColumns: [Int] {
-        let (values, width) = (values, storedWidth)
-        var profiles = Array(repeating: NumberProfile(), count: width)
-        for k in 0..<values.count where !values[k].isNaN { profiles[k % width].add(values[k]) }
+        defer { withExtendedLifetime(self) {} }
+        let (values, width) = unsafe (values.numbers, storedWidth)
+        let blocks = Blocks.map(of: rowCount, length: Blocks.shortLength) { rows in
+            var profiles = Array(repeating: NumberProfile(), count: width)
+            for row in rows {
+                for k in 0..<width where unsafe !values[row * width + k].isNaN {
+                    unsafe profiles[k].add(values[row * width + k])
+                }
+            }
+            return profiles
+        }
+        let profiles = (0..<width).map { k in blocks.reduce(into: NumberProfile()) { $0.join($1[k]) } }
         return measurements.filter { profiles[$0.place].hasHeavyTail }.map(\.column)
     }
 
@@ -22,7 +31,10 @@ extension DenseDataset {
         let places = packing == nil ? chosen : Set(measurements.filter { chosen.contains($0.column) }.map(\.place))
         let scales = (0..<width).map { TableEncoding.Scale(isLogarithmic: places.contains($0)) }
         let changed = try PageBuffer<Double>(count: values.count)
-        for k in 0..<values.count { unsafe changed.pointer[k] = scales[k % width](values[k]) }
+        let (source, target) = unsafe (values.numbers, changed.pointer)
+        Blocks.forEach(of: values.count) { block in
+            for k in block { unsafe target[k] = scales[k % width](source[k]) }
+        }
         return with(values: .doubles(ValuePages(changed)), packing: packing)
     }
 }

@@ -1,4 +1,4 @@
-// Scales the values of a dense data set before training. One thread does this before a run.
+// Scales the values of a dense data set before training. One thread calls it before a run, and all cores work.
 
 public import Platform
 
@@ -121,14 +121,18 @@ public struct Standardisation: Codable, Sendable, Equatable {
         func scaled(_ value: Double, _ column: Int) -> Float {
             Float(((value.isNaN ? fills[column] : value) - offsets[column]) / scales[column])
         }
-        let (values, fields) = (dataset.values, packing.fields)
-        let target = try PageBuffer<Float>(count: values.count)
-        for row in 0..<dataset.rowCount {
-            for (k, field) in fields.enumerated() {
-                let place = row * fields.count + k
-                let value = values[place]
-                unsafe target.pointer[place] = field.categories == nil ? scaled(value, field.first) : Float(value)
-            }
+        let (values, fields) = unsafe (dataset.values.numbers, packing.fields)
+        let target = try PageBuffer<Float>(count: dataset.values.count)
+        let floats = unsafe target.pointer
+        // A category keeps its number, even if it is missing.
+        let kept = Standardisation(
+            offsets: fields.map { $0.categories == nil ? offsets[$0.first] : 0 },
+            scales: fields.map { $0.categories == nil ? scales[$0.first] : 1 },
+            fills: fields.map { $0.categories == nil ? fills[$0.first] : .nan })
+        switch unsafe values {
+        case .floats(let source): unsafe kept.scale(source, rowCount: dataset.rowCount, into: floats)
+        case .doubles(let source): unsafe kept.scale(source, rowCount: dataset.rowCount, into: floats)
+        case .bytes: preconditionFailure("\(dataset.name): packed rows of bytes")
         }
         let packed = dataset.with(values: .floats(ValuePages(target)), packing: try packing.scaled(scaled))
         return packing.isWorthwhile ? packed : packed.with(values: try packed.unpacked())
@@ -159,9 +163,17 @@ public struct Standardisation: Codable, Sendable, Equatable {
     private func scale<Value: DenseElement>(
         _ source: UnsafePointer<Value>, rowCount: Int, into target: UnsafeMutablePointer<Float>
     ) {
+        Blocks.forEach(of: rowCount, length: Blocks.length(forRowsOf: scales.count)) { rows in
+            unsafe scale(source, rows: rows, into: target)
+        }
+    }
+
+    private func scale<Value: DenseElement>(
+        _ source: UnsafePointer<Value>, rows: Range<Int>, into target: UnsafeMutablePointer<Float>
+    ) {
         let width = scales.count
         let (fills, offsets, scales) = (fills.span, offsets.span, scales.span)
-        for row in 0..<rowCount {
+        for row in rows {
             let (source, target) = unsafe (source + row * width, target + row * width)
             for c in 0..<width {
                 let value = unsafe source[c].number

@@ -1,5 +1,6 @@
-// Replaces `::` or runs of blanks between fields with tabs. The reading thread uses it.
+// Replaces `::` or runs of blanks between fields with tabs. The reading thread calls it, and all cores copy.
 
+internal import Glibc
 internal import Platform
 
 /// A copy of a text in which a single tab separates fields. Line numbers are unchanged.
@@ -9,6 +10,7 @@ internal import Platform
 
     /// The number of zero bytes after the end of the text, for parsers that read ahead.
     private static let readAhead = 64
+    private static let pieceBytes = 256 << 10
 
     /// The copy, which is valid as long as `self` exists.
     var text: UnsafeBufferPointer<UInt8> { unsafe UnsafeBufferPointer(start: buffer.pointer, count: count) }
@@ -35,9 +37,43 @@ internal import Platform
     }
 
     /// Copies the text. Each run of blanks and tabs becomes one tab, or nothing at the start or end of a line.
-    init(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) {
-        let buffer = try PageBuffer<UInt8>(count: text.count + Self.readAhead)
+    convenience init(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) {
+        // A quote may continue in the next line, so a text with quotes is not cut.
+        let quotes = Blocks.map(of: text.count, length: Self.pieceBytes) { block in
+            unsafe memchr(text.baseAddress! + block.lowerBound, 0x22, block.count) != nil
+        }
+        unsafe try self.init(text, pieceBytes: quotes.contains(true) ? text.count : Self.pieceBytes, Self.copyRuns)
+    }
+
+    /// Copies the text with a tab for each `::`.
+    convenience init(doubleColonsIn text: UnsafeBufferPointer<UInt8>) throws(InputError) {
+        unsafe try self.init(text, pieceBytes: Self.pieceBytes, Self.copyColons)
+    }
+
+    /// Cuts the text into pieces of whole lines. `copy` writes a piece, and returns how long it has become.
+    private init(
+        _ text: UnsafeBufferPointer<UInt8>, pieceBytes: Int,
+        _ copy: (UnsafeBufferPointer<UInt8>, UnsafeMutablePointer<UInt8>) -> Int
+    ) throws(InputError) {
+        var buffer = try PageBuffer<UInt8>(count: text.count + Self.readAhead)
         let target = unsafe buffer.pointer
+        var ends = [0]
+        while let start = ends.last, start < text.count {
+            let newline = unsafe text[min(start + pieceBytes, text.count)...].firstIndex(of: UInt8(ascii: "\n"))
+            ends.append(newline.map { $0 + 1 } ?? text.count)
+        }
+        let written = Blocks.elements(of: ends.count - 1, length: 1) { k in
+            let length = unsafe copy(UnsafeBufferPointer(rebasing: text[ends[k]..<ends[k + 1]]), target + ends[k])
+            return ends[k]..<ends[k] + length
+        }
+        let count = unsafe Blocks.closeGaps(between: written, in: target).last?.upperBound ?? 0
+        unsafe (target + count).update(repeating: 0, count: Self.readAhead)
+        try buffer.resize(to: count + Self.readAhead)
+        self.buffer = buffer
+        self.count = count
+    }
+
+    private static func copyRuns(_ text: UnsafeBufferPointer<UInt8>, _ target: UnsafeMutablePointer<UInt8>) -> Int {
         var count = 0
         var isQuoted = false
         // Whether blanks have followed a field of this line.
@@ -72,14 +108,10 @@ internal import Platform
             unsafe target[count] = byte
             count += 1
         }
-        self.buffer = buffer
-        self.count = count
+        return count
     }
 
-    /// Copies the text with a tab for each `::`.
-    init(doubleColonsIn text: UnsafeBufferPointer<UInt8>) throws(InputError) {
-        let buffer = try PageBuffer<UInt8>(count: text.count + Self.readAhead)
-        let target = unsafe buffer.pointer
+    private static func copyColons(_ text: UnsafeBufferPointer<UInt8>, _ target: UnsafeMutablePointer<UInt8>) -> Int {
         let colon = UInt8(ascii: ":")
         var (count, k) = (0, 0)
         while k < text.count {
@@ -88,7 +120,6 @@ internal import Platform
             count += 1
             k += isDouble ? 2 : 1
         }
-        self.buffer = buffer
-        self.count = count
+        return count
     }
 }

@@ -1,4 +1,7 @@
-// Assigns numbers to the distinct texts of a column. One thread at a time uses a table.
+// Assigns numbers to the distinct texts of a column. One thread at a time fills a table.
+
+internal import Platform
+internal import Synchronization
 
 /// The distinct texts of a column, numbered in the order in which they first occur.
 @safe struct CategoryTable {
@@ -14,7 +17,7 @@
     var count: Int { counts.count }
     var strings: [String] { unsafe fields.map { unsafe $0.string } }
 
-    var hasOtherSpellings: Bool { unsafe fields.contains { unsafe Spellings.mayVary($0.text) } }
+    var hasOtherSpellings: Bool { unsafe contains { unsafe Spellings.mayVary($0.text) } }
     /// `names` with one spelling of each text.
     var codes: NameTable { hasOtherSpellings ? NameTable(Spellings.distinct((0..<count).map { names[$0] })) : names }
 
@@ -29,24 +32,58 @@
         return (Int(number), isNew)
     }
 
-    /// Counts the texts of later rows. Returns the number that each has in this table.
-    mutating func merge(_ later: CategoryTable) -> [UInt32] {
-        if count > 0 {
-            return (0..<later.count).map { unsafe UInt32(number(of: later.fields[$0], times: later.counts[$0]).number) }
+    /// Whether any text satisfies a condition, which several threads test at once.
+    func contains(where isChosen: (CSVField) -> Bool) -> Bool {
+        Blocks.firstIndex(of: count, length: Blocks.shortLength) { unsafe isChosen(fields[$0]) } != nil
+    }
+
+    /// The number of texts that satisfy a condition, which several threads test at once.
+    func matches(where isChosen: (CSVField) -> Bool) -> Int {
+        Blocks.matches(of: count, length: Blocks.shortLength) { unsafe isChosen(fields[$0]) }
+    }
+
+    /// The table of consecutive parts of a column, and the numbers that the texts of each part have in it.
+    static func merging(_ parts: [CategoryTable]) -> (table: CategoryTable, numbers: [[UInt32]]) {
+        if parts.count == 1 { return (parts[0], [Array(0..<UInt32(parts[0].count))]) }
+        let names = MergedNames(parts.map(\.names.list))
+        let table = unsafe counting(
+            Blocks.concatenated(parts.map { unsafe $0.fields }), times: Blocks.concatenated(parts.map(\.counts)), names)
+        return (table, names.numbersByList)
+    }
+
+    /// The table with each text replaced, and the new number of each text. Texts that become equal are joined.
+    func replacingTexts(_ replace: (CSVField) -> CSVField) -> (table: CategoryTable, numbers: [UInt32]) {
+        let replaced = unsafe Blocks.elements(of: count, length: Blocks.shortLength) { unsafe replace(fields[$0]) }
+        let names = MergedNames([NameList(count: count) { unsafe $1.append(contentsOf: replaced[$0].text) }])
+        return (unsafe Self.counting(replaced, times: counts, names), names.numbers)
+    }
+
+    /// The table of `fields`, which `names` has numbered.
+    private static func counting(_ fields: [CSVField], times: [Int], _ names: MergedNames) -> CategoryTable {
+        let (firsts, numbers) = (names.firsts, names.numbers)
+        var table = CategoryTable()
+        table.names = names.table
+        unsafe table.fields = Blocks.elements(of: firsts.count) { unsafe fields[firsts[$0]] }
+        table.counts = Blocks.elements(of: firsts.count) { _ in 0 }
+        unsafe table.counts.withUnsafeMutableBufferPointer { counts in
+            guard let counts = counts.baseAddress else { return }
+            Blocks.forEach(of: times.count, length: Blocks.shortLength) { block in
+                // Relaxed: the end of the loop orders the additions.
+                for k in block { unsafe (counts + Int(numbers[k])).atomic.pointee.add(times[k], ordering: .relaxed) }
+            }
         }
-        self = later
-        return Array(0..<UInt32(count))
+        return table
     }
 
     /// Whether all texts are hexadecimal codes of one length, at least 8. Some of these look like numbers: `5939e862`.
     var areHexCodes: Bool {
         guard let length = unsafe fields.first?.text.count, length >= 8 else { return false }
+        func isCode(_ field: CSVField) -> Bool {
+            unsafe field.text.count == length && field.text.allSatisfy { $0 &- 48 < 10 || ($0 | 0x20) &- 97 < 6 }
+        }
+        if unsafe contains(where: { unsafe !isCode($0) }) { return false }
         // A few letters among many numbers are typing errors.
-        let decimals = unsafe fields.count { unsafe $0.text.allSatisfy { $0 &- 48 < 10 } }
-        return unsafe 4 * decimals <= 3 * count
-            && fields.allSatisfy { field in
-                unsafe field.text.count == length && field.text.allSatisfy { $0 &- 48 < 10 || ($0 | 0x20) &- 97 < 6 }
-            }
+        return unsafe 4 * matches { unsafe $0.text.allSatisfy { $0 &- 48 < 10 } } <= 3 * count
     }
 
     /// Counts which texts are numbers. `base` is the start of the file's text.

@@ -53,15 +53,22 @@ private struct DateReading {
 
     /// Nil as soon as the texts are clearly not dates, so that a column of a million codes costs nothing.
     init?(_ table: CategoryTable, isDayFirst: Bool, allowsOthers: Bool) {
+        // The dates of the texts from `first` on. All cores parse them, in rounds that grow.
+        var round: (first: Int, dates: [WrittenDate?]) = (0, [])
         for k in 0..<table.count {
-            let text = unsafe Array(table.fields[k].text)
-            if let date = WrittenDate(text, isDayFirst: isDayFirst), date.hasDate == hasDate ?? date.hasDate {
+            if k == round.first + round.dates.count {
+                let dates = Blocks.elements(of: min(table.count - k, 1 + 15 * k), length: 512) {
+                    unsafe WrittenDate(Array(table.fields[k + $0].text), isDayFirst: isDayFirst)
+                }
+                round = (k, dates)
+            }
+            if let date = round.dates[k - round.first], date.hasDate == hasDate ?? date.hasDate {
                 days.append(date.days)
                 hasDate = date.hasDate
                 continue
             }
             days.append(nil)
-            if WrittenDate.isPlaceholder(text) { continue }
+            if unsafe WrittenDate.isPlaceholder(Array(table.fields[k].text)) { continue }
             others.append(k)
             if !allowsOthers || others.count > 20 + k / 2 { return nil }
         }

@@ -87,7 +87,7 @@ internal import Platform
     }
 
     /// The later lines that equal the line of names, as in files that were joined.
-    var repeatedHeaders: [Range<Int>] {
+    func repeatedHeaders(in chunks: [CSVChunk]) -> [Range<Int>] {
         func content(_ line: Range<Int>) -> Slice<UnsafeBufferPointer<UInt8>> {
             var bytes = unsafe text[line]
             if unsafe bytes.starts(with: [0xEF, 0xBB, 0xBF]) { unsafe bytes = unsafe bytes.dropFirst(3) }
@@ -98,15 +98,20 @@ internal import Platform
             let line = form.sample.lines.last(where: { !$0.isBare && $0.range.lowerBound < head.dataStart })
         else { return [] }
         let names = unsafe content(line.range)
-        var (found, start, isQuoted) = ([Range<Int>](), head.dataStart, false)
-        for k in unsafe start...text.count {
-            let byte = unsafe k < text.count ? text[k] : 10
-            if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
-            guard byte == 10, !isQuoted else { continue }
-            if unsafe !names.isEmpty && content(start..<k).elementsEqual(names) { found.append(start..<k) }
-            start = k + 1
+        let ranges = chunks.map(\.text)
+        let found = Blocks.elements(of: ranges.count, length: 1) { chunk in
+            let range = ranges[chunk]
+            var (found, start, isQuoted) = ([Range<Int>](), range.lowerBound, false)
+            for k in range.lowerBound...range.upperBound {
+                let byte = unsafe k < range.upperBound ? text[k] : 10
+                if byte == UInt8(ascii: "\"") { isQuoted.toggle() }
+                guard byte == 10, !isQuoted else { continue }
+                if unsafe !names.isEmpty && content(start..<k).elementsEqual(names) { found.append(start..<k) }
+                start = k + 1
+            }
+            return found
         }
-        return found
+        return found.flatMap(\.self)
     }
 
     /// The decimal mark that the first numbers of one column show; see `TableForm.decimal`.
@@ -129,9 +134,12 @@ internal import Platform
         guard let bytes = text.baseAddress, text.count > 2 else { return false }
         // Without branches, so that the compiler vectorises the loop.
         func colon(_ k: Int) -> UInt8 { unsafe bytes[k] == UInt8(ascii: ":") ? 1 : 0 }
-        var found: UInt8 = 0
-        for k in 0..<text.count - 2 { found |= ~colon(k) & colon(k &+ 1) & ~colon(k &+ 2) }
-        return found != 0
+        let found = Blocks.map(of: text.count - 2, length: 1 << 20) { block in
+            var found: UInt8 = 0
+            for k in block { found |= ~colon(k) & colon(k &+ 1) & ~colon(k &+ 2) }
+            return found
+        }
+        return found.contains { $0 != 0 }
     }
 }
 

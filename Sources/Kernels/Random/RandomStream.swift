@@ -23,6 +23,19 @@
         counter = SIMD4(0, rank, UInt32(truncatingIfNeeded: step), UInt32(truncatingIfNeeded: step &>> 32))
     }
 
+    /// The stream as it is after `words` more calls of `next()`, so that threads can draw parts of one sequence.
+    package func skipping(words: Int) -> RandomStream {
+        var later = self
+        var rest = words
+        if hasSpare && rest > 0 {
+            later.hasSpare = false
+            rest -= 1
+        }
+        later.counter.x &+= UInt32(truncatingIfNeeded: rest / 2)
+        if !rest.isMultiple(of: 2) { _ = later.next() }
+        return later
+    }
+
     /// The next 64 random bits.
     @inlinable public mutating func next() -> UInt64 {
         if hasSpare {

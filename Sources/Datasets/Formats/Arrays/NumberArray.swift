@@ -1,5 +1,6 @@
-// Reads an array from a file into row-major order. The reading thread uses it.
+// Reads an array from a file into row-major order. The reading thread calls it, and all cores read a plain file.
 
+internal import Glibc
 internal import Platform
 
 /// An array of at least one dimension. The first dimension is the number of rows.
@@ -53,16 +54,20 @@ struct NumberArray {
             throw InputError(
                 at: name, found: "\(self.rowCount) labels", expected: "\(rowCount), one for each row of \(rows)")
         }
-        if let row = (0..<rowCount).first(where: { values[$0].isNaN }) {
+        defer { withExtendedLifetime(values) {} }
+        let numbers = unsafe values.numbers
+        if let row = Blocks.firstIndex(of: rowCount, where: { unsafe numbers[$0].isNaN }) {
             throw InputError(at: name, found: "NaN as the label of row \(row + 1)", expected: "a number")
         }
-        let labels = try PageBuffer<Double>(count: values.count)
-        for k in 0..<values.count {
-            let value = values[k]
-            // A narrow float becomes its shortest decimal, so that it equals the same label in other files: 0.1, not
-            // 0.10000000149.
-            let isShort = type.kind == .real && type.byteCount < 8 && value != value.rounded() && !value.isNaN
-            unsafe labels.pointer[k] = isShort ? Double("\(Float(value))")! : value
+        let labels = try PageBuffer<Double>(count: rowCount)
+        let (target, isNarrow) = unsafe (labels.pointer, type.kind == .real && type.byteCount < 8)
+        Blocks.forEach(of: rowCount, length: Blocks.shortLength) { rows in
+            for row in rows {
+                let value = unsafe numbers[row]
+                // A narrow float becomes its shortest decimal, so that it equals the same label in other files: 0.1, not
+                // 0.10000000149.
+                unsafe target[row] = isNarrow && value != value.rounded() ? Double("\(Float(value))")! : value
+            }
         }
         return try LabelPages(labels, remainders: remainders)
     }
@@ -115,9 +120,12 @@ private struct Content {
             let taken = min(width, columns - first)
             read += unsafe try bytes.numbers(rows * taken, type, into: panel.pointer)
             let places = (first..<first + taken).map(place)
-            for row in 0..<rows {
-                let target = unsafe values + row * columns
-                for k in 0..<taken { unsafe target[places[k]] = panel.pointer[k * rows + row] }
+            let source = unsafe panel.pointer
+            Blocks.forEach(of: rows, length: Blocks.shortLength) { block in
+                for row in block {
+                    let target = unsafe values + row * columns
+                    for k in 0..<taken { unsafe target[places[k]] = source[k * rows + row] }
+                }
             }
         }
         return read
@@ -135,13 +143,12 @@ private struct Content {
     }
 
     private func firstInfinite<Value: DenseElement>(_ values: UnsafePointer<Value>) -> Int? {
-        for start in stride(from: 0, to: count, by: 4096) {
-            let block = start..<min(count, start + 4096)
+        let found = Blocks.map(of: count) { block -> Int? in
             var isInfinite = false
             for k in block { unsafe isInfinite = isInfinite || Float(values[k].number).magnitude == .infinity }
-            if isInfinite { return block.first { unsafe Float(values[$0].number).isInfinite } }
+            return isInfinite ? block.first { unsafe Float(values[$0].number).isInfinite } : nil
         }
-        return nil
+        return found.compactMap(\.self).first
     }
 }
 
@@ -154,10 +161,13 @@ private struct Content {
     var keepsRemainders = false
     private(set) var remainders: [LabelRemainder] = []
     private let decoder: any Decoder
+    private let plainFile: (descriptor: Int32, name: String)?
     private let buffer: PageBuffer<UInt8>
 
-    init(_ decoder: any Decoder) throws(InputError) {
+    /// `plainFile` is a regular file that has the decoder's bytes, if there is one.
+    init(_ decoder: any Decoder, plainFile: (descriptor: Int32, name: String)? = nil) throws(InputError) {
         self.decoder = decoder
+        self.plainFile = plainFile
         // The size is a multiple of the size of every type of number.
         buffer = try PageBuffer(count: 256 << 10)
     }
@@ -178,7 +188,7 @@ private struct Content {
     func numbers<Value: DenseElement>(
         _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
     ) throws(InputError) -> Int {
-        var done = 0
+        var done = unsafe keepsRemainders ? 0 : numbersOnAllCores(wanted, type, into: target)
         while done < wanted {
             let bytes = min(buffer.count, (wanted - done) * type.byteCount)
             let got = try fill(bytes)
@@ -189,6 +199,25 @@ private struct Content {
             done += got / type.byteCount
             if got < bytes { break }
         }
+        return done
+    }
+
+    /// Reads and converts numbers of a plain file. Returns how many it has read before the first block that failed.
+    private func numbersOnAllCores<Value: DenseElement>(
+        _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
+    ) -> Int {
+        guard let descriptor = plainFile?.descriptor else { return 0 }
+        let (start, size) = (count, type.byteCount)
+        let failed = Blocks.map(of: wanted) { block -> Int? in
+            let raw = UnsafeMutableRawPointer.allocate(byteCount: block.count * size, alignment: 8)
+            defer { unsafe raw.deallocate() }
+            let got = unsafe pread(descriptor, raw, block.count * size, start + block.lowerBound * size)
+            guard got == block.count * size else { return block.lowerBound }
+            unsafe Value.take(block.count, type, at: raw, into: target + block.lowerBound)
+            return nil
+        }
+        let done = failed.compactMap(\.self).first ?? wanted
+        count += done * size
         return done
     }
 
@@ -203,11 +232,24 @@ private struct Content {
     private func fill(_ wanted: Int) throws(InputError) -> Int {
         var filled = 0
         while filled < wanted {
-            let got = unsafe try decoder.read(into: buffer.pointer + filled, capacity: wanted - filled)
+            let got = unsafe try read(at: count + filled, into: buffer.pointer + filled, capacity: wanted - filled)
             if got == 0 { break }
             filled += got
         }
         count += filled
         return filled
+    }
+
+    private func read(at position: Int, into target: UnsafeMutablePointer<UInt8>, capacity: Int) throws(InputError)
+        -> Int
+    {
+        guard let plainFile else { return unsafe try decoder.read(into: target, capacity: capacity) }
+        let got = unsafe pread(plainFile.descriptor, target, capacity, position)
+        guard got >= 0 else {
+            let reason = unsafe String(cString: strerror(errno)).lowercased()
+            throw InputError(
+                at: plainFile.name, found: "bytes that cannot be read (\(reason))", expected: "a readable file")
+        }
+        return got
     }
 }

@@ -89,10 +89,11 @@ struct CSVGroups {
         }
         let sorted = texts.keys.sorted(by: precedes)
         let places = Dictionary(uniqueKeysWithValues: zip(sorted, UInt32(0)...))
-        let ofRow = parts.flatMap { part in
+        let ofParts = Blocks.elements(of: parts.count, length: 1) { k in
+            let part = parts[k]
             let groups = part.fields.map { $0.flatMap { places[key($0)] } ?? UInt32(sorted.count) }
             return part.ofRow.map { groups[Int($0)] }
         }
-        return RowGroups(column: name, values: sorted.map { texts[$0] } + missing, ofRow: ofRow)
+        return RowGroups(column: name, values: sorted.map { texts[$0] } + missing, ofRow: Blocks.concatenated(ofParts))
     }
 }

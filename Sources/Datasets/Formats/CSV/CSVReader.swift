@@ -46,7 +46,7 @@ struct CSVReader {
         // A second header makes texts of all named columns. Other tables are spared the search.
         let named = layout.features.filter { Double(layout.names[$0]) == nil }
         if named.allSatisfy({ column in chunks.contains { $0.textColumns[column] } }),
-            case let again = table.repeatedHeaders, !again.isEmpty
+            case let again = table.repeatedHeaders(in: chunks), !again.isEmpty
         {
             let edited = unsafe try EditedText(table.text, blanking: again)
             defer { withExtendedLifetime(edited) {} }
@@ -100,7 +100,7 @@ struct CSVReader {
             name: name, layout, values: values, labels: labels, chunks: chunks, texts: texts, groups: groups, team: team
         )
         chunks = []
-        fields.removeRowNumbers(leftOut: rest == nil ? 0 : unlabelled.count)
+        try fields.removeRowNumbers(leftOut: rest == nil ? 0 : unlabelled.count)
         fields.convertDates()
         fields.joinWholeNumbers()
         return (try make(fields), notes + fields.notes)
@@ -265,18 +265,10 @@ struct CSVReader {
 
     /// Closes the gaps between the rows of the chunks; returns the number of rows.
     private static func closeGaps(_ chunks: inout [CSVChunk], _ target: CSVTarget) -> Int {
-        var next = 0
-        for k in chunks.indices {
-            let rows = chunks[k].rows
-            if rows.lowerBound != next {
-                let (width, count) = unsafe (target.width, rows.count)
-                unsafe (target.values + next * width).update(
-                    from: target.values + rows.lowerBound * width, count: count * width)
-                unsafe (target.labels + next).update(from: target.labels + rows.lowerBound, count: count)
-            }
-            chunks[k].move(to: next)
-            next += rows.count
-        }
-        return next
+        let (rows, width) = unsafe (chunks.map(\.rows), target.width)
+        unsafe Blocks.closeGaps(between: rows.map { $0.lowerBound * width..<$0.upperBound * width }, in: target.values)
+        let places = unsafe Blocks.closeGaps(between: rows, in: target.labels)
+        for k in chunks.indices { chunks[k].move(to: places[k].lowerBound) }
+        return places.last?.upperBound ?? 0
     }
 }

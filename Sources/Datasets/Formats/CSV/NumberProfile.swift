@@ -36,17 +36,23 @@ struct NumberProfile {
         if x == 2 || x == 3 { hasSmallCount = true }
     }
 
+    /// Adds the numbers of other rows.
+    mutating func join(_ other: NumberProfile) {
+        count += other.count
+        nonzeros += other.nonzeros
+        exponents += other.exponents
+        least = min(least, other.least)
+        greatest = max(greatest, other.greatest)
+        areWhole = areWhole && other.areWhole
+        hasSmallCount = hasSmallCount || other.hasSmallCount
+    }
+
     /// The profile of each feature. That of a column with texts has no numbers.
     static func all(of fields: TableFields) -> [NumberProfile] {
         fields.reduceNumbers(NumberProfile()) { own, _, x in
             own.add(x)
         } joining: { own, later in
-            (own.count, own.nonzeros) = (own.count + later.count, own.nonzeros + later.nonzeros)
-            own.exponents += later.exponents
-            (own.least, own.greatest) = (min(own.least, later.least), max(own.greatest, later.greatest))
-            (own.areWhole, own.hasSmallCount) = (
-                own.areWhole && later.areWhole, own.hasSmallCount || later.hasSmallCount
-            )
+            own.join(later)
         }
     }
 

@@ -1,4 +1,4 @@
-// Finds columns that only identify the rows of a table. The reading thread uses it.
+// Finds columns that only identify the rows of a table. The reading thread calls it, and all cores compare.
 
 internal import Platform
 
@@ -8,12 +8,12 @@ extension TableFields {
 
     /// Leaves out a feature that only numbers the rows. In a file sorted by class, it would reveal the class. Up to
     /// `leftOut` numbers may be missing.
-    func removeRowNumbers(leftOut: Int) {
-        guard let k = possibleRowNumbers.first(where: { numbersRows($0, most: Double(rowCount + leftOut)) }) else {
-            return
+    func removeRowNumbers(leftOut: Int) throws(InputError) {
+        for k in possibleRowNumbers where try numbersRows(k, most: Double(rowCount + leftOut)) {
+            let verb = column(k).range.greatest >= 0x1p53 ? "identifies" : "counts"
+            return remove(
+                feature: k, because: "only \(verb) the rows and is left out; rename it to use it as a feature")
         }
-        let verb = column(k).contains { $0 >= 0x1p53 } ? "identifies" : "counts"
-        remove(feature: k, because: "only \(verb) the rows and is left out; rename it to use it as a feature")
     }
 
     /// Leaves out the columns with a different text in each row that has one. Most rows must have one.
@@ -30,12 +30,12 @@ extension TableFields {
     }
 
     /// Leaves out a column `id` with a different whole number in each row, as in a sample of a log.
-    func removeUniqueNumbers() {
-        guard let k = possibleRowNumbers.first(where: { isCalledID($0) && Self.areDistinctIntegers(column($0)) }) else {
-            return
+    func removeUniqueNumbers() throws(InputError) {
+        for k in possibleRowNumbers.filter(isCalledID) where try column(k).hasDistinctIntegers() {
+            return remove(
+                feature: k,
+                because: "has a different number in each row and is left out; rename it to use it as a feature")
         }
-        remove(
-            feature: k, because: "has a different number in each row and is left out; rename it to use it as a feature")
     }
 
     private var possibleRowNumbers: [Int] {
@@ -47,27 +47,60 @@ extension TableFields {
 
     private func isCalledID(_ k: Int) -> Bool { name(ofFeature: k).lowercased() == "id" }
 
-    private func column(_ k: Int) -> [Double] {
-        let (values, width) = unsafe (values.pointer, width)
-        return (0..<rowCount).map { unsafe values[$0 * width + k] }
+    private func column(_ k: Int) -> NumberColumn {
+        unsafe NumberColumn(first: values.pointer + k, width: width, rowCount: rowCount)
     }
 
-    private static func areDistinctIntegers(_ numbers: [Double]) -> Bool {
-        var seen: Set<Double> = []
-        return numbers.allSatisfy { $0 == $0.rounded() && seen.insert($0).inserted }
-    }
-
-    private func numbersRows(_ k: Int, most: Double) -> Bool {
+    private func numbersRows(_ k: Int, most: Double) throws(InputError) -> Bool {
         let numbers = column(k)
-        let (least, greatest) = (numbers.min()!, numbers.max()!)
-        let isCounting =
-            greatest - least < most
-            && zip(numbers, numbers.dropFirst()).allSatisfy { $1 - $0 >= 1 && $1 - $0 == ($1 - $0).rounded() }
+        let (least, greatest) = numbers.range
+        let isCounting = greatest - least < most && numbers.risesInWholeSteps
         // The index of a shuffled or filtered data frame has other numbers, but each of them only once.
-        if layout.features[k] == 0 && layout.hasIndexColumn { return isCounting || Self.areDistinctIntegers(numbers) }
+        if layout.features[k] == 0 && layout.hasIndexColumn {
+            return isCounting ? true : try numbers.hasDistinctIntegers()
+        }
         guard isCalledID(k) else { return isCounting && least >= 0 && least == least.rounded() && greatest <= most }
         // Logs count from any number, or have keys with more digits than a Double can tell apart.
-        if greatest >= 0x1p53 { return 2 * Set(numbers).count > rowCount }
-        return isCounting || greatest - least < most && Self.areDistinctIntegers(numbers)
+        if greatest >= 0x1p53 { return try 2 * numbers.repeats() < rowCount }
+        if isCounting { return true }
+        return greatest - least < most ? try numbers.hasDistinctIntegers() : false
+    }
+}
+
+/// A column of a table's fields, which must stay alive.
+@safe private struct NumberColumn {
+    let first: UnsafeMutablePointer<Double>
+    let width: Int
+    let rowCount: Int
+
+    private subscript(row: Int) -> Double { unsafe first[row * width] }
+
+    /// The least and the greatest number, without missing values.
+    var range: (least: Double, greatest: Double) {
+        let ranges = Blocks.map(of: rowCount, length: Blocks.shortLength) { rows in
+            rows.reduce((least: Double.infinity, greatest: -Double.infinity)) { range, row in
+                (.minimum(range.least, self[row]), .maximum(range.greatest, self[row]))
+            }
+        }
+        return (ranges.map(\.least).min()!, ranges.map(\.greatest).max()!)
+    }
+
+    var risesInWholeSteps: Bool {
+        let other = Blocks.firstIndex(of: rowCount - 1, length: Blocks.shortLength) { row in
+            let step = self[row + 1] - self[row]
+            return !(step >= 1 && step == step.rounded())
+        }
+        return other == nil
+    }
+
+    /// The number of rows whose number an earlier row has.
+    func repeats() throws(InputError) -> Int {
+        // Adding 0 turns -0 into 0.
+        try KeySet(count: rowCount) { self[$0].isNaN ? nil : (self[$0] + 0).bitPattern }.repeats
+    }
+
+    func hasDistinctIntegers() throws(InputError) -> Bool {
+        let fraction = Blocks.firstIndex(of: rowCount, length: Blocks.shortLength) { self[$0] != self[$0].rounded() }
+        return fraction == nil ? try repeats() == 0 : false
     }
 }

@@ -21,7 +21,7 @@ extension TableFields {
         throws(InputError)
         -> TableEncoding
     {
-        removeUniqueNumbers()
+        try removeUniqueNumbers()
         for k in 0..<width where !layout.named.contains(layout.features[k]) { try checkCodes(ofFeature: k) }
         if let classNames, let labelName, let note = Self.note(onSimilar: classNames, in: labelName) {
             notes.append(note)
@@ -57,7 +57,9 @@ extension TableFields {
     private func checkCodes(ofFeature k: Int) throws(InputError) {
         guard let column = texts(ofFeature: k), !column.areHexCodes else { return }
         let (table, syntax, title) = (column.table, layout.syntax, name(ofFeature: k))
-        let words = (0..<table.count).filter { unsafe syntax.number(table.fields[$0]) == nil }
+        let words = Blocks.indices(of: table.count, length: Blocks.shortLength) {
+            unsafe syntax.number(table.fields[$0]) == nil
+        }
         if 20 * words.count < table.count, let word = words.max(by: { table.counts[$0] < table.counts[$1] }) {
             throw InputError(
                 at: name,
@@ -101,16 +103,21 @@ extension TableFields {
     private func labels(as known: [String]?) throws(InputError) -> LabelPages {
         if known == classNames { return labels }
         let numbers = Spellings(known ?? [])
+        // The index of each text that a label stands for; NaN for an unknown one.
+        let ofTexts = classNames?.map { numbers[$0].map(Float.init) ?? .nan }
         let indices = try PageBuffer<Float>(count: rowCount)
-        for row in 0..<rowCount {
+        let (labels, target) = unsafe (labels, indices.pointer)
+        let unknown = Blocks.firstIndex(of: rowCount, length: Blocks.shortLength) { row in
+            let index = ofTexts?[Int(labels[row].value)] ?? numbers[labels[row].text].map(Float.init) ?? .nan
+            unsafe target[row] = index
+            return index.isNaN
+        }
+        if let row = unknown {
             let text = classNames?[Int(labels[row].value)] ?? labels[row].text
-            guard let number = numbers[text] else {
-                let odd = known == nil ? classNames?.first { Double($0) == nil } : nil
-                throw InputError(
-                    at: name, found: "the unknown label \(TextLines.shown(odd ?? text))",
-                    expected: "labels like those of the training data")
-            }
-            unsafe indices.pointer[row] = Float(number)
+            let odd = known == nil ? classNames?.first { Double($0) == nil } : nil
+            throw InputError(
+                at: name, found: "the unknown label \(TextLines.shown(odd ?? text))",
+                expected: "labels like those of the training data")
         }
         return LabelPages(indices)
     }
@@ -118,7 +125,7 @@ extension TableFields {
     /// For each column with texts, the feature of each text; NaN for unknown ones. `firsts` has each column's first feature.
     private func featuresOfCodes(_ encoding: TableEncoding, _ firsts: [Int]) -> [[Double]?] {
         var columns = (0..<width).map { (table: texts(ofFeature: $0)?.table, features: [Double]?.none) }
-        team.share(&columns) { k, column in
+        team.share(columns: &columns, sizes: columns.map { $0.table?.count ?? 0 }) { k, column in
             let (codes, hashed) = (encoding.columns[k].codes?.table, UInt64(encoding.hashedFeatures ?? 1))
             guard let table = column.table else { return }
             if let codes, table.hasOtherSpellings {
@@ -128,7 +135,8 @@ extension TableFields {
                 }
                 return
             }
-            column.features = unsafe table.fields.map { field in
+            column.features = Blocks.elements(of: table.count, length: Blocks.shortLength) { number -> Double in
+                let field = unsafe table.fields[number]
                 guard let codes else {
                     var hash = unsafe TableEncoding.hash(field.text, column: k)
                     if unsafe encoding.joinsSpellings == true && Spellings.mayVary(field.text) {
@@ -142,9 +150,9 @@ extension TableFields {
         }
         var (all, unknown) = (0, 0)
         for case (let table?, let features?) in columns {
-            for (count, feature) in zip(table.counts, features) {
-                (all, unknown) = (all + count, unknown + (feature.isNaN ? count : 0))
-            }
+            let counts = table.counts
+            all += Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + counts[$1] } }
+            unknown += Blocks.sum(of: counts.count) { $0.reduce(0) { $0 + (features[$1].isNaN ? counts[$1] : 0) } }
         }
         if unknown > 0 {
             notes.append(
@@ -159,10 +167,11 @@ extension TableFields {
         let rowOffsets = try PageBuffer<Int>(count: rowCount + 1)
         // Each chunk writes to its own rows and nonzeros.
         nonisolated(unsafe) let (fields, ends) = unsafe (values.pointer, rowOffsets.pointer + 1)
-        var chunks = chunks
-        team.share(&chunks) { _, rows in
+        var chunks = chunks.map { (rows: $0, nonzeros: 0) }
+        team.share(&chunks) { _, chunk in
+            var count = 0
             let most = Double(Float.greatestFiniteMagnitude)
-            for row in rows {
+            for row in chunk.rows {
                 let own = unsafe fields + row * width
                 for (k, fill) in fills where unsafe own[k].isNaN { unsafe own[k] = fill }
                 for k in 0..<width where unsafe !own[k].isNaN {
@@ -170,18 +179,19 @@ extension TableFields {
                         let x = unsafe min(max(scale(own[k]), -most), most)
                         unsafe own[k] = Float(x) == 0 ? .nan : x
                     }
-                    if unsafe !own[k].isNaN { unsafe ends[row] += 1 }
+                    if unsafe !own[k].isNaN { count += 1 }
                 }
             }
+            chunk.nonzeros = count
         }
-        for row in 0..<rowCount { unsafe ends[row] += ends[row - 1] }
-        let count = unsafe ends[rowCount - 1]
+        let places = consecutiveRanges(chunks.map(\.nonzeros))
+        let count = places.last?.upperBound ?? 0
         let indexPages = try PageBuffer<UInt32>(count: count, hugePages: true)
         let valuePages = try PageBuffer<Float>(count: count, hugePages: true)
         nonisolated(unsafe) let (indices, values) = unsafe (indexPages.pointer, valuePages.pointer)
-        team.share(&chunks) { _, rows in
-            for row in rows {
-                var next = unsafe ends[row - 1]
+        team.share(&chunks) { number, chunk in
+            var next = places[number].lowerBound
+            for row in chunk.rows {
                 for k in 0..<width {
                     let x = unsafe fields[row * width + k]
                     if x.isNaN { continue }
@@ -189,6 +199,7 @@ extension TableFields {
                         scales[k] == nil ? (UInt32(x), 1) : (UInt32(firsts[k]), Float(x))
                     next += 1
                 }
+                unsafe ends[row] = next
             }
         }
         if encoding.hashedFeatures == nil {

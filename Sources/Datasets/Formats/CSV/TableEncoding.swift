@@ -25,19 +25,18 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     /// The codes of a column in the order of their features. In JSON they are a list of texts.
     struct Codes: Codable, Equatable {
         let table: NameTable
-        private var texts: [String] { (0..<table.count).map { table[$0] } }
 
         init(_ table: NameTable) { self.table = table }
         init(from decoder: any Swift.Decoder) throws { table = NameTable(try [String](from: decoder)) }
-        func encode(to encoder: any Encoder) throws { try texts.encode(to: encoder) }
-        static func == (a: Codes, b: Codes) -> Bool { a.texts == b.texts }
+        func encode(to encoder: any Encoder) throws { try (0..<table.count).map { table[$0] }.encode(to: encoder) }
+        static func == (a: Codes, b: Codes) -> Bool { a.table.list == b.table.list }
     }
 
     /// A column of hashed codes has neither a scale nor codes.
     struct Column: Codable, Equatable {
         let name: String
         let scale: Scale?
-        let codes: Codes?
+        fileprivate(set) var codes: Codes?
         let isDayFirst: Bool?
         /// True if `1005.0` is the code `1005`. Models without this key tell the two apart.
         var joinsWholeNumbers: Bool?
@@ -49,7 +48,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
     static let mostCodes = 1 << 22
     package static let hashableFeatures = 1...1 << 30
 
-    let columns: [Column]
+    fileprivate(set) var columns: [Column]
     package let hashedFeatures: Int?
     /// True if all spellings of a code have one hash. Models without this key hash the bytes of the file.
     let joinsSpellings: Bool?
@@ -90,16 +89,34 @@ extension TableEncoding {
     package func json() throws -> [UInt8] {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        return Array(try encoder.encode(self))
+        var outline = self
+        for k in columns.indices where columns[k].codes != nil { outline.columns[k].codes = Codes(NameTable()) }
+        let lists = CodeLists(in: Array(try encoder.encode(outline)))
+        return lists.replaced(by: columns.compactMap { $0.codes?.table.list })
     }
 
     package init(json: ArraySlice<UInt8>, at place: String) throws(InputError) {
         guard String(validating: json, as: UTF8.self) != nil,
-            let found = try? JSONDecoder().decode(Self.self, from: Data(json)), found.isValid
+            let found = Self.decoding(CodeLists(in: Array(json)))
+                ?? (try? JSONDecoder().decode(Self.self, from: Data(json))),
+            found.isValid
         else {
             throw InputError(at: place, found: "a damaged list of columns", expected: "the line that train wrote")
         }
         self = found
+    }
+
+    /// Decodes the codes on all cores. Nil unless the text has the compact form that `json()` writes.
+    private static func decoding(_ lists: CodeLists) -> Self? {
+        let outline = lists.replaced(by: Array(repeating: NameList(), count: lists.count))
+        guard var found = try? JSONDecoder().decode(Self.self, from: Data(outline)) else { return nil }
+        let coded = found.columns.indices.filter { found.columns[$0].codes != nil }
+        guard coded.count == lists.count else { return nil }
+        for (k, column) in coded.enumerated() {
+            guard let codes = lists.codes(k) else { return nil }
+            found.columns[column].codes = Codes(NameTable(unlessRepeated: codes) ?? MergedNames([codes]).table)
+        }
+        return found
     }
 
     private var isValid: Bool {

@@ -36,8 +36,10 @@ final class TableFields {
         if let label = layout.label, let column = texts[label] {
             let names = try column.categories(of: layout.names[label], in: name)
             let (places, labels) = unsafe (column.places(in: names), labels.pointer)
-            for (chunk, numbers) in zip(chunks, column.numbers) {
-                for row in chunk.rows { unsafe labels[row] = places[Int(numbers[Int(labels[row])])] }
+            let rows = chunks.map(\.rows)
+            Blocks.forEach(in: rows) { chunk in
+                let numbers = column.numbers[chunk]
+                for row in rows[chunk] { unsafe labels[row] = places[Int(numbers[Int(labels[row])])] }
             }
             classes = names
         }
@@ -51,11 +53,16 @@ final class TableFields {
     func remove(feature k: Int, because reason: String) {
         notes.append("column \"\(name(ofFeature: k))\" \(reason)")
         let (values, width) = unsafe (values.pointer, width)
-        for row in 0..<rowCount {
-            let (from, to) = unsafe (values + row * width, values + row * (width - 1))
-            unsafe to.update(from: from, count: k)
-            unsafe (to + k).update(from: from + k + 1, count: width - k - 1)
+        let kept = Blocks.map(of: rowCount, length: Blocks.length(forRowsOf: width)) { rows in
+            let start = rows.lowerBound * width
+            for (place, row) in rows.enumerated() {
+                let (from, to) = unsafe (values + row * width, values + start + place * (width - 1))
+                unsafe to.update(from: from, count: k)
+                unsafe (to + k).update(from: from + k + 1, count: width - k - 1)
+            }
+            return start..<start + rows.count * (width - 1)
         }
+        unsafe Blocks.closeGaps(between: kept, in: values)
         layout.remove(feature: k)
     }
 
@@ -83,7 +90,9 @@ final class TableFields {
             texts[column].map { (number: column, texts: $0) }
         }
         if columns.isEmpty { return }
-        team.share(&columns) { _, column in column.texts.joinWholeNumbers() }
+        team.share(columns: &columns, sizes: columns.map(\.texts.table.count)) { _, column in
+            column.texts.joinWholeNumbers()
+        }
         for column in columns { texts[column.number] = column.texts }
     }
 

@@ -15,29 +15,25 @@ struct TextColumn {
         var merged = Array(repeating: TextColumn(), count: columns.count)
         // The chunks are only read.
         nonisolated(unsafe) let chunks = chunks
-        team.share(&merged) { k, column in
-            for table in unsafe chunks.map({ $0.tables[columns[k]] }) {
-                column.numbers.append(column.table.merge(table))
-            }
-            (column.areHexCodes, column.dates) = (column.table.areHexCodes, DateColumn(column.table))
+        let sizes = columns.map { column in unsafe chunks.reduce(0) { $0 + $1.tables[column].count } }
+        team.share(columns: &merged, sizes: sizes) { k, column in
+            (column.table, column.numbers) = unsafe CategoryTable.merging(chunks.map { $0.tables[columns[k]] })
+            column.areHexCodes = column.table.areHexCodes
+            column.dates = DateColumn(column.table)
         }
         return Dictionary(uniqueKeysWithValues: zip(columns, merged))
     }
 
     /// Counts each text such as `1005.0` as the whole number that it is.
     mutating func joinWholeNumbers() {
-        guard unsafe table.fields.contains(where: { unsafe $0.withoutZeroFraction != nil }) else { return }
-        var joined = CategoryTable()
-        let places = (0..<table.count).map { k in
-            let field = unsafe table.fields[k]
-            return unsafe UInt32(joined.number(of: field.withoutZeroFraction ?? field, times: table.counts[k]).number)
-        }
-        numbers = numbers.map { $0.map { places[Int($0)] } }
+        guard unsafe table.contains(where: { unsafe $0.withoutZeroFraction != nil }) else { return }
+        let (joined, places) = unsafe table.replacingTexts { unsafe $0.withoutZeroFraction ?? $0 }
+        numbers = Blocks.elements(of: numbers.count, length: 1) { [numbers] in numbers[$0].map { places[Int($0)] } }
         table = joined
     }
 
     /// Whether any text is a whole number.
-    var hasWholeNumbers: Bool { unsafe table.fields.contains { unsafe Spellings.isWholeNumber($0.text) } }
+    var hasWholeNumbers: Bool { unsafe table.contains { unsafe Spellings.isWholeNumber($0.text) } }
 
     /// The texts in the order of their UTF-8 bytes. Throws if they are too many for dense rows or for classes.
     func categories(of column: String, in file: String) throws(InputError) -> [String] {

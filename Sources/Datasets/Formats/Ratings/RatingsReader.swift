@@ -127,7 +127,8 @@ public struct RatingsReader: Sendable {
             unsafe try parse(rest.text, &chunks, layout, into: ratings.pointer, name)
         }
         let names = number(&chunks, in: ratings)
-        let rowCount = Self.closeGaps(chunks, ratings)
+        let rowCount =
+            unsafe Blocks.closeGaps(between: chunks.map(\.text.rows), in: ratings.pointer).last?.upperBound ?? 0
         if rowCount == 0 { throw InputError(at: name, found: "no ratings", expected: RatingsLayout.expected) }
         try ratings.resize(to: rowCount)
         let dataset = RatingsDataset(
@@ -157,32 +158,21 @@ public struct RatingsReader: Sendable {
     private func number(
         _ chunks: inout [Chunk], in ratings: borrowing PageBuffer<Rating>
     ) -> (users: NameTable, items: NameTable, unknown: RatingsDataset.Unknown) {
-        var (users, items) = options.like ?? (chunks[0].users, chunks[0].items)
-        if options.like == nil && chunks.count == 1 { return (users, items, RatingsDataset.Unknown()) }
-        var strangers = (users: NameTable(), items: NameTable())
-        var numbers: [(users: [UInt32], items: [UInt32])] = []
-        for chunk in chunks {
-            if options.like == nil {
-                numbers.append((users.merge(chunk.users), items.merge(chunk.items)))
-            } else {
-                numbers.append((users.numbers(of: chunk.users), items.numbers(of: chunk.items)))
-                for (k, number) in numbers.last!.users.enumerated() where number == Rating.unknown {
-                    strangers.users.insert(chunk.users[k])
-                }
-                for (k, number) in numbers.last!.items.enumerated() where number == Rating.unknown {
-                    strangers.items.insert(chunk.items[k])
-                }
-            }
+        if options.like == nil && chunks.count == 1 {
+            return (chunks[0].users, chunks[0].items, RatingsDataset.Unknown())
         }
+        let users = Self.numbering(chunks.map(\.users), like: options.like?.users)
+        let items = Self.numbering(chunks.map(\.items), like: options.like?.items)
         // Each chunk has its own rows.
         nonisolated(unsafe) let rows = unsafe ratings.pointer
         let unknownRatings = Atomic<Int>(0)
-        team.share(&chunks) { [numbers] index, chunk in
+        team.share(&chunks) { index, chunk in
+            let (userNumbers, itemNumbers) = (users.numbers[index], items.numbers[index])
             var count = 0
             for row in chunk.text.rows {
                 let rating = unsafe rows[row]
-                let user = numbers[index].users[Int(rating.user)]
-                let item = numbers[index].items[Int(rating.item)]
+                let user = userNumbers[Int(rating.user)]
+                let item = itemNumbers[Int(rating.item)]
                 if user == Rating.unknown || item == Rating.unknown { count += 1 }
                 unsafe rows[row] = Rating(user: user, item: item, value: rating.value)
             }
@@ -190,21 +180,25 @@ public struct RatingsReader: Sendable {
             unknownRatings.wrappingAdd(count, ordering: .relaxed)
         }
         var unknown = RatingsDataset.Unknown()
-        (unknown.users, unknown.items) = (strangers.users.count, strangers.items.count)
+        (unknown.users, unknown.items) = (users.unknown, items.unknown)
         unknown.ratings = unknownRatings.load(ordering: .relaxed)
-        return (users, items, unknown)
+        return (users.names, items.names, unknown)
     }
 
-    /// Closes the gaps between the rows of the chunks; returns the number of rows.
-    private static func closeGaps(_ chunks: [Chunk], _ ratings: borrowing PageBuffer<Rating>) -> Int {
-        var next = 0
-        for chunk in chunks {
-            let rows = chunk.text.rows
-            if rows.lowerBound != next {
-                unsafe (ratings.pointer + next).update(from: ratings.pointer + rows.lowerBound, count: rows.count)
-            }
-            next += rows.count
+    /// The names of all chunks, or the `known` ones; the number there of each name of each chunk; and how many distinct
+    /// names are unknown.
+    private static func numbering(
+        _ tables: [NameTable], like known: NameTable?
+    ) -> (names: NameTable, numbers: [[UInt32]], unknown: Int) {
+        guard let known else {
+            let merged = MergedNames(tables.map(\.list))
+            return (merged.table, merged.numbersByList, 0)
         }
-        return next
+        let found = Blocks.elements(of: tables.count, length: 1) { chunk in
+            let numbers = known.numbers(of: tables[chunk])
+            let unknown = numbers.indices.filter { numbers[$0] == Rating.unknown }
+            return (numbers: numbers, unknown: tables[chunk].list.selecting(unknown))
+        }
+        return (known, found.map(\.numbers), MergedNames(found.map(\.unknown)).table.count)
     }
 }

@@ -2,6 +2,7 @@
 
 internal import Kernels
 public import Platform
+internal import Synchronization
 
 /// One rating r_ui.
 @_documentation(visibility: internal)
@@ -21,6 +22,9 @@ public import Platform
         self.item = item
         self.value = value
     }
+
+    /// The user and the item as one number; nil if one of them is unknown.
+    var pair: UInt64? { user == Self.unknown || item == Self.unknown ? nil : UInt64(user) << 32 | UInt64(item) }
 }
 
 /// Ratings with the names of their users and items. Immutable; takes 12 bytes for each rating, and the names.
@@ -110,32 +114,57 @@ public final class RatingsDataset: Sendable {
 
     /// mu, the mean of the ratings.
     public var mean: Double {
-        var sum = 0.0
-        for row in 0..<rowCount { unsafe sum += Double(buffer.pointer[row].value) }
+        let sum = Blocks.sum(of: rowCount) { $0.reduce(0.0) { unsafe $0 + Double(buffer.pointer[$1].value) } }
         return sum / Double(max(1, rowCount))
     }
 
     /// The least and the greatest rating; nil if there are none.
     public var range: ClosedRange<Float>? {
         guard hasValues else { return nil }
-        var (least, greatest) = (Float.infinity, -Float.infinity)
-        for row in 0..<rowCount {
-            let value = unsafe buffer.pointer[row].value
-            least = min(least, value)
-            greatest = max(greatest, value)
+        let ranges = Blocks.map(of: rowCount) { rows in
+            var (least, greatest) = (Float.infinity, -Float.infinity)
+            for row in rows {
+                let value = unsafe buffer.pointer[row].value
+                least = min(least, value)
+                greatest = max(greatest, value)
+            }
+            return (least: least, greatest: greatest)
         }
-        return least...greatest
+        return ranges.map(\.least).min()!...ranges.map(\.greatest).max()!
     }
 
     /// The number of ratings by each user, and of each item.
     public var counts: (users: [Int], items: [Int]) {
-        var found = (users: [Int](repeating: 0, count: users.count), items: [Int](repeating: 0, count: items.count))
-        for row in 0..<rowCount {
-            let rating = unsafe buffer.pointer[row]
-            if rating.user != Rating.unknown { found.users[Int(rating.user)] += 1 }
-            if rating.item != Rating.unknown { found.items[Int(rating.item)] += 1 }
+        (occurrences(below: users.count) { $0.user }, occurrences(below: items.count) { $0.item })
+    }
+
+    /// How many ratings have each number below `limit`.
+    @inline(__always) private func occurrences(below limit: Int, of number: (Rating) -> UInt32) -> [Int] {
+        var counts = Blocks.elements(of: limit) { _ in 0 }
+        unsafe counts.withUnsafeMutableBufferPointer { counts in
+            guard let totals = counts.baseAddress else { return }
+            func report(_ entry: (number: UInt32, count: Int)) {
+                if entry.number == Rating.unknown { return }
+                // Relaxed: the end of the loop orders the additions.
+                unsafe (totals + Int(entry.number)).atomic.pointee.add(entry.count, ordering: .relaxed)
+            }
+            Blocks.forEach(of: rowCount) { rows in
+                // Recent numbers are counted here first, so that the cores do not fight over the totals of frequent ones.
+                let size = 1 << 12
+                var recent = Array(repeating: (number: Rating.unknown, count: 0), count: size)
+                for row in rows {
+                    let own = unsafe number(buffer.pointer[row])
+                    let place = Int(own) % size
+                    if recent[place].number != own {
+                        report(recent[place])
+                        recent[place] = (own, 0)
+                    }
+                    recent[place].count += 1
+                }
+                recent.forEach(report)
+            }
         }
-        return found
+        return counts
     }
 
     /// Moves ranges of ratings to the memory nodes of the workers that visit them.
@@ -143,71 +172,4 @@ public final class RatingsDataset: Sendable {
 
     /// Frees the memory of some ratings, which must never be read again.
     package func release(rows: Range<Int>) { buffer.release(rows) }
-
-    /// Holds out every `k`th rating. Users and items without other ratings are unknown in the held-out data.
-    ///
-    /// Throws if the remaining or the held-out data would be empty.
-    public func split(holdingOutEvery k: Int) throws(InputError) -> (rest: RatingsDataset, held: RatingsDataset) {
-        let heldCount = rowCount / k
-        guard heldCount > 0 && heldCount < rowCount else {
-            throw InputError(
-                at: .holdOut, found: "\(k) for \(rowCount) ratings",
-                expected: "a number from 2 to the number of ratings")
-        }
-        return try split(name: "\(name), one in \(k)", heldCount: heldCount) { ($0 + 1) % k == 0 }
-    }
-
-    /// Holds out a share of the ratings, drawn at random.
-    public func split(holdingOut share: Double, seed: UInt64) throws(InputError) -> (
-        rest: RatingsDataset, held: RatingsDataset
-    ) {
-        let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
-        return try split(name: "\(name), \(100 * share)%", heldCount: isHeld.count { $0 }) { isHeld[$0] }
-    }
-
-    private func split(
-        name heldName: String, heldCount: Int, isHeld: (Int) -> Bool
-    ) throws(InputError) -> (rest: RatingsDataset, held: RatingsDataset) {
-        let rest = try PageBuffer<Rating>(count: rowCount - heldCount)
-        let held = try PageBuffer<Rating>(count: heldCount)
-        var (users, items) = (NameTable(), NameTable())
-        // The new numbers of the users and items that remain.
-        var userNumbers = [UInt32](repeating: Rating.unknown, count: self.users.count)
-        var itemNumbers = [UInt32](repeating: Rating.unknown, count: self.items.count)
-        func renumbered(_ number: UInt32, _ numbers: inout [UInt32], _ names: inout NameTable, _ old: NameTable)
-            -> UInt32
-        {
-            if numbers[Int(number)] == Rating.unknown {
-                numbers[Int(number)] = UInt32(names.insert(old[Int(number)]))
-            }
-            return numbers[Int(number)]
-        }
-        var next = 0
-        for row in 0..<rowCount where !isHeld(row) {
-            var rating = unsafe buffer.pointer[row]
-            rating.user = renumbered(rating.user, &userNumbers, &users, self.users)
-            rating.item = renumbered(rating.item, &itemNumbers, &items, self.items)
-            unsafe rest.pointer[next] = rating
-            next += 1
-        }
-        var unknown = Unknown()
-        var strangers = (users: Set<UInt32>(), items: Set<UInt32>())
-        next = 0
-        for row in 0..<rowCount where isHeld(row) {
-            let rating = unsafe buffer.pointer[row]
-            let (user, item) = (userNumbers[Int(rating.user)], itemNumbers[Int(rating.item)])
-            if user == Rating.unknown { strangers.users.insert(rating.user) }
-            if item == Rating.unknown { strangers.items.insert(rating.item) }
-            if user == Rating.unknown || item == Rating.unknown { unknown.ratings += 1 }
-            unsafe held.pointer[next] = Rating(user: user, item: item, value: rating.value)
-            next += 1
-        }
-        (unknown.users, unknown.items) = (strangers.users.count, strangers.items.count)
-        return (
-            RatingsDataset(
-                name: name, users: users, items: items, unknown: Unknown(), ratings: rest, columnNames: columnNames),
-            RatingsDataset(
-                name: heldName, users: users, items: items, unknown: unknown, ratings: held, columnNames: columnNames)
-        )
-    }
 }

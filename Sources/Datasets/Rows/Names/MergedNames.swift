@@ -1,0 +1,35 @@
+// Numbers the names that several workers have found. The reading thread calls it, and all cores work.
+
+internal import Platform
+
+/// The distinct names of several lists, numbered as if one thread had inserted them all in order.
+struct MergedNames {
+    let table: NameTable
+    /// The number of each name of the joined lists.
+    let numbers: [UInt32]
+    /// For each name of `table`, the place in the joined lists at which it first occurs.
+    let firsts: [Int]
+    private let places: [Range<Int>]
+
+    init(_ lists: [NameList]) {
+        let all = NameList(joining: lists)
+        let earliest = NameTable.earliestPlaces(in: all)
+        let firsts = Blocks.indices(of: all.count) { earliest[$0] == $0 }
+        // Only the entries of first occurrences are written and read.
+        let numberOfFirst = UnsafeMutablePointer<UInt32>.allocate(capacity: all.count)
+        defer { unsafe numberOfFirst.deallocate() }
+        Blocks.forEach(of: firsts.count) { block in
+            for number in block { unsafe numberOfFirst[firsts[number]] = UInt32(number) }
+        }
+        numbers = Blocks.elements(of: all.count) { unsafe numberOfFirst[Int(earliest[$0])] }
+        table = NameTable(distinct: all.selecting(firsts))
+        self.firsts = firsts
+        places = consecutiveRanges(lists.map(\.count))
+    }
+
+    /// `numbers`, with an array for each list.
+    var numbersByList: [[UInt32]] {
+        let length = Blocks.length(forRowsOf: numbers.count / max(1, places.count))
+        return Blocks.elements(of: places.count, length: length) { Array(numbers[places[$0]]) }
+    }
+}

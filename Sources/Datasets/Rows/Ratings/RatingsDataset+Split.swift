@@ -1,0 +1,110 @@
+// Holds out ratings for testing if there is no test file. One thread calls it before a run, and all cores work.
+
+public import Platform
+internal import Synchronization
+
+extension RatingsDataset {
+    /// Holds out every `k`th rating. Users and items without other ratings are unknown in the held-out data.
+    ///
+    /// Throws if the remaining or the held-out data would be empty.
+    public func split(holdingOutEvery k: Int) throws(InputError) -> (rest: RatingsDataset, held: RatingsDataset) {
+        let heldCount = rowCount / k
+        guard heldCount > 0 && heldCount < rowCount else {
+            throw InputError(
+                at: .holdOut, found: "\(k) for \(rowCount) ratings",
+                expected: "a number from 2 to the number of ratings")
+        }
+        return try split(name: "\(name), one in \(k)", isHeld: Blocks.elements(of: rowCount) { ($0 + 1) % k == 0 })
+    }
+
+    /// Holds out a share of the ratings, drawn at random.
+    public func split(holdingOut share: Double, seed: UInt64) throws(InputError) -> (
+        rest: RatingsDataset, held: RatingsDataset
+    ) {
+        try split(name: "\(name), \(100 * share)%", isHeld: heldOut(share, of: rowCount, name: name, seed: seed))
+    }
+
+    private func split(name heldName: String, isHeld: [Bool]) throws(InputError) -> (
+        rest: RatingsDataset, held: RatingsDataset
+    ) {
+        defer { withExtendedLifetime(self) {} }
+        let rows = unsafe rows
+        let users = Remaining(users, isHeld: isHeld) { unsafe rows[$0].user }
+        let items = Remaining(items, isHeld: isHeld) { unsafe rows[$0].item }
+        let heldPlaces = consecutiveRanges(Blocks.map(of: rowCount) { block in block.count { isHeld[$0] } })
+        let held = try PageBuffer<Rating>(count: heldPlaces.last?.upperBound ?? 0)
+        let rest = try PageBuffer<Rating>(count: rowCount - held.count)
+        let (heldRows, restRows) = unsafe (held.pointer, rest.pointer)
+        var unknown = Unknown()
+        unknown.users = self.users.count - users.names.count
+        unknown.items = self.items.count - items.names.count
+        unknown.ratings = Blocks.sum(of: rowCount) { block in
+            var heldBefore = heldPlaces[block.lowerBound / Blocks.usualLength].lowerBound
+            var unknownCount = 0
+            for row in block {
+                var rating = unsafe rows[row]
+                rating.user = users.numbers[Int(rating.user)]
+                rating.item = items.numbers[Int(rating.item)]
+                if rating.pair == nil { unknownCount += 1 }
+                if isHeld[row] {
+                    unsafe heldRows[heldBefore] = rating
+                    heldBefore += 1
+                } else {
+                    unsafe restRows[row - heldBefore] = rating
+                }
+            }
+            return unknownCount
+        }
+        unknown.users -= users.unusedCount
+        unknown.items -= items.unusedCount
+        return (
+            RatingsDataset(
+                name: name, users: users.names, items: items.names, unknown: Unknown(), ratings: rest,
+                columnNames: columnNames),
+            RatingsDataset(
+                name: heldName, users: users.names, items: items.names, unknown: unknown, ratings: held,
+                columnNames: columnNames)
+        )
+    }
+}
+
+/// The users, or the items, of the rows that are not held out, in the order in which they first occur there.
+private struct Remaining {
+    let names: NameTable
+    /// The new number for each old one, or `Rating.unknown`.
+    let numbers: [UInt32]
+    /// How many of the old names occur in no row at all.
+    let unusedCount: Int
+
+    init(_ old: NameTable, isHeld: [Bool], number: (_ row: Int) -> UInt32) {
+        // Both are above all rows.
+        let (unused, onlyHeld) = (Int.max, Int.max - 1)
+        var firstRows = Blocks.elements(of: old.count) { _ in unused }
+        unsafe firstRows.withUnsafeMutableBufferPointer { buffer in
+            guard let firstRows = buffer.baseAddress else { return }
+            Blocks.forEach(of: isHeld.count) { rows in
+                for row in rows {
+                    let first = unsafe (firstRows + Int(number(row))).atomic
+                    let own = isHeld[row] ? onlyHeld : row
+                    // Relaxed: only the minimum counts, and the end of the loop orders it. The load keeps the cache
+                    // line of a frequent name shared.
+                    if unsafe own < first.pointee.load(ordering: .relaxed) {
+                        unsafe first.pointee.min(own, ordering: .relaxed)
+                    }
+                }
+            }
+        }
+        let rows = Blocks.indices(of: isHeld.count) { firstRows[Int(number($0))] == $0 }
+        let kept = Blocks.elements(of: rows.count) { Int(number(rows[$0])) }
+        var numbers = Blocks.elements(of: old.count) { _ in Rating.unknown }
+        unsafe numbers.withUnsafeMutableBufferPointer { buffer in
+            let numbers = unsafe buffer
+            Blocks.forEach(of: kept.count) { block in
+                for new in block { unsafe numbers[kept[new]] = UInt32(new) }
+            }
+        }
+        self.numbers = numbers
+        names = NameTable(distinct: old.list.selecting(kept))
+        unusedCount = Blocks.matches(of: old.count) { firstRows[$0] == unused }
+    }
+}
