@@ -67,16 +67,27 @@ public import Platform
         var result = evaluate(parameters, onSample: figures.contains(.sample))
         guard figures.contains(.auc), objective.predictionsPerRow == 2, result.accuracy != nil else { return result }
         let slices = figures.contains(.sample) ? slices().map(SampledRows.head) : slices()
-        let pairs = Locked([[Float]](repeating: [], count: slices.count))
-        unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
-            var scores = [Float](repeating: 0, count: 2 * slices[slice].count)
-            var span = scores.mutableSpan
-            unsafe workspace.predict(at: x, for: rows, in: slices[slice], into: &span)
-            let found = scores
-            pairs.withLock { $0[slice] = found }
+        let starts = slices.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.count) }
+        let count = starts[slices.count]
+        let pairs = unsafe [Float](unsafeUninitializedCapacity: 2 * count) { buffer, initialised in
+            let target = unsafe SendablePointer(buffer.baseAddress!)
+            unsafe forEachSlice(slices, parameters) { slice, x, workspace, rows in
+                let (own, length) = unsafe (target.pointer + 2 * starts[slice], 2 * slices[slice].count)
+                unsafe own.initialize(repeating: 0, count: length)
+                var span = unsafe MutableSpan(_unsafeStart: own, count: length)
+                unsafe workspace.predict(at: x, for: rows, in: slices[slice], into: &span)
+            }
+            initialised = 2 * count
         }
-        result.auc = areaUnderROC(
-            pairs: pairs.withLock { Array($0.joined()) }, classes: slices.joined().map { unsafe rows.labels![$0] })
+        let labels = unsafe rows.labels!
+        let classes: [Float] = unsafe Blocks.array(of: count) { block, classes in
+            for (slice, start) in zip(slices, starts) {
+                for k in block.clamped(to: start..<start + slice.count) {
+                    unsafe classes[k] = labels[slice.lowerBound + k - start]
+                }
+            }
+        }
+        result.auc = areaUnderROC(pairs: pairs, classes: classes)
         return result
     }
 
@@ -150,17 +161,24 @@ public import Platform
     private static func sumOfSquaresAboutMeans(_ rows: LabelledRows, in slices: [Range<Int>]) -> Double {
         guard let labels = unsafe rows.labels else { return 0 }
         let width = unsafe rows.labelsPerRow
-        let chosen = slices.joined()
-        var sum = 0.0
-        for column in 0..<width {
-            var mean = 0.0
-            for row in chosen { unsafe mean += Double(labels[row * width + column]) }
-            mean /= Double(max(1, chosen.count))
-            for row in chosen {
-                let difference = unsafe Double(labels[row * width + column]) - mean
-                sum += difference * difference
+        let pieces = slices.flatMap { slice in
+            stride(from: slice.lowerBound, to: slice.upperBound, by: blockRows).map {
+                $0..<min(slice.upperBound, $0 + blockRows)
             }
         }
-        return sum
+        func total(_ term: (_ row: Int) -> Double) -> Double {
+            Blocks.sum(of: pieces.count, length: Blocks.usualLength / blockRows) { block in
+                block.reduce(0.0) { sum, k in pieces[k].reduce(sum) { $0 + term($1) } }
+            }
+        }
+        let count = Double(max(1, slices.reduce(0) { $0 + $1.count }))
+        return (0..<width).reduce(0.0) { sum, column in
+            let mean = total { unsafe Double(labels[$0 * width + column]) } / count
+            let squares = total { row in
+                let difference = unsafe Double(labels[row * width + column]) - mean
+                return difference * difference
+            }
+            return sum + squares
+        }
     }
 }

@@ -84,7 +84,7 @@ extension DenseModel {
         for (k, layer) in network.layers.enumerated() {
             let end = layer.biases + layer.outputs
             file.tensors[Name.weight(k)] = SafeTensors.Tensor(
-                shape: [layer.outputs, layer.inputs], values: parameters[layer.weights..<layer.biases].map(Double.init))
+                shape: [layer.outputs, layer.inputs], floats: parameters[layer.weights..<layer.biases])
             file.tensors[Name.bias(k)] = SafeTensors.Tensor(parameters[layer.biases..<end].map(Double.init))
         }
         for (prefix, columns) in [(Name.inputs, standardisation), (Name.targets, targetStandardisation)] {
@@ -283,9 +283,11 @@ extension DenseModel {
             }
         }
         withExtendedLifetime(rows) {}
-        guard let targets = targetStandardisation else { return predictions.map(Double.init) }
-        return predictions.indices.map { i in
-            Double(predictions[i]) * targets.scales[i % outputs] + targets.offsets[i % outputs]
+        let scores = predictions
+        return unsafe Blocks.array(of: scores.count) { block, values in
+            for i in block { unsafe values[i] = Double(scores[i]) }
+            guard let targets = targetStandardisation else { return }
+            for i in block { unsafe values[i] = values[i] * targets.scales[i % outputs] + targets.offsets[i % outputs] }
         }
     }
 

@@ -58,10 +58,12 @@ public struct MatrixFactorisation: Sendable, Equatable {
     /// Takes the users, the items, the mean and the deviation from some ratings.
     public init(factors: Int, l2: Double = 0, fitting ratings: RatingsDataset) throws(InputError) {
         let mean = ratings.mean
-        var squares = 0.0
-        for row in 0..<ratings.rowCount {
-            let difference = unsafe Double(ratings.rows[row].value) - mean
-            squares += difference * difference
+        let rows = unsafe ratings.rows
+        let squares = Blocks.sum(of: ratings.rowCount) { block in
+            block.reduce(0.0) { sum, row in
+                let difference = unsafe Double(rows[row].value) - mean
+                return sum + difference * difference
+            }
         }
         // Equal ratings leave nothing to learn, but still need a step size.
         let deviation = max((squares / Double(max(1, ratings.rowCount))).squareRoot(), 1e-3)
@@ -81,6 +83,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
 
     /// Returns `parameters` with the biases in the unit of `other`, which must have the same layout.
     package func converting(_ parameters: [Float], to other: MatrixFactorisation) -> [Float] {
+        if biasUnit == other.biasUnit { return parameters }
         var converted = parameters
         for j in userBiases..<parameterCount { converted[j] *= biasUnit / other.biasUnit }
         return converted
@@ -97,11 +100,12 @@ public struct MatrixFactorisation: Sendable, Equatable {
 
     /// Returns biases of 0 and random factors that are uniform in +-sqrt(`deviation` / (4 K)).
     public func initialParameters(seed: UInt64) -> [Float] {
-        var parameters = [Float](repeating: 0, count: parameterCount)
-        var stream = RandomStream(seed: seed, for: .modelStart)
+        let start = RandomStream(seed: seed, for: .modelStart)
         let limit = (deviation / (4 * Float(factors))).squareRoot()
-        for j in 0..<userBiases { parameters[j] = limit * (2 * stream.nextUnitFloat() - 1) }
-        return parameters
+        return unsafe Blocks.array(of: parameterCount, length: Blocks.usualLength / 4) { block, parameters in
+            var stream = start.skipping(words: block.lowerBound)
+            for j in block { unsafe parameters[j] = j < userBiases ? limit * (2 * stream.nextUnitFloat() - 1) : 0 }
+        }
     }
 }
 

@@ -120,18 +120,19 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
                 at: name, found: rows.labels == nil ? "no labels" : "\(rows.labelsPerRow) labels a row",
                 expected: "\(labelsPerRow) for each row")
         }
-        for i in 0..<(unsafe rows.rowCount * labelsPerRow) {
-            let label = unsafe labels[i]
-            let isLabel =
-                switch loss {
-                case .softmax: label >= 0 && label < Float(outputs) && label == label.rounded()
-                case .squared: label.isFinite
+        let wrong = Blocks.map(of: unsafe rows.rowCount * labelsPerRow) { block in
+            block.first { i in
+                let label = unsafe labels[i]
+                return switch loss {
+                case .softmax: !(label >= 0 && label < Float(outputs) && label == label.rounded())
+                case .squared: !label.isFinite
                 }
-            if !isLabel {
-                throw InputError(
-                    at: "\(name), row \(i / labelsPerRow + 1)", found: "the label \(label)",
-                    expected: loss == .softmax ? "a class, 0 to \(outputs - 1)" : "a finite number")
             }
+        }
+        if let i = wrong.compactMap(\.self).first {
+            throw InputError(
+                at: "\(name), row \(i / labelsPerRow + 1)", found: "the label \(unsafe labels[i])",
+                expected: loss == .softmax ? "a class, 0 to \(outputs - 1)" : "a finite number")
         }
     }
 

@@ -93,14 +93,16 @@ public final class RatingsEvaluator {
     public func penalty(_ x: Span<Float>) -> Double {
         if shape.l2 == 0 { return 0 }
         func sum(_ counts: [Int], factors: Int, biases: Int) -> Double {
-            var total = 0.0
-            for (row, count) in counts.enumerated() {
-                let first = factors + row * shape.factors
-                var own = Double(x[biases + row]) * Double(x[biases + row])
-                for j in first..<first + shape.factors { own += Double(x[j]) * Double(x[j]) }
-                total += Double(count) * own
+            Blocks.sum(of: counts.count, length: 1 << 12) { rows in
+                var total = 0.0
+                for row in rows {
+                    let first = factors + row * shape.factors
+                    var own = Double(x[biases + row]) * Double(x[biases + row])
+                    for j in first..<first + shape.factors { own += Double(x[j]) * Double(x[j]) }
+                    total += Double(counts[row]) * own
+                }
+                return total
             }
-            return total
         }
         let total =
             sum(counts.users, factors: 0, biases: shape.userBiases)

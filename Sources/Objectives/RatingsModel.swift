@@ -31,7 +31,7 @@ public struct RatingsModel: Sendable {
     /// Returns a message with the number of predictions outside the scale of the training ratings; nil if there are none.
     public func scaleNote(on predictions: [Float]) -> String? {
         guard let range else { return nil }
-        let count = predictions.count { !range.contains($0) }
+        let count = Blocks.sum(of: predictions.count) { block in block.count { !range.contains(predictions[$0]) } }
         if count == 0 { return nil }
         return
             "\(count) of \(predictions.count) predictions are outside the scale of the training ratings, \(range.lowerBound) to "
@@ -111,9 +111,11 @@ public struct RatingsModel: Sendable {
     private func predictions(_ count: Int, _ pair: (Int) -> (user: UInt32, item: UInt32)) -> [Float] {
         unsafe parameters.withUnsafeBufferPointer { x in
             let x = unsafe parameterPointer(x.baseAddress!)
-            return (0..<count).map { i in
-                let pair = pair(i)
-                return unsafe shape.prediction(user: pair.user, item: pair.item, at: x)
+            return unsafe Blocks.array(of: count, length: 1 << 13) { block, predictions in
+                for i in block {
+                    let pair = pair(i)
+                    unsafe predictions[i] = shape.prediction(user: pair.user, item: pair.item, at: x)
+                }
             }
         }
     }
@@ -130,14 +132,13 @@ extension RatingsModel {
     /// - Metadata: the format and its version, the kind, the mean of the ratings, their range if known, and the names of `users` and `items`, one per
     ///   line. Further training also finds the deviation of the ratings and the model's history there.
     public func safeTensors() -> SafeTensors {
-        func names(_ table: NameTable) -> String { (0..<table.count).map { table[$0] }.joined(separator: "\n") }
         func tensor(_ shape: [Int], from start: Int) -> SafeTensors.Tensor {
             let end = start + shape.reduce(1, *)
-            return SafeTensors.Tensor(shape: shape, values: parameters[start..<end].map(Double.init))
+            return SafeTensors.Tensor(shape: shape, floats: parameters[start..<end])
         }
         var metadata = [
             "format": Self.format, "version": Self.version, "kind": Self.kind, "mean": "\(shape.mean)",
-            "users": names(users), "items": names(items),
+            "users": users.lines, "items": items.lines,
         ]
         if let range { (metadata["least"], metadata["greatest"]) = ("\(range.lowerBound)", "\(range.upperBound)") }
         if let history {
@@ -163,10 +164,7 @@ extension RatingsModel {
     public init(_ file: SafeTensors, name: String) throws(InputError) {
         try file.check(format: Self.format, version: Self.version, kind: Self.kind, name)
         func names(_ key: String) throws(InputError) -> NameTable {
-            let lines = try file.text(key, "a name on each line", name).split(
-                separator: "\n", omittingEmptySubsequences: false)
-            let table = NameTable(lines.lazy.map(String.init))
-            if table.count < lines.count {
+            guard let table = NameTable(lines: try file.text(key, "a name on each line", name)) else {
                 throw InputError(at: name, found: "a repeated name among the \(key)", expected: "different names")
             }
             return table
@@ -176,7 +174,7 @@ extension RatingsModel {
             throw InputError(at: name, found: "a mean that is not a finite number", expected: "the mean of the ratings")
         }
         let factors = file.tensors["users.factors"]?.shape.last ?? 0
-        var parameters: [Float] = []
+        var parts: [[Double]] = []
         for (key, shape) in [
             ("users.factors", [users.count, factors]), ("items.factors", [items.count, factors]),
             ("users.bias", [users.count]), ("items.bias", [items.count]),
@@ -186,18 +184,30 @@ extension RatingsModel {
                     at: name, found: file.tensors[key].map { "\(key) of shape \($0.shape)" } ?? "no tensor \(key)",
                     expected: "a tensor of shape \(shape)")
             }
-            guard tensor.values.allSatisfy({ Float($0).isFinite }) else {
+            let values = tensor.values
+            guard Blocks.sum(of: values.count, { block in block.count { !Float(values[$0]).isFinite } }) == 0 else {
                 throw InputError(
                     at: "\(name), tensor \(key)", found: "a value that is not finite", expected: "finite numbers")
             }
-            parameters += tensor.values.map { Float($0) }
+            parts.append(values)
         }
         let deviation = file.metadata["deviation"].flatMap(Float.init).flatMap { $0.isNormal && $0 > 0 ? $0 : nil }
         self.init(
             shape: try MatrixFactorisation(
                 users: users.count, items: items.count, factors: factors, mean: mean, deviation: deviation ?? 1),
-            parameters: parameters, users: users, items: items, range: Self.range(in: file))
+            parameters: Self.floats(of: parts), users: users, items: items, range: Self.range(in: file))
         if deviation != nil { history = TrainingHistory(json: file.metadata[TrainingHistory.key]) }
+    }
+
+    /// The values of all parts in order, as floats.
+    private static func floats(of parts: [[Double]]) -> [Float] {
+        unsafe Blocks.array(of: parts.reduce(0) { $0 + $1.count }) { block, floats in
+            var start = 0
+            for part in parts {
+                for j in block.clamped(to: start..<start + part.count) { unsafe floats[j] = Float(part[j - start]) }
+                start += part.count
+            }
+        }
     }
 
     /// The range of the training ratings; nil for models of earlier versions, which do not have it.

@@ -31,6 +31,35 @@ public struct SafeTensors: Sendable, Equatable {
         }
 
         fileprivate var byteCount: Int { type.byteCount * values.count }
+
+        /// Makes a tensor of some floats.
+        init(shape: [Int], floats: ArraySlice<Float>) {
+            let values: [Double] = unsafe Blocks.array(of: floats.count) { block, values in
+                for k in block { unsafe values[k] = Double(floats[floats.startIndex + k]) }
+            }
+            self.init(shape: shape, values: values)
+        }
+
+        /// The values as the file has them.
+        fileprivate var bytes: [UInt8] {
+            let size = type.byteCount
+            return unsafe Blocks.array(of: byteCount, length: size * Blocks.usualLength) { block, start in
+                let bytes = UnsafeMutableRawPointer(start)
+                let own = block.lowerBound / size..<block.upperBound / size
+                switch type {
+                case .float:
+                    for k in own {
+                        unsafe bytes.storeBytes(
+                            of: Float(values[k]).bitPattern.littleEndian, toByteOffset: 4 * k, as: UInt32.self)
+                    }
+                case .double:
+                    for k in own {
+                        unsafe bytes.storeBytes(
+                            of: values[k].bitPattern.littleEndian, toByteOffset: 8 * k, as: UInt64.self)
+                    }
+                }
+            }
+        }
     }
 
     public var metadata: [String: String]
@@ -43,30 +72,29 @@ public struct SafeTensors: Sendable, Equatable {
 
     /// Returns the bytes of the file. The same content gives the same bytes.
     public func bytes() throws -> [UInt8] {
+        let (header, tensors) = try parts()
+        return tensors.reduce(into: header) { $0 += $1.bytes }
+    }
+
+    /// The bytes of the header, and the tensors in the order of the file.
+    private func parts() throws -> (header: [UInt8], tensors: [Tensor]) {
         // Doubles come first, so that they are aligned to 8 bytes.
         let sorted = tensors.sorted { (-$0.value.type.byteCount, $0.key) < (-$1.value.type.byteCount, $1.key) }
         let stored = sorted.map {
             StoredTensor(name: $0, shape: $1.shape, type: TensorType($1.type.rawValue), byteCount: $1.byteCount)
         }
-        var bytes = try SafeTensorsHeader(stored, metadata: metadata).bytes()
-        bytes.reserveCapacity(stored.reduce(bytes.count) { $0 + $1.byteCount })
-        func append(_ word: some FixedWidthInteger) {
-            unsafe withUnsafeBytes(of: word.littleEndian) { unsafe bytes.append(contentsOf: $0) }
-        }
-        for (_, tensor) in sorted {
-            switch tensor.type {
-            case .float: for value in tensor.values { append(Float(value).bitPattern) }
-            case .double: for value in tensor.values { append(value.bitPattern) }
-            }
-        }
-        return bytes
+        return (try SafeTensorsHeader(stored, metadata: metadata).bytes(), sorted.map(\.value))
     }
 
     /// Writes the file, replacing any file at `path`. `option` is the argument that named it, for errors.
     func write(to path: String, option: String?) throws {
-        let bytes = try bytes()
+        let (header, tensors) = try parts()
         var file = try AtomicFile(replacing: path, option: option)
-        try unsafe file.write(bytes.span.bytes)
+        try unsafe file.write(header.span.bytes)
+        for tensor in tensors {
+            let bytes = tensor.bytes
+            try unsafe file.write(bytes.span.bytes)
+        }
         try file.commit()
     }
 
@@ -107,18 +135,19 @@ public struct SafeTensors: Sendable, Equatable {
                 throw InputError(
                     at: "\(name), tensor \(tensor.name)", found: "the type \(tensor.type)", expected: "F32 or F64")
             }
-            let values = unsafe data.withUnsafeBytes { raw in
-                (0..<tensor.count).map { i in
-                    let place = position + type.byteCount * i
-                    return switch type {
+            let values: [Double] = unsafe data.withUnsafeBytes { raw in
+                unsafe Blocks.array(of: tensor.count) { block, values in
+                    switch type {
                     case .float:
-                        unsafe Double(
-                            Float(
-                                bitPattern: UInt32(
-                                    littleEndian: raw.loadUnaligned(fromByteOffset: place, as: UInt32.self))))
+                        for k in block {
+                            let bits = unsafe raw.loadUnaligned(fromByteOffset: position + 4 * k, as: UInt32.self)
+                            unsafe values[k] = Double(Float(bitPattern: UInt32(littleEndian: bits)))
+                        }
                     case .double:
-                        unsafe Double(
-                            bitPattern: UInt64(littleEndian: raw.loadUnaligned(fromByteOffset: place, as: UInt64.self)))
+                        for k in block {
+                            let bits = unsafe raw.loadUnaligned(fromByteOffset: position + 8 * k, as: UInt64.self)
+                            unsafe values[k] = Double(bitPattern: UInt64(littleEndian: bits))
+                        }
                     }
                 }
             }

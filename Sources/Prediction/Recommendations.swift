@@ -1,7 +1,8 @@
-// Finds the best items for each user, for `relaxed predict --top`. The main thread uses it.
+// Finds the best items for each user, for `relaxed predict --top`. The main thread calls it, and all cores rank.
 
 package import Datasets
 package import Objectives
+import Platform
 package import Reporting
 
 /// The items with the highest predicted ratings, user after user.
@@ -18,11 +19,13 @@ package struct Recommendations: JSONRecord {
             rated[data[row].user, default: []].insert(data[row].item)
         }
         if let user { order = [UInt32(user)] }
-        best = order.flatMap { user in
-            model.best(count, for: Int(user), without: rated[user] ?? []).map { item, rating in
+        let ofUsers = Blocks.map(of: order.count, length: 1) { place in
+            let user = order[place.lowerBound]
+            return model.best(count, for: Int(user), without: rated[user] ?? []).map { item, rating in
                 (user: model.users[Int(user)], item: model.items[item], rating: rating)
             }
         }
+        best = ofUsers.flatMap(\.self)
     }
 
     /// Lines with user, item and rating, separated by tabs. `text` formats the names.
