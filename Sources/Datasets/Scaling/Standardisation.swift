@@ -55,21 +55,23 @@ public struct Standardisation: Codable, Sendable, Equatable {
         let brightest = zip(dataset.columns, statistics).reduce(0.0) { brightest, column in
             column.0.kind == .pixel ? max(brightest, column.1.maximum) : brightest
         }
-        let means = statistics.map(\.mean)
+        var fills = statistics.map(\.mean)
         var offsets = [Double](repeating: 0, count: statistics.count)
         var scales = [Double](repeating: 1, count: statistics.count)
         for (c, column) in dataset.columns.enumerated() {
+            var own = statistics[c]
+            if case .indicator = column.kind, own.missing > 0 {
+                own = own.fillingZeros(rowCount: dataset.rowCount)
+                fills[c] = 0
+            }
             switch (method, column.kind) {
             case (.all, _), (.byKind, .numeric):
-                offsets[c] = means[c]
-                scales[c] = statistics[c].scale
+                offsets[c] = own.mean
+                scales[c] = own.scale
             case (.byKind, .pixel):
                 if brightest > 0 { scales[c] = brightest }
             case (.byKind, .indicator), (.none, _): break
             }
-        }
-        let fills = zip(dataset.columns, statistics).map { column, own -> Double in
-            if case .indicator = column.kind, own.missing > 0 { 0 } else { own.mean }
         }
         self.init(offsets: offsets, scales: scales, fills: fills)
     }
@@ -185,6 +187,15 @@ public struct Standardisation: Codable, Sendable, Equatable {
 }
 
 extension ColumnStatistics {
+    /// The statistics of the column if its missing values are 0.
+    fileprivate func fillingZeros(rowCount: Int) -> ColumnStatistics {
+        let share = 1 - Double(missing) / Double(rowCount)
+        let variance = share * (deviation * deviation + (1 - share) * mean * mean)
+        return ColumnStatistics(
+            missing: 0, mean: share * mean, deviation: variance.squareRoot(), minimum: min(minimum, 0),
+            maximum: max(maximum, 0))
+    }
+
     /// The divisor for standardising: normally the standard deviation. It is 1 if dividing by the deviation could
     /// overflow, or if the deviation is only rounding noise (at most 4 ulp of the mean).
     fileprivate var scale: Double { deviation.isNormal && deviation > 4 * mean.ulp ? deviation : 1 }
