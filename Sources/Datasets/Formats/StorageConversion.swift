@@ -51,17 +51,16 @@ extension DenseDataset {
             throw InputError(at: name, found: "NaN in row \(place / width + 1)", expected: "numbers for the hinge loss")
         }
         let length = Blocks.length(forRowsOf: width)
-        let places = consecutiveRanges(
-            Blocks.map(of: rowCount, length: length) { rows in
-                (rows.lowerBound * width..<rows.upperBound * width).count { unsafe source[$0] != 0 }
-            })
-        let count = places.last?.upperBound ?? 0
+        let starts = Blocks.starts(of: rowCount, length: length) { rows in
+            (rows.lowerBound * width..<rows.upperBound * width).count { unsafe source[$0] != 0 }
+        }
+        let count = starts[starts.count - 1]
         let offsets = try PageBuffer<Int>(count: rowCount + 1)
         let indices = try PageBuffer<UInt32>(count: count, hugePages: true)
         let numbers = try PageBuffer<Float>(count: count, hugePages: true)
         let (ends, columns, target) = unsafe (offsets.pointer + 1, indices.pointer, numbers.pointer)
         Blocks.forEach(of: rowCount, length: length) { rows in
-            var next = places[rows.lowerBound / length].lowerBound
+            var next = starts[rows.lowerBound / length]
             for row in rows {
                 for column in 0..<width where unsafe source[row * width + column] != 0 {
                     unsafe columns[next] = UInt32(column)

@@ -28,16 +28,9 @@ extension DenseDataset {
             }
             classes.append((count.label, Float(number)))
         }
-        let indices = try PageBuffer<Float>(count: rowCount)
-        let target = unsafe indices.pointer
         let sorted = classes.sorted { $0.label < $1.label }
-        Blocks.forEach(of: rowCount, length: Blocks.shortLength) { rows in
-            for row in rows {
-                let label = labels[row]
-                unsafe target[row] = sorted[sorted.partitioningIndex { $0.label >= label }].number
-            }
-        }
-        return with(labels: LabelPages(indices), classNames: names)
+        let indices = try labels.mapped { label in sorted[sorted.partitioningIndex { $0.label >= label }].number }
+        return with(labels: indices, classNames: names)
     }
 
     /// The `classNames` of `classified()`, without a copy of the labels.

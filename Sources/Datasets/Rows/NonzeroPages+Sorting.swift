@@ -34,34 +34,46 @@ extension NonzeroPages {
             }
         }
         var next = indices.count
-        if hasRepeats.load(ordering: .relaxed) { next = unsafe addRepeats(offsets, features, numbers, rows: rows) }
+        if hasRepeats.load(ordering: .relaxed) {
+            next = unsafe addRepeats(offsets, features, numbers, rows: rows, length: length)
+        }
         try indices.resize(to: next)
         try values.resize(to: next)
         return NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
     }
 
     /// Joins equal neighbours within each row, and closes the gaps. Returns the number of nonzeros that are left.
-    ///
-    /// One thread does this, because each row moves to memory that the rows before it have to leave first.
     private static func addRepeats(
         _ offsets: UnsafeMutablePointer<Int>, _ features: UnsafeMutablePointer<UInt32>,
-        _ numbers: UnsafeMutablePointer<Float>, rows: Int
+        _ numbers: UnsafeMutablePointer<Float>, rows: Int, length: Int
     ) -> Int {
         let most = Float.greatestFiniteMagnitude
-        var (next, start) = (0, 0)
-        for row in 0..<rows {
-            let end = unsafe offsets[row + 1]
-            for k in start..<end {
-                if unsafe k > start && features[k] == features[next - 1] {
-                    unsafe numbers[next - 1] = min(max(numbers[next - 1] + numbers[k], -most), most)
-                } else {
-                    unsafe (features[next], numbers[next]) = (features[k], numbers[k])
-                    next += 1
+        // The start of a block is the end of the block before it, which another thread changes.
+        let starts = stride(from: 0, to: rows, by: length).map { unsafe offsets[$0] }
+        let kept = Blocks.map(of: rows, length: length) { block in
+            let first = starts[block.lowerBound / length]
+            var (next, start) = (first, first)
+            for row in block {
+                let end = unsafe offsets[row + 1]
+                for k in start..<end {
+                    if unsafe k > start && features[k] == features[next - 1] {
+                        unsafe numbers[next - 1] = min(max(numbers[next - 1] + numbers[k], -most), most)
+                    } else {
+                        unsafe (features[next], numbers[next]) = (features[k], numbers[k])
+                        next += 1
+                    }
                 }
+                unsafe offsets[row + 1] = next
+                start = end
             }
-            unsafe offsets[row + 1] = next
-            start = end
+            return first..<next
         }
-        return next
+        unsafe Blocks.closeGaps(between: kept, in: features)
+        let places = unsafe Blocks.closeGaps(between: kept, in: numbers)
+        Blocks.forEach(of: rows, length: length) { block in
+            let shift = kept[block.lowerBound / length].lowerBound - places[block.lowerBound / length].lowerBound
+            for row in block { unsafe offsets[row + 1] -= shift }
+        }
+        return places.last?.upperBound ?? 0
     }
 }

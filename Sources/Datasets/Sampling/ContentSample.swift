@@ -102,7 +102,10 @@ extension RatingsDataset: HashedRows {
     /// Users and items keep their numbers.
     package func copy(_ chosen: [Int]) throws(InputError) -> RatingsDataset {
         let ratings = try PageBuffer<Rating>(count: chosen.count)
-        for (place, row) in chosen.enumerated() { unsafe ratings.pointer[place] = self[row] }
+        let target = unsafe ratings.pointer
+        Blocks.forEach(of: chosen.count, length: Blocks.usualLength / 4) { block in
+            for place in block { unsafe target[place] = self[chosen[place]] }
+        }
         return RatingsDataset(name: name, users: users, items: items, unknown: Unknown(), ratings: ratings)
     }
 }

@@ -118,7 +118,7 @@ extension RatingsProblem: InPlaceProblem {
 
     /// The largest such curvature. To fit a rating, the squares of both factors grow to its distance from the mean.
     var steepestRating: Double {
-        let farthest = (0..<rowCount).reduce(Float(0)) { unsafe max($0, abs(train.rows[$1].value - shape.mean)) }
+        let farthest = train.range.map { max(abs($0.lowerBound - shape.mean), abs($0.upperBound - shape.mean)) } ?? 0
         return 2 * Double(shape.scale) + 2 * Double(farthest)
     }
 
@@ -133,12 +133,15 @@ extension RatingsProblem: InPlaceProblem {
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {
         let curvatures = try PageBuffer<Float>(count: parameterCount)
         let (sigma, l2) = (shape.deviation, Float(shape.l2))
+        let target = unsafe curvatures.pointer
         func add(_ counts: [Int], factors: Int, biases: Int) {
-            for (row, count) in counts.enumerated() {
-                let share = Float(count) / Float(rowCount)
-                let own = unsafe curvatures.pointer + factors + row * shape.factors
-                unsafe own.update(repeating: share * (sigma / Float(shape.factors) + l2), count: shape.factors)
-                unsafe curvatures.pointer[biases + row] = share * (shape.scale + l2)
+            Blocks.forEach(of: counts.count, length: 1 << 12) { rows in
+                for row in rows {
+                    let share = Float(counts[row]) / Float(rowCount)
+                    let own = unsafe target + factors + row * shape.factors
+                    unsafe own.update(repeating: share * (sigma / Float(shape.factors) + l2), count: shape.factors)
+                    unsafe target[biases + row] = share * (shape.scale + l2)
+                }
             }
         }
         add(counts.users, factors: 0, biases: shape.userBiases)

@@ -72,6 +72,26 @@ import Testing
         #expect(isSame && held[held.rowCount - 1].user == Rating.unknown)
     }
 
+    @Test func `repeated features are added in all blocks of rows`() throws {
+        // Row r has the features r % 3, 1 and 0.
+        let count = 5_000
+        let offsets = try PageBuffer<Int>(count: count + 1)
+        let indices = try PageBuffer<UInt32>(count: 3 * count)
+        let values = try PageBuffer<Float>(count: 3 * count)
+        values.pointer.update(repeating: 1, count: 3 * count)
+        for row in 0..<count {
+            offsets.pointer[row + 1] = 3 * (row + 1)
+            indices.pointer[3 * row] = UInt32(row % 3)
+            indices.pointer[3 * row + 1] = 1
+        }
+        let team = try WorkerTeam(placement: .unpinned(workers: 2))
+        let sorted = try NonzeroPages.sorting(rowOffsets: offsets, indices: indices, values: values, team: team)
+        let data = SparseDataset(
+            name: "rows", featureCount: 3, nonzeros: sorted, labels: LabelPages(try PageBuffer<Float>(count: count)))
+        let kinds: [[UInt32: Float]] = [[0: 2, 1: 1], [0: 1, 1: 2], [0: 1, 1: 1, 2: 1]]
+        #expect(checkedRows(data) == (0..<count).map { kinds[$0 % 3] })
+    }
+
     @Test func `runs of blanks become tabs in all pieces of a long text`() throws {
         let count = 2_700
         let gap = String(repeating: " ", count: 100)

@@ -105,21 +105,16 @@ extension TableFields {
         let numbers = Spellings(known ?? [])
         // The index of each text that a label stands for; NaN for an unknown one.
         let ofTexts = classNames?.map { numbers[$0].map(Float.init) ?? .nan }
-        let indices = try PageBuffer<Float>(count: rowCount)
-        let (labels, target) = unsafe (labels, indices.pointer)
-        let unknown = Blocks.firstIndex(of: rowCount, length: Blocks.shortLength) { row in
-            let index = ofTexts?[Int(labels[row].value)] ?? numbers[labels[row].text].map(Float.init) ?? .nan
-            unsafe target[row] = index
-            return index.isNaN
-        }
-        if let row = unknown {
+        let indices = try labels.mapped { ofTexts?[Int($0.value)] ?? numbers[$0.text].map(Float.init) ?? .nan }
+        let found = unsafe indices.buffer.pointer
+        if let row = Blocks.firstIndex(of: rowCount, where: { unsafe found[$0].isNaN }) {
             let text = classNames?[Int(labels[row].value)] ?? labels[row].text
             let odd = known == nil ? classNames?.first { Double($0) == nil } : nil
             throw InputError(
                 at: name, found: "the unknown label \(TextLines.shown(odd ?? text))",
                 expected: "labels like those of the training data")
         }
-        return LabelPages(indices)
+        return indices
     }
 
     /// For each column with texts, the feature of each text; NaN for unknown ones. `firsts` has each column's first feature.

@@ -1,6 +1,7 @@
-// Gives ratings the numbers that a saved model has for their users and items. One thread does this before a run.
+// Gives ratings the numbers that a saved model has for their users and items. One thread calls it, and all cores work.
 
 package import Platform
+internal import Synchronization
 
 extension RatingsDataset {
     package typealias Names = (users: NameTable, items: NameTable)
@@ -23,7 +24,7 @@ extension RatingsDataset {
             (rest, held) = try split(holdingOut: share, seed: seed)
             if known != nil {
                 let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
-                heldRows = isHeld.indices.filter { isHeld[$0] }
+                heldRows = Blocks.indices(of: rowCount) { isHeld[$0] }
             }
         }
         guard let known else { return (rest, held) }
@@ -34,26 +35,52 @@ extension RatingsDataset {
         return (train, try renumbered(heldRows, as: names, name: held.name))
     }
 
-    private func renumbered(_ chosen: some Collection<Int>, as names: Names, name: String) throws(InputError)
+    private func renumbered(_ chosen: some RandomAccessCollection<Int>, as names: Names, name: String)
+        throws(InputError)
         -> RatingsDataset
     {
         let (userNumbers, itemNumbers) = (names.users.numbers(of: users), names.items.numbers(of: items))
         let ratings = try PageBuffer<Rating>(count: chosen.count, hugePages: true)
-        var unknown = Unknown()
-        var strangers = (users: Set<UInt32>(), items: Set<UInt32>())
-        for (place, row) in chosen.enumerated() {
-            let rating = self[row]
-            let (user, item) = (userNumbers[Int(rating.user)], itemNumbers[Int(rating.item)])
-            if user == Rating.unknown { strangers.users.insert(rating.user) }
-            if item == Rating.unknown { strangers.items.insert(rating.item) }
-            if user == Rating.unknown || item == Rating.unknown { unknown.ratings += 1 }
-            unsafe ratings.pointer[place] = Rating(user: user, item: item, value: rating.value)
+        let target = unsafe ratings.pointer
+        func old(_ place: Int) -> Rating { self[chosen[chosen.index(chosen.startIndex, offsetBy: place)]] }
+        Blocks.forEach(of: chosen.count) { block in
+            for place in block {
+                let rating = old(place)
+                unsafe target[place] = Rating(
+                    user: userNumbers[Int(rating.user)], item: itemNumbers[Int(rating.item)], value: rating.value)
+            }
         }
-        unknown.users = strangers.users.count
-        unknown.items = strangers.items.count
+        let strange = Blocks.indices(of: chosen.count) { unsafe target[$0].pair == nil }
+        func strangers(_ numbers: [UInt32], _ number: (Rating) -> UInt32) -> Int {
+            let met = Self.marks(below: numbers.count, in: strange.count) { Int(number(old(strange[$0]))) }
+            return Blocks.matches(of: numbers.count) { met[$0] != 0 && numbers[$0] == Rating.unknown }
+        }
+        var unknown = Unknown()
+        unknown.ratings = strange.count
+        unknown.users = strangers(userNumbers) { $0.user }
+        unknown.items = strangers(itemNumbers) { $0.item }
         return RatingsDataset(
             name: name, users: names.users, items: names.items, unknown: unknown, ratings: ratings,
             columnNames: columnNames)
+    }
+
+    /// 1 for each number below `limit` that one of `count` rows has, and 0 for the others.
+    private static func marks(below limit: Int, in count: Int, number: (_ row: Int) -> Int?) -> [UInt8] {
+        var marks = [UInt8](repeating: 0, count: limit)
+        unsafe marks.withUnsafeMutableBufferPointer { buffer in
+            guard let marks = buffer.baseAddress else { return }
+            Blocks.forEach(of: count) { rows in
+                for row in rows {
+                    guard let marked = number(row) else { continue }
+                    let mark = unsafe (marks + marked).atomic
+                    // Relaxed: the end of the loop orders the stores. The load keeps a frequent mark's cache line shared.
+                    if unsafe mark.pointee.load(ordering: .relaxed) == 0 {
+                        unsafe mark.pointee.store(1, ordering: .relaxed)
+                    }
+                }
+            }
+        }
+        return marks
     }
 
     /// What training ratings add to a model, whose users and items have the lowest numbers.
@@ -68,13 +95,11 @@ extension RatingsDataset {
 
     /// Compares the ratings with a model that has the first `users` users and the first `items` items.
     package func growth(users oldUsers: Int, items oldItems: Int) -> Growth {
-        var isLinked = (
-            users: [Bool](repeating: false, count: users.count), items: [Bool](repeating: false, count: items.count)
-        )
-        for row in 0..<rowCount {
-            let (user, item) = (Int(self[row].user), Int(self[row].item))
-            if item < oldItems { isLinked.users[user] = true }
-            if user < oldUsers { isLinked.items[item] = true }
+        let linkedUsers = Self.marks(below: users.count, in: rowCount) {
+            self[$0].item < oldItems ? Int(self[$0].user) : nil
+        }
+        let linkedItems = Self.marks(below: items.count, in: rowCount) {
+            self[$0].user < oldUsers ? Int(self[$0].item) : nil
         }
         let counts = counts
         let new = counts.users[oldUsers...].reduce(0, +) + counts.items[oldItems...].reduce(0, +)
@@ -82,8 +107,8 @@ extension RatingsDataset {
             newShare: Double(new) / Double(2 * max(1, rowCount)),
             absent: (counts.users[..<oldUsers].count { $0 == 0 }, counts.items[..<oldItems].count { $0 == 0 }),
             linked: (
-                (oldUsers..<users.count).filter { isLinked.users[$0] },
-                (oldItems..<items.count).filter { isLinked.items[$0] }
+                (oldUsers..<users.count).filter { linkedUsers[$0] != 0 },
+                (oldItems..<items.count).filter { linkedItems[$0] != 0 }
             ))
     }
 }
@@ -91,8 +116,8 @@ extension RatingsDataset {
 extension NameTable {
     /// These names, followed by those of `other` that are not among them in any spelling.
     fileprivate func adding(_ other: NameTable) -> NameTable {
-        var all = self
-        for (own, number) in numbers(of: other).enumerated() where number == Rating.unknown { all.insert(other[own]) }
-        return all
+        let known = numbers(of: other)
+        let new = Blocks.indices(of: known.count) { known[$0] == Rating.unknown }
+        return NameTable(distinct: NameList(joining: [list, other.list.selecting(new)]))
     }
 }

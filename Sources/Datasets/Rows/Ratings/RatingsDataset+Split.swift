@@ -31,15 +31,15 @@ extension RatingsDataset {
         let rows = unsafe rows
         let users = Remaining(users, isHeld: isHeld) { unsafe rows[$0].user }
         let items = Remaining(items, isHeld: isHeld) { unsafe rows[$0].item }
-        let heldPlaces = consecutiveRanges(Blocks.map(of: rowCount) { block in block.count { isHeld[$0] } })
-        let held = try PageBuffer<Rating>(count: heldPlaces.last?.upperBound ?? 0)
+        let heldStarts = Blocks.starts(of: rowCount) { block in block.count { isHeld[$0] } }
+        let held = try PageBuffer<Rating>(count: heldStarts[heldStarts.count - 1])
         let rest = try PageBuffer<Rating>(count: rowCount - held.count)
         let (heldRows, restRows) = unsafe (held.pointer, rest.pointer)
         var unknown = Unknown()
         unknown.users = self.users.count - users.names.count
         unknown.items = self.items.count - items.names.count
         unknown.ratings = Blocks.sum(of: rowCount) { block in
-            var heldBefore = heldPlaces[block.lowerBound / Blocks.usualLength].lowerBound
+            var heldBefore = heldStarts[block.lowerBound / Blocks.usualLength]
             var unknownCount = 0
             for row in block {
                 var rating = unsafe rows[row]

@@ -75,7 +75,9 @@ final class MergePeriod: Sendable {
         let halves = try PageBuffer<UInt16>(count: curvatures.count)
         let (from, to) = unsafe (curvatures.pointer, halves.pointer)
         // Zeros are skipped, so that memory pages of features that no row has remain untouched.
-        for j in 0..<curvatures.count where unsafe from[j] > 0 { unsafe to[j] = MergeShares.stored(curvature: from[j]) }
+        Blocks.forEach(of: curvatures.count) { block in
+            for j in block where unsafe from[j] > 0 { unsafe to[j] = MergeShares.stored(curvature: from[j]) }
+        }
         commonCurvature = common.reduce(0) { unsafe max($0, Double(from[$1])) }
         self.curvatures = halves
         self.common = common
