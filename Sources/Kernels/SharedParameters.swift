@@ -54,7 +54,29 @@ internal import Synchronization
     }
 
     /// A copy of all coordinates.
-    public var values: [Float] { unsafe Blocks.copy(of: UnsafeBufferPointer(start: floats, count: count)) }
+    public var values: [Float] {
+        unsafe Blocks.array(of: count, length: 2 * Self.blockLength) { unsafe copy($0, sparingZerosOf: $1) }
+    }
+
+    /// Copies the coordinates `range` to the same places of `target`, unless they are all 0 in both.
+    ///
+    /// A page takes no memory until it is written to. So copies of a wide model whose rows use few features stay small.
+    package func copy(_ range: Range<Int>, sparingZerosOf target: UnsafeMutablePointer<Float>) {
+        let (from, to) = unsafe (floats + range.lowerBound, target + range.lowerBound)
+        if unsafe Self.hasNoBits(from, range.count) && Self.hasNoBits(to, range.count) { return }
+        unsafe to.update(from: from, count: range.count)
+    }
+
+    private static func hasNoBits(_ floats: UnsafePointer<Float>, _ count: Int) -> Bool {
+        // The loop over a piece has no exit, so that the compiler vectorises it.
+        let piece = 1_024
+        for first in stride(from: 0, to: count, by: piece) {
+            var bits: UInt32 = 0
+            for j in first..<min(count, first + piece) { unsafe bits |= floats[j].bitPattern }
+            if bits != 0 { return false }
+        }
+        return true
+    }
 
     /// The coordinates, for a caller that is the only one to touch its part of them. Atomic<Float> has the layout of a Float.
     @inlinable package var floats: UnsafeMutablePointer<Float> {

@@ -83,6 +83,8 @@ final class InPlaceRunner: Runner {
     }
 
     func fill() throws(InputError) {
+        // The first evaluation reads the model. Some kernels give only small pages to memory that is read before it is written.
+        if usesMostPages { for model in [run.model, run.kept] { model.allocatePages(team: run.team) } }
         run.model.load(try InPlaceSetup.start(run.plan))
         switch run.plan.options.controlModels {
         case .shared:
@@ -94,6 +96,13 @@ final class InPlaceRunner: Runner {
         case nil: break
         }
         try trainer.fill()
+    }
+
+    /// Whether the model is large, and an epoch changes more parameters than the model has pages.
+    private var usesMostPages: Bool {
+        let changes = Double(run.problem.rowCount) * run.problem.parametersPerRow
+        let count = run.model.count
+        return count > SharedParameters.blockLength && changes > Double(count / SharedParameters.pageFloats)
     }
 
     func segmentsPerEpoch(evaluations: Int) -> Int { min(evaluations, trainer.mostSegments) }
@@ -142,7 +151,7 @@ final class InPlaceRunner: Runner {
         return run.stop.isRequested || state.seconds >= limit ?? .infinity ? .over : .goesOn
     }
 
-    func keep() { run.kept.copy(from: run.model, team: run.team) }
+    func keep() { run.kept.copyChanges(from: run.model, team: run.team) }
 
     var isFinite: Bool { run.model.isFinite(team: run.team) }
 
@@ -159,7 +168,7 @@ final class InPlaceRunner: Runner {
 
     func finish(_ state: TrainingState, _ status: RunStatus) throws -> RunnerResult {
         let team = run.team
-        run.model.copy(from: run.kept, team: team)
+        run.model.copyChanges(from: run.kept, team: team)
         var result = RunnerResult(
             parameters: [], placement: (team.placement.rule.description, team.pinnedCPUs()), workers: team.count,
             batchSize: 1, samples: trainer.rowsDone,

@@ -11,6 +11,8 @@ func lines(of rank: Int, among ranks: Int, floats count: Int) -> Range<Int> {
 }
 
 extension SharedParameters {
+    static var pageFloats: Int { Page.bytes / MemoryLayout<Float>.stride }
+
     /// Calls `body` for parts of the coordinates that together cover all.
     private func inParts(_ team: WorkerTeam, _ body: @Sendable (Range<Int>) -> Void) {
         if count <= Self.blockLength { return body(0..<count) }
@@ -20,6 +22,19 @@ extension SharedParameters {
     func copy(from other: SharedParameters, team: WorkerTeam) {
         precondition(count == other.count, "\(other.count) coordinates into \(count)")
         inParts(team) { copy($0, from: other) }
+    }
+
+    /// Like `copy(from:team:)`, but leaves untouched the pages that stay 0.
+    func copyChanges(from other: SharedParameters, team: WorkerTeam) {
+        precondition(count == other.count, "\(other.count) coordinates into \(count)")
+        inParts(team) { unsafe other.copy($0, sparingZerosOf: floats) }
+    }
+
+    /// Makes the kernel allocate the pages of a model that is still 0.
+    func allocatePages(team: WorkerTeam) {
+        inParts(team) { part in
+            for j in stride(from: part.lowerBound, to: part.upperBound, by: Self.pageFloats) { unsafe floats[j] = 0 }
+        }
     }
 
     /// Copies the coordinates `range` of `other` to those that are `shift` further on in this model.
