@@ -74,6 +74,7 @@ public final class SparsePenalty: Sendable {
     public let l2: Float
     /// The worker's own word of random state for rounding; not nil if there is a penalty.
     public let dither: UnsafeMutablePointer<UInt64>?
+    @usableFromInline package var weightPrefetch: WeightPrefetch
 
     /// Makes a view that is valid while the data set, the model and the penalty exist.
     @inlinable public init(
@@ -89,6 +90,7 @@ public final class SparsePenalty: Sendable {
         unsafe interceptIndex = objective.intercept ? features : -1
         unsafe self.penaltyWeights = objective.l2 > 0 ? penaltyWeights : nil
         unsafe l2 = Float(objective.l2)
+        unsafe weightPrefetch = WeightPrefetch()
     }
 
     /// Returns the target y of a row.
@@ -98,7 +100,14 @@ public final class SparsePenalty: Sendable {
     @inlinable @inline(__always) public func prediction(_ row: Int) -> Float {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start
-        let dot = unsafe sparseDot(model, rows.indices + start, rows.values + start, count)
+        let (indices, values) = unsafe (rows.indices + start, rows.values + start)
+        let dot: Float
+        if unsafe start &+ count < weightPrefetch.end {
+            let (model, later) = unsafe (model, indices + weightPrefetch.distance)
+            dot = unsafe sparseDot(model, indices, values, count) { unsafe prefetchWeight(model, later[$0]) }
+        } else {
+            dot = unsafe sparseDot(model, indices, values, count)
+        }
         return unsafe interceptIndex < 0 ? dot : dot + model[interceptIndex].load(ordering: .relaxed)
     }
 
@@ -117,6 +126,12 @@ public final class SparsePenalty: Sendable {
         let scale = -stepSize * derivative
         unsafe applyNonzeros(start, count, scale: scale, stepSize: stepSize)
         if unsafe interceptIndex >= 0 { unsafe addProduct(scale, 1, to: model + interceptIndex) }
+    }
+
+    /// Prefetches the weights of `count` nonzeros from `start` on, and their shares of the penalty.
+    @inlinable @inline(__always) package func prefetchWeights(nonzeros start: Int, count: Int) {
+        unsafe Kernels.prefetchWeights(model, rows.indices + start, count)
+        if let shares = unsafe penaltyWeights { unsafe Kernels.prefetchWeights(shares, rows.indices + start, count) }
     }
 
     /// Prefetches the row's coordinates, or those of some of its nonzeros, for writing. Useful if another core wrote them last.
@@ -224,10 +239,17 @@ public final class SparsePenalty: Sendable {
 
     @inlinable @inline(__always)
     func applyNonzeros(_ start: Int, _ count: Int, scale: Float, stepSize: Float) {
+        let prefetches = unsafe start &+ count < weightPrefetch.end
         if let weights = unsafe penaltyWeights, let dither = unsafe dither {
+            if prefetches { unsafe prefetchWeights(nonzeros: start &+ weightPrefetch.distance, count: count) }
             unsafe sparseAddDecaying(
                 model, rows.indices + start, rows.values + start, count, scale: scale, decay: stepSize * l2,
                 weights: weights, dither: dither)
+        } else if prefetches {
+            let (model, later) = unsafe (model, rows.indices + start + weightPrefetch.distance)
+            unsafe sparseAdd(model, rows.indices + start, rows.values + start, count, scale: scale) {
+                unsafe prefetchWeight(model, later[$0])
+            }
         } else {
             unsafe sparseAdd(model, rows.indices + start, rows.values + start, count, scale: scale)
         }

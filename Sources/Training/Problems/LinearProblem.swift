@@ -146,7 +146,8 @@ extension LinearProblem: InPlaceProblem {
                 unsafe .linear(
                     LinearStep(
                         objective: objective, features: features, rows: rows, model: model, penaltyWeights: penalty,
-                        dither: worker.dither.pointer))
+                        dither: worker.dither.pointer
+                    ).prefetching(for: worker))
             })
     }
 
@@ -162,7 +163,7 @@ extension LinearProblem: InPlaceProblem {
     func makeSteps(spreadsPenalty: Bool) throws(InputError) -> StepMaker {
         let penalty = spreadsPenalty ? try rowPenalty() : nil
         return { worker, parameters in
-            unsafe .linear(self.step(on: parameters, penalty, dither: worker.dither.pointer))
+            unsafe .linear(self.step(on: parameters, penalty, dither: worker.dither.pointer).prefetching(for: worker))
         }
     }
 
@@ -207,6 +208,20 @@ extension LinearStep: @unsafe RowStep {
     @inline(__always) func prefetchPlace(of row: Int) { unsafe prefetchForReading(rows.rowOffsets + row) }
 
     @inline(__always) func prefetch(_ range: Range<Int>) { unsafe rows.prefetch(range) }
+
+    @inline(__always) var prefetchesByRow: Bool { unsafe weightPrefetch.isByRow }
+
+    @inline(__always) func prefetchWeights(of row: Int) {
+        let start = unsafe rows.rowOffsets[row]
+        unsafe prefetchWeights(nonzeros: start, count: rows.rowOffsets[row &+ 1] &- start)
+    }
+
+    /// This step with the prefetching that suits the size of the model and the row order of `worker`.
+    fileprivate func prefetching(for worker: SharedWorker) -> LinearStep {
+        var step = unsafe self
+        unsafe step.weightPrefetch = worker.weightPrefetch(rows, features: features)
+        return unsafe step
+    }
 }
 
 extension CSRRows {

@@ -35,6 +35,8 @@ internal import Synchronization
     /// changes, and those that the next one will change. Waiting for other cores takes most of an update's time, and
     /// this way the waits overlap.
     private let isShared: Bool
+    /// Whether the weights of later rows are prefetched, so that the holder of the lock does not wait for memory.
+    private let prefetchesWeights: Bool
     /// The number of coordinates that the next minibatch reads.
     private var coordinateCount = 0
     /// Whether a minibatch is one row, the model is one chunk, and one gradient is in flight. This is the default, and
@@ -60,6 +62,7 @@ internal import Synchronization
         cuts = try PageBuffer(count: marks.multiplied(by: chunks.count + 1))
         count = plan.options.batchSize
         isShared = plan.workers > 1
+        prefetchesWeights = chunks.count == 1 && CoreCache.isExceeded(byParameters: problem.parameterCount)
         divisor = Float(Double(count) / sampler.weight)
         penalty = try problem.rowPenalty()
         dither = try PageBuffer(count: 1)
@@ -104,6 +107,7 @@ internal import Synchronization
         let row = sampler.nextRow()
         unsafe rows.pointer[next] = row
         coordinateCount = prefetch(row)
+        if prefetchesWeights { unsafe target.prefetchWeights(of: sampler.upcomingRow ?? row) }
         return isFinite
     }
 
@@ -140,6 +144,7 @@ internal import Synchronization
         }
         coordinateCount = sum
         if chunks.count > 1 { cutNext() }
+        if prefetchesWeights { for i in 0..<count { unsafe target.prefetchWeights(of: rows[i]) } }
     }
 
     /// Finds where the nonzeros of the next minibatch's rows pass from one chunk to the next.
