@@ -13,25 +13,31 @@ package enum FloatText {
     /// How many bytes after the end of the text may be overwritten.
     package static let spareBytes = 16
 
-    /// 10^decimals, and half the gap between two floats times that.
-    private struct Scale {
-        var power = 0.0
-        var halfGap = 0.0
-        var decimals = 0
+    /// Up to nine digits, padded to nine with zeros at their end.
+    private struct Digits {
+        /// Digits 2 to 5 and 6 to 9, each with the earliest in the lowest byte.
+        let middle: UInt32
+        let last: UInt32
+        let first: UInt32
+        /// The number of zeros that were added.
+        let padding: UInt32
     }
 
-    /// The scale for each exponent field of a Float. The table never changes.
-    private nonisolated(unsafe) static let scales: UnsafePointer<Scale> = {
-        let table = UnsafeMutablePointer<Scale>.allocate(capacity: 256)
-        for field in 0..<256 {
-            let gap = Double(sign: .plus, exponent: field - 150, significand: 1)
-            // log10(2) is 0.30103.
-            let decimals = Int((Double(150 - field) * 0.301_029_995_663_981_2).rounded(.up))
-            let power = Double("1e\(decimals)")!
-            unsafe (table + field).initialize(to: Scale(power: power, halfGap: gap * power / 2, decimals: decimals))
-        }
+    /// Each step is done for this many values before the next one. The compiler can then use vectors, and the
+    /// processor need not wait for one long chain of instructions.
+    private static let batchLength = 64
+    /// The bit that marks a value which the standard library must format.
+    private static var rare: UInt32 { 1 << 31 }
+
+    /// For each exponent field of a Float, 10 to the power of its `decimals`. The table never changes.
+    private nonisolated(unsafe) static let powers: UnsafePointer<Double> = {
+        let table = UnsafeMutablePointer<Double>.allocate(capacity: 256)
+        for field in 0..<256 { unsafe (table + field).initialize(to: Double("1e\(decimals(field: field))")!) }
         return unsafe UnsafePointer(table)
     }()
+
+    /// The decimals that make the gap 2^(field - 150) at least 1. 1233 / 4096 is log10(2), rounded down.
+    @inline(__always) private static func decimals(field: Int) -> Int { ((150 &- field) &* 1_233 &+ 4_095) &>> 12 }
 
     /// Writes lines of `columns` values each to `text`, and moves it to their end. A blank follows each value if
     /// `hasLastBlank`, and otherwise stands only between two.
@@ -39,73 +45,109 @@ package enum FloatText {
         _ values: UnsafeBufferPointer<Float>, columns: Int, hasLastBlank: Bool,
         to text: inout UnsafeMutablePointer<UInt8>
     ) {
-        let (scales, back) = unsafe (scales, hasLastBlank ? 0 : 1)
+        let (powers, back) = unsafe (powers, hasLastBlank ? 0 : 1)
         var p = unsafe text
         var left = columns
-        for k in 0..<values.count {
-            unsafe write(values[k], scales, to: &p)
+        @inline(__always) func separate() {
             unsafe p.pointee = UInt8(ascii: " ")
             unsafe p += 1
             left &-= 1
-            if left > 0 { continue }
+            if left > 0 { return }
             unsafe p -= back
             unsafe p.pointee = UInt8(ascii: "\n")
             unsafe p += 1
             left = columns
+        }
+        let scales = UnsafeMutablePointer<Double>.allocate(capacity: batchLength)
+        let numbers = UnsafeMutablePointer<UInt32>.allocate(capacity: batchLength)
+        let found = UnsafeMutablePointer<Digits>.allocate(capacity: batchLength)
+        defer {
+            unsafe scales.deallocate()
+            unsafe numbers.deallocate()
+            unsafe found.deallocate()
+        }
+        for start in stride(from: 0, to: values.count, by: batchLength) {
+            let (batch, count) = unsafe (values.baseAddress! + start, min(batchLength, values.count - start))
+            if (0..<count).reduce(0, { unsafe $0 | batch[$1].bitPattern }) == 0 {
+                for _ in 0..<count {
+                    unsafe store(zeroPoint, at: p)
+                    unsafe p += 3
+                    separate()
+                }
+                continue
+            }
+            for k in 0..<count { unsafe scales[k] = powers[Int(batch[k].exponentBitPattern)] }
+            for k in 0..<count { unsafe numbers[k] = shortest(batch[k], scale: scales[k]) }
+            for k in 0..<count { unsafe found[k] = digits(of: numbers[k]) }
+            for k in 0..<count {
+                unsafe write(batch[k], number: numbers[k], found[k], to: &p)
+                separate()
+            }
         }
         unsafe text = p
     }
 
     /// Writes one value to `text`, and moves it to the end.
     package static func write(_ value: Float, to text: inout UnsafeMutablePointer<UInt8>) {
-        unsafe write(value, scales, to: &text)
+        let number = unsafe shortest(value, scale: powers[Int(value.exponentBitPattern)])
+        unsafe write(value, number: number, digits(of: number), to: &text)
     }
 
     package static func write(_ value: Double, to text: inout UnsafeMutablePointer<UInt8>) {
         unsafe text = copy(value.isNaN ? "nan" : value.description, to: text)
     }
 
-    @inline(__always)
-    private static func write(_ value: Float, _ scales: UnsafePointer<Scale>, to p: inout UnsafeMutablePointer<UInt8>) {
+    /// The integer with the most zeros at its end that stands for the magnitude times `scale`: 0, or 7 to 9 digits. It
+    /// may have the bit `rare`. Uses arithmetic instead of conditions, which the compiler would turn into branches.
+    @inline(__always) private static func shortest(_ value: Float, scale: Double) -> UInt32 {
         let bits = value.bitPattern & 0x7FFF_FFFF
-        let start = unsafe p
-        unsafe p.pointee = UInt8(ascii: "-")
-        unsafe p += Int(value.bitPattern &>> 31)
-        if bits == 0 {
-            unsafe store(zeroPoint, at: p)
-            unsafe p += 3
-            return
-        }
-        let scale = unsafe scales[Int(bits &>> 23)]
-        let scaled = Double(Float(bitPattern: bits)) * scale.power
+        let scaled = Double(Float(bitPattern: bits)) * scale
+        let halfGap = Double(Float(bitPattern: bits & 0x7F80_0000)) * scale * 0x1p-24
         let nearest = scaled.rounded(.toNearestOrEven)
         let multiple = (scaled * 0.1).rounded(.toNearestOrEven) * 10
-        let excess = abs(scaled - multiple) - scale.halfGap
-        // Left out: subnormal numbers, those from 2^23, and powers of two, whose gap below is smaller.
-        guard bits &- (1 << 23) < 149 << 23, bits & 0x7F_FFFF != 0, abs(excess) > 1e-6,
-            abs(scaled - nearest) < 0.5 - 1e-6
-        else {
-            unsafe p = writeRare(value, to: start)
-            return
-        }
-        // Arithmetic, because a branch would often be mispredicted. The low bits of 2^52 + n are n.
-        let isMultiple = 0 &- (excess.bitPattern &>> 63)
-        let chosen = (multiple + 0x1p52).bitPattern & isMultiple | (nearest + 0x1p52).bitPattern & ~isMultiple
-        let digits = chosen & 0xFFFF_FFFF
-        // The number has 7 to 9 digits.
-        let (lacksOne, lacksTwo) = ((digits &- 100_000_000) &>> 63, (digits &- 10_000_000) &>> 63)
-        unsafe write(
-            nineDigits: digits &* (1 &+ 9 &* lacksOne &+ 90 &* lacksTwo),
-            exponent: 8 &- Int(truncatingIfNeeded: lacksOne &+ lacksTwo) &- scale.decimals, to: &p)
+        let excess = abs(scaled - multiple) - halfGap
+        let chosen = nearest + (multiple - nearest) * (0.5 - Double(signOf: excess, magnitudeOf: 0.5))
+        // Each of these is negative in its rare case. Below a power of two, the gap is smaller.
+        let margins = (abs(excess) - 1e-6).bitPattern | (0.5 - 1e-6 - abs(scaled - nearest)).bitPattern
+        let (subnormal, large, powerOfTwo) = (bits &- (1 << 23), (150 << 23) &- 1 &- bits, (bits & 0x7F_FFFF) &- 1)
+        let isRare = (UInt32(truncatingIfNeeded: margins &>> 32) | subnormal | large | powerOfTwo) & (0 &- bits) & rare
+        // The low bits of 2^52 + n are n.
+        return UInt32(truncatingIfNeeded: (chosen + 0x1p52).bitPattern) | isRare
     }
 
-    /// Writes d.dddddddd times ten to the `exponent`, which is at most 6, without the zeros at the end.
+    @inline(__always) private static func digits(of number: UInt32) -> Digits {
+        let (lacksOne, lacksTwo) = ((number &- 100_000_000) &>> 31, (number &- 10_000_000) &>> 31)
+        let nine = number &* (1 &+ 9 &* lacksOne &+ 90 &* lacksTwo)
+        let (one, five) = (nine / 100_000_000, nine / 10_000)
+        return Digits(
+            middle: fourDigits(five &- 10_000 &* one), last: fourDigits(nine &- 10_000 &* five), first: one,
+            padding: lacksOne &+ lacksTwo)
+    }
+
+    /// The digits of a number below 10,000, the first in the lowest byte. Both pairs are divided by 10 at once.
+    @inline(__always) private static func fourDigits(_ number: UInt32) -> UInt32 {
+        let hundreds = (number &* 10_486) &>> 20
+        let pairs = hundreds | (number &- hundreds &* 100) &<< 16
+        let tens = (pairs &* 103) &>> 10 & 0x000F_000F
+        return tens | (pairs &- tens &* 10) &<< 8
+    }
+
+    /// Writes a value with these digits, without the zeros at their end.
     @inline(__always)
-    private static func write(nineDigits: UInt64, exponent: Int, to p: inout UnsafeMutablePointer<UInt8>) {
-        let first = nineDigits / 100_000_000
-        let rest = eightDigits(nineDigits &- first &* 100_000_000)
+    private static func write(_ value: Float, number: UInt32, _ digits: Digits, to p: inout UnsafeMutablePointer<UInt8>)
+    {
+        guard number < rare else {
+            unsafe p = writeRare(value, to: p)
+            return
+        }
+        unsafe p.pointee = UInt8(ascii: "-")
+        unsafe p += Int(value.bitPattern &>> 31)
+        // The exponent is at most 6. For 0 it becomes -1, which gives the text 0.0 without a branch of its own.
+        let field = Int(value.exponentBitPattern)
+        let exponent = (8 &- Int(digits.padding) &- decimals(field: field)) | (field &- 1) &>> 63
+        let rest = UInt64(digits.middle) | UInt64(digits.last) &<< 32
         let restCount = 8 &- rest.leadingZeroBitCount &>> 3
-        let (head, tail) = (UInt8(truncatingIfNeeded: first &+ 48), rest | 0x3030_3030_3030_3030)
+        let (head, tail) = (UInt8(truncatingIfNeeded: digits.first &+ 48), rest | 0x3030_3030_3030_3030)
         if exponent >= 0 {
             unsafe p[0] = head
             unsafe store(tail, at: p + 1)
@@ -130,16 +172,6 @@ package enum FloatText {
             unsafe p[3] = UInt8(truncatingIfNeeded: 48 &- exponent % 10)
             unsafe p += 4
         }
-    }
-
-    /// The digits of a number below 10^8, the first in the lowest byte. Each step divides all its lanes at once.
-    @inline(__always) private static func eightDigits(_ number: UInt64) -> UInt64 {
-        let high = number / 10_000
-        let fours = high | (number &- high &* 10_000) &<< 32
-        let hundreds = (fours &* 10_486) &>> 20 & 0x0000_007F_0000_007F
-        let pairs = hundreds | (fours &- hundreds &* 100) &<< 16
-        let tens = (pairs &* 103) &>> 10 & 0x000F_000F_000F_000F
-        return tens | (pairs &- tens &* 10) &<< 8
     }
 
     /// The bytes of `0.000000`.
