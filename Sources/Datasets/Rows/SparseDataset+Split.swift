@@ -19,31 +19,15 @@ extension SparseDataset {
         switch holdOut {
         case .share(let share):
             let isHeld = try heldOut(share, of: rowCount, name: name, seed: seed)
-            rest = numbers { !isHeld[$0] }
-            held = numbers { isHeld[$0] }
+            rest = Blocks.indices(of: rowCount) { !isHeld[$0] }
+            held = Blocks.indices(of: rowCount) { isHeld[$0] }
         case .every(let k):
             try requireRows(toHoldOutEvery: k, of: rowCount, name: name)
-            rest = numbers { !($0 + 1).isMultiple(of: k) }
-            held = numbers { ($0 + 1).isMultiple(of: k) }
+            rest = Blocks.indices(of: rowCount) { !($0 + 1).isMultiple(of: k) }
+            held = Blocks.indices(of: rowCount) { ($0 + 1).isMultiple(of: k) }
         }
         groups = groups?.copy(rest.count) { rest[$0] }
         return (try copy(rest), try copy(held))
-    }
-
-    /// The numbers of the chosen rows, ascending.
-    @inline(__always) private func numbers(where isChosen: (Int) -> Bool) -> [Int] {
-        let starts = Blocks.starts(of: rowCount) { $0.count(where: isChosen) }
-        return unsafe [Int](unsafeUninitializedCapacity: starts[starts.count - 1]) { buffer, initialised in
-            let numbers = unsafe buffer
-            Blocks.forEach(of: rowCount) { rows in
-                var next = starts[rows.lowerBound / Blocks.usualLength]
-                for row in rows where isChosen(row) {
-                    unsafe numbers.initializeElement(at: next, to: row)
-                    next += 1
-                }
-            }
-            initialised = starts[starts.count - 1]
-        }
     }
 
     package func copy(_ chosen: [Int]) throws(InputError) -> SparseDataset {

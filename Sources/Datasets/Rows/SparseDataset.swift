@@ -118,6 +118,9 @@ public final class SparseDataset: Sendable {
     /// The mean of norm(x)^2 over the rows.
     package var meanRowNormSquared: Double { nonzeros.sumOfSquares / Double(max(1, rowCount)) }
 
+    /// The largest number of nonzeros in a row.
+    package var longestRow: Int { nonzeros.longestRow }
+
     /// The rows in a block of a pass over the nonzeros: those that have about `Blocks.usualLength` of them.
     package var blockRows: Int { max(1, Blocks.usualLength / (1 + nonzeroCount / max(1, rowCount))) }
 
@@ -171,6 +174,20 @@ final class NonzeroPages: Sendable {
     let indices: PageBuffer<UInt32>
     let values: PageBuffer<Float>
     private let squares = Locked<Double?>(nil)
+    private let longest = Locked<Int?>(nil)
+
+    /// The largest number of nonzeros in a row. It is computed once, since the buffers of each worker depend on it.
+    var longestRow: Int {
+        longest.withLock { known in
+            if let known { return known }
+            let offsets = unsafe rowOffsets.pointer
+            let blocks = Blocks.map(of: rowOffsets.count - 1) { rows in
+                rows.reduce(0) { unsafe max($0, offsets[$1 + 1] - offsets[$1]) }
+            }
+            known = blocks.max()
+            return known ?? 0
+        }
+    }
 
     /// The sum of the squares of all values. It is computed once, since several step sizes depend on it.
     var sumOfSquares: Double {

@@ -67,10 +67,14 @@ package enum Blocks {
         return starts
     }
 
+    /// A length for loops that copy: a huge page, so that threads seldom wait for the kernel to clear the same one.
+    package static func copyLength<Element>(of _: Element.Type) -> Int {
+        max(1, Page.hugeBytes / MemoryLayout<Element>.stride)
+    }
+
     /// A copy of `elements`.
     package static func copy<Element: BitwiseCopyable>(of elements: UnsafeBufferPointer<Element>) -> [Element] {
-        let length = max(1, Page.hugeBytes / MemoryLayout<Element>.stride)
-        return unsafe array(of: elements.count, length: length) { block, target in
+        unsafe array(of: elements.count, length: copyLength(of: Element.self)) { block, target in
             unsafe (target + block.lowerBound).initialize(
                 from: elements.baseAddress! + block.lowerBound, count: block.count)
         }

@@ -4,19 +4,22 @@ internal import CPlatformShims
 internal import Glibc
 internal import Synchronization
 
-/// The threads that help one caller at a time. They start when a loop first needs them, and sleep between loops.
+/// The threads that help one caller at a time. They start when a loop needs them, and sleep between loops. They end
+/// after a while without work, so that a program that has called the library is left with no thread of it.
 ///
 /// The caller works too, and waits only for tasks that have been claimed. So a loop ends even if no thread ever comes.
 @safe final class SpareThreads: @unchecked Sendable {
-    // Sendable: only the thread that has set `isBusy` uses `started` and `process`, and writes `task` and `taskCount`.
+    // Sendable: only the thread that has set `isBusy` uses `process`, and writes `task` and `taskCount`.
     // A helper reads those two only between its claim of a task and its report to `unfinished`.
 
     private static let shared = SpareThreads()
+    private static let idleNanoseconds: Int64 = 200_000_000
 
     /// The most threads that work on one loop, with the caller.
     private let limit = (try? Topology.ofThisMachine())?.affordableHelperCount ?? 1
     private let isBusy = Atomic(false)
-    private var started = 0
+    /// The threads that exist. Relaxed: if one ends unnoticed, a loop only has less help.
+    private let started = Atomic(0)
     /// The process that started the threads. The child of a `fork` has none of them.
     private var process = getpid()
     private var task: UnsafePointer<(Int) -> Void>? = nil
@@ -63,16 +66,17 @@ internal import Synchronization
     private func call(helpers: Int) {
         if process != getpid() {
             process = getpid()
-            started = 0
+            started.store(0, ordering: .relaxed)
         }
         // Releases `unclaimed`: pairs with the acquiring load in `serve`.
         unsafe generation.word.pointee.add(1, ordering: .releasing)
-        if started > 0 { unsafe Futex.wake(helpers, on: generation.word) }
-        while started < helpers {
+        let existing = started.load(ordering: .relaxed)
+        if existing > 0 { unsafe Futex.wake(helpers, on: generation.word) }
+        for _ in min(existing, helpers)..<helpers {
             var thread = pthread_t()
-            guard unsafe pthread_create(&thread, nil, { _ in SpareThreads.shared.serve() }, nil) == 0 else { return }
+            guard unsafe pthread_create(&thread, nil, Self.main, nil) == 0 else { return }
             pthread_detach(thread)
-            started += 1
+            started.add(1, ordering: .relaxed)
         }
     }
 
@@ -86,15 +90,21 @@ internal import Synchronization
         }
     }
 
-    private func serve() -> Never {
+    private static let main: @convention(c) (UnsafeMutableRawPointer?) -> UnsafeMutableRawPointer? = { _ in
+        SpareThreads.shared.serve()
+        return nil
+    }
+
+    private func serve() {
         unsafe relaxed_name_thread("relaxed-spare")
         while true {
             // Acquires `unclaimed`: pairs with the release in `call`.
             let seen = unsafe generation.word.pointee.load(ordering: .acquiring)
             work()
             // The thread does not spin, because a team may need its core next.
-            generation.wait(while: seen)
+            if unsafe !Futex.wait(on: generation.word, while: seen, nanoseconds: Self.idleNanoseconds) { break }
         }
+        started.subtract(1, ordering: .relaxed)
     }
 
     /// Runs tasks until none is left to claim.

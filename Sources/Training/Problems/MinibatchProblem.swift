@@ -67,7 +67,11 @@ extension MinibatchProblem {
     public var dataChecksum: UInt64 { 0 }
     public var startsAtZero: Bool { false }
 
-    public func initialParameters(seed: UInt64) -> [Float] { [Float](repeating: 0, count: parameterCount) }
+    public func initialParameters(seed: UInt64) -> [Float] {
+        unsafe Blocks.array(of: parameterCount, length: Blocks.copyLength(of: Float.self)) { block, parameters in
+            unsafe (parameters + block.lowerBound).initialize(repeating: 0, count: block.count)
+        }
+    }
 
     public func place(_ ranges: NodeRanges) {}
 

@@ -118,13 +118,17 @@ final class MergePeriod: Sendable {
         }
         if let penalty {
             let weights = unsafe penalty.shares.weights.pointer
-            for j in 0..<data.featureCount where unsafe weights[j] > 0 {
-                unsafe sums.pointer[j * outputs] += penalty.curvature(weight: weights[j])
+            Blocks.forEach(of: data.featureCount) { block in
+                for j in block where unsafe weights[j] > 0 {
+                    unsafe sums.pointer[j * outputs] += penalty.curvature(weight: weights[j])
+                }
             }
         }
         if outputs > 1 {
-            for j in 0..<features where unsafe sums.pointer[j * outputs] > 0 {
-                unsafe (sums.pointer + j * outputs).update(repeating: sums.pointer[j * outputs], count: outputs)
+            Blocks.forEach(of: features, length: max(1, Blocks.usualLength / outputs)) { block in
+                for j in block where unsafe sums.pointer[j * outputs] > 0 {
+                    unsafe (sums.pointer + j * outputs).update(repeating: sums.pointer[j * outputs], count: outputs)
+                }
             }
         }
         withExtendedLifetime(data) {}

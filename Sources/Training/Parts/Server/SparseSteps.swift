@@ -255,12 +255,6 @@ internal import Synchronization
 }
 
 extension SparseDataset {
-    /// The largest number of nonzeros in a row.
-    var longestRow: Int {
-        let offsets = unsafe rows.rowOffsets
-        return (0..<rowCount).reduce(0) { unsafe max($0, offsets[$1 + 1] - offsets[$1]) }
-    }
-
     /// The largest number of coordinates that a minibatch from `partition` can read.
     fileprivate func mostCoordinates(in partition: Partition, _ options: TrainingOptions) throws(InputError) -> Int {
         let (batch, longest) = (options.batchSize, longestRow)

@@ -31,5 +31,18 @@ final class ServerHome: ModelHome {
     }
 
     var steps: UInt64 { ranks.version(ofChunk: windows.count - 1) }
-    func parameters(_ own: OwnModels?) -> [Float] { windows.flatMap(\.elements) }
+    func parameters(_ own: OwnModels?) -> [Float] {
+        let chunks = windows.reduce(into: [Range<Int>]()) { chunks, window in
+            let start = chunks.last?.upperBound ?? 0
+            chunks.append(start..<start + window.count)
+        }
+        let count = chunks.last?.upperBound ?? 0
+        return unsafe Blocks.array(of: count, length: Blocks.copyLength(of: Float.self)) { block, parameters in
+            for (chunk, window) in zip(chunks, windows) where chunk.overlaps(block) {
+                let both = chunk.clamped(to: block)
+                unsafe (parameters + both.lowerBound).initialize(
+                    from: window.floats.baseAddress! + (both.lowerBound - chunk.lowerBound), count: both.count)
+            }
+        }
+    }
 }

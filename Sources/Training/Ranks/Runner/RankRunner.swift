@@ -122,13 +122,26 @@ final class RankRunner: Runner {
 
     private var parameters: [Float] { home.parameters(own) }
     func keep() { kept = parameters }
-    var hasChanged: Bool { parameters != start }
-    var isFinite: Bool { parameters.allSatisfy(\.isFinite) }
+
+    var hasChanged: Bool {
+        let (parameters, start) = (parameters, start)
+        guard parameters.count == start.count else { return true }
+        return !Blocks.allSatisfy(of: start.count) { parameters[$0] == start[$0] }
+    }
+
+    var isFinite: Bool {
+        let parameters = parameters
+        return Blocks.allSatisfy(of: parameters.count) { parameters[$0].allSatisfy(\.isFinite) }
+    }
 
     func figures(_ wanted: EvaluationFigures, ofKept: Bool) throws(InputError) -> ModelFigures {
         let found = try group.evaluate(ofKept ? kept : parameters, wanted)
         var figures = ModelFigures(train: found.train, test: found.test, penalty: found.penalty)
-        if wanted.contains(.gradient) { figures.gradientNormSquared = found.gradient.reduce(0) { $0 + $1 * $1 } }
+        if wanted.contains(.gradient) {
+            figures.gradientNormSquared = Blocks.sum(of: found.gradient.count) {
+                found.gradient[$0].reduce(0) { $0 + $1 * $1 }
+            }
+        }
         if ofKept { return figures }
         figures.consensusDistance = own.map { $0.mean.consensusDistance(of: $0.present, team: group.local.evaluators) }
         figures.bytesSent = recorder.exchange.traffic.bytes

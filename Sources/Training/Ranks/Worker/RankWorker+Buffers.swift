@@ -23,6 +23,11 @@ extension RankWorker {
 extension Vector {
     /// Copies the parameters from `first` on, as many as the vector has room for.
     func begin(at parameters: [Float], from first: Int = 0) {
-        withMutableSpan { for i in $0.indices { $0[i] = parameters[first + i] } }
+        unsafe parameters[first..<first + count].withUnsafeBufferPointer { source in
+            Blocks.forEach(of: count, length: Blocks.copyLength(of: Float.self)) { block in
+                unsafe (floats.baseAddress! + block.lowerBound).update(
+                    from: source.baseAddress! + block.lowerBound, count: block.count)
+            }
+        }
     }
 }
