@@ -68,6 +68,26 @@ struct DataReadingTests {
         #expect(info.contains("\(times.min()!)") && info.contains("\(times.max()!)"))
     }
 
+    @Test(arguments: ["squared", "logistic", "softmax"])
+    func `a sparse model of Unix times predicts and continues with the loss that it was trained to`(loss: String) throws
+    {
+        let rows = (0..<200).map { row in
+            let time = row * 37 % 600
+            return "\(time + row % 7 * 20 > 360 ? 1 : 0) 1:\(1_700_000_000 + time) 2:\(row % 7)\n"
+        }
+        try workspace.write("data", rows.joined())
+        let common = "--test data --workers 1 --epochs 3 --step-size 0.05 --json -"
+        let trained: Record = try decode(
+            workspace.relaxed("train data --objective \(loss) --standardise by-kind --model-out model \(common)").output
+        )
+        let expected = try #require(trained.points.last?.loss)
+        #expect(expected < 0.8 * trained.points[0].loss)
+        let scores: Scores = try decode(workspace.relaxed("predict model data --json -").output)
+        #expect(abs(scores.evaluation.loss - expected) < 1e-5)
+        let continued: Record = try decode(workspace.relaxed("train data --model-in model \(common)").output)
+        #expect(abs(continued.points[0].loss - expected) < 1e-5)
+    }
+
     // MARK: Odd fields
 
     private func table(_ field: String) -> String {
