@@ -27,7 +27,7 @@ public final class RatingsEvaluator {
         self.data = data
         self.shape = shape
         sums = try PageBuffer(count: max(1, min(256, data.rowCount / Self.rowsPerSum)))
-        counts = shape.l2 > 0 ? data.counts : ([], [])
+        counts = shape.l2 > 0 ? data.counts(users: shape.users, items: shape.items) : ([], [])
     }
 
     /// Returns the metrics at `x` on all ratings or on a sample of them. Predictions omit the terms of unknown users and items.

@@ -71,20 +71,19 @@ extension DenseDataset {
     package var checksum: UInt64 {
         unsafe Checksum.of(arrays: [
             valueBytes,
-            UnsafeRawBufferPointer(UnsafeBufferPointer(start: rows.labels, count: rowCount)),
+            UnsafeRawBufferPointer(UnsafeBufferPointer(start: labelPointer, count: rowCount)),
         ])
     }
 
+    /// The values as they are stored, whether they are standardised or not.
     var valueBytes: UnsafeRawBufferPointer {
-        if packing != nil, case .floats(let pages) = values {
-            return unsafe UnsafeRawBufferPointer(
-                UnsafeBufferPointer(start: pages.buffer.pointer, count: rowCount * storedWidth))
-        }
-        let count = rowCount * columnCount
-        return switch unsafe rows.values {
-        case .floats(let values): unsafe UnsafeRawBufferPointer(UnsafeBufferPointer(start: values, count: count))
-        case .bytes(let values, _): unsafe UnsafeRawBufferPointer(start: values, count: count)
-        }
+        let start =
+            switch unsafe values.numbers {
+            case .bytes(let values, _): unsafe UnsafeRawPointer(values)
+            case .floats(let values): unsafe UnsafeRawPointer(values)
+            case .doubles(let values): unsafe UnsafeRawPointer(values)
+            }
+        return unsafe UnsafeRawBufferPointer(start: start, count: values.byteCount)
     }
 }
 

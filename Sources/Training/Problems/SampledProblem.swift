@@ -79,10 +79,9 @@ extension RatingsProblem: SampledProblem {
         let unscaled = try MatrixFactorisation(
             users: sample.userCount, items: sample.itemCount, factors: shape.factors, mean: shape.mean,
             deviation: shape.deviation, l2: shape.scaled(to: 1).l2)
-        let all = sample.train.counts
         let problem = RatingsProblem(
             unscaled.scaled(to: shape.scale), train: sample.train, test: sample.held,
-            counts: (Array(all.users[..<sample.userCount]), Array(all.items[..<sample.itemCount])))
+            counts: sample.train.counts(users: sample.userCount, items: sample.itemCount))
         return (problem, sample.relativeDensity)
     }
 

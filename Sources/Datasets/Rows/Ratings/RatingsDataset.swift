@@ -134,8 +134,11 @@ public final class RatingsDataset: Sendable {
     }
 
     /// The number of ratings by each user, and of each item.
-    public var counts: (users: [Int], items: [Int]) {
-        (occurrences(below: users.count) { $0.user }, occurrences(below: items.count) { $0.item })
+    public var counts: (users: [Int], items: [Int]) { counts(users: users.count, items: items.count) }
+
+    /// The same for a model with so many users and items. That of a `RatingsSample` has fewer than there are names.
+    package func counts(users: Int, items: Int) -> (users: [Int], items: [Int]) {
+        (occurrences(below: users) { $0.user }, occurrences(below: items) { $0.item })
     }
 
     /// How many ratings have each number below `limit`.
@@ -144,7 +147,7 @@ public final class RatingsDataset: Sendable {
         unsafe counts.withUnsafeMutableBufferPointer { counts in
             guard let totals = counts.baseAddress else { return }
             func report(_ entry: (number: UInt32, count: Int)) {
-                if entry.number == Rating.unknown { return }
+                if entry.number >= limit { return }
                 // Relaxed: the end of the loop orders the additions.
                 unsafe (totals + Int(entry.number)).atomic.pointee.add(entry.count, ordering: .relaxed)
             }
