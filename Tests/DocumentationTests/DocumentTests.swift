@@ -38,6 +38,17 @@ import Training
         #expect((named + ["README.md"]).sorted() == folders.sorted())
     }
 
+    @Test func `the table of mechanisms names functions that their files have`() throws {
+        let sources = Catalog.root.appendingPathComponent("Sources")
+        let map = try String(contentsOf: sources.appendingPathComponent("README.md"), encoding: .utf8)
+        let rows = map.matches(of: /\| ([^|]*`[^|]*) \| \[[^\]]+\]\(([^)]+\.swift)\)/)
+        #expect(rows.count >= 8)
+        for row in rows {
+            let code = try String(contentsOf: sources.appendingPathComponent(String(row.2)), encoding: .utf8)
+            for name in row.1.matches(of: /`(\w+)`/) { #expect(code.contains(name.1), "\(name.1) in \(row.2)") }
+        }
+    }
+
     @Test func `every command in the documents is one that the program takes`() throws {
         let calls = try Catalog.documents().filter { $0.key != "Teaching" }.values
             .flatMap { commands(in: Catalog.code(in: $0)) }
