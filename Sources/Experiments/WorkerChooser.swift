@@ -35,8 +35,9 @@ struct WorkerChooser {
     mutating func choice(for run: PreparedRun) throws(InputError) -> RunRecord.WorkerChoice? {
         guard run.awaitsWorkers, let first = run.workerChoice, let estimates = first.estimates else { return nil }
         if let known = timed[Work(run, cores: first.cores)] { return known }
-        // The estimate depends on the step size, so a pilot can outdate it.
-        guard run.hasPilotedStepSize || WorkerCountTrial.pays(after: estimates, rows: run.problem.rowCount, run.options)
+        guard
+            run.hasPilotedStepSize && first.dependsOnStepSize
+                || WorkerCountTrial.pays(after: estimates, rows: run.problem.rowCount, run.options)
         else { return nil }
         var trial = try WorkerCountTrial(for: run.problem, options: run.options, cores: first.cores) {
             [machine] count throws(InputError) in try Placement(run.placement.rule, workers: count, on: machine)

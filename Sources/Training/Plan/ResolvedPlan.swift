@@ -67,7 +67,7 @@ struct ResolvedPlan {
         let asked = try RunPlan.checked(problem, workers: workers, options)
         // Moving many rows is slow, so a plan without the move first shows that the run can start.
         if let team, asked.movedBytes >= 1 << 26 {
-            _ = try resolve(problem, workers: workers, options).layOut(team: team, ranks: nil, stop: StopRequest())
+            _ = try check(problem, workers: workers, options).layOut(team: team, ranks: nil, stop: StopRequest())
         }
         let start = monotonicNanoseconds()
         var run = try team.map(asked.movingRows) ?? asked
@@ -92,6 +92,15 @@ struct ResolvedPlan {
             run: run, step: step, workers: try Self.workers(of: run, meeting, step.size),
             shuffleSeconds: shuffleSeconds,
             algorithmBytes: bytes)
+    }
+
+    /// The plan of a run that will be laid out, but not made.
+    static func check(_ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions) throws(InputError)
+        -> ResolvedPlan
+    {
+        var options = options
+        options.isCheck = true
+        return try resolve(problem, workers: workers, options)
     }
 
     private static func workers(of run: RunPlan, _ meeting: Meeting, _ step: StepSize) throws(InputError) -> Workers {

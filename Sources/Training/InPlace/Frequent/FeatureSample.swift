@@ -25,24 +25,24 @@ struct FrequentFeatures {
 
 /// Rows that are spread evenly over the data, and how many of them have each feature. Its cost does not grow with the rows or the model.
 struct FeatureSample {
-    private static let mostRows = 4_096
+    static let usualRows = 4_096
     private static let mostEntries = 1 << 17
 
     let source: any SparseFeatures
     private let entries: [FeatureEntry]
     /// Where the entries of each row end.
     private let ends: [Int]
-    /// The features of the sample, ascending, and the number of rows that have each.
-    private let features: [UInt32]
-    private let counts: [Int]
-    /// For each entry, the position of its feature in `features`.
-    private let positions: [UInt32]
-    /// Entry k is the number of features that occur in exactly k rows of the sample.
+    /// The feature of each entry, ascending. So the entries of a feature, and those of a cache line, are neighbours.
+    private let sorted: [Occurrence]
+    /// Entry k is the number of features that occur in exactly k rows of the sample. The last entry is not 0.
     private let histogram: [Int]
 
-    /// A sample of M `rows` with about `entriesPerRow` features each.
-    init(_ source: any SparseFeatures, rows: Int, entriesPerRow: Double) {
-        let seen = min(rows, Self.mostRows, max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow))))
+    /// A feature, and the index of one of its `entries`.
+    private typealias Occurrence = (feature: UInt32, entry: UInt32)
+
+    /// A sample of at most `mostRows` of M `rows`, which have about `entriesPerRow` features each.
+    init(_ source: any SparseFeatures, rows: Int, entriesPerRow: Double, mostRows: Int = usualRows) {
+        let seen = min(rows, mostRows, max(64, Int(Double(Self.mostEntries) / max(1, entriesPerRow))))
         var (entries, ends) = ([FeatureEntry](), [Int]())
         entries.reserveCapacity(Int(Double(seen) * (entriesPerRow + 2)))
         for i in 0..<seen {
@@ -50,40 +50,64 @@ struct FeatureSample {
             source.append(row: i * rows / seen + i * i % (rows / seen), to: &entries)
             ends.append(entries.count)
         }
-        var (features, counts) = ([UInt32](), [Int]())
-        var positions = [UInt32](repeating: 0, count: entries.count)
-        for entry in Self.ascending(entries, below: source.tables.features) {
-            if entry.feature != features.last {
-                features.append(entry.feature)
-                counts.append(0)
-            }
-            counts[counts.count - 1] += 1
-            positions[Int(entry.index)] = UInt32(features.count - 1)
-        }
-        var histogram = [Int](repeating: 0, count: (counts.max() ?? 0) + 1)
-        for count in counts { histogram[count] += 1 }
         (self.source, self.entries, self.ends) = (source, entries, ends)
-        (self.features, self.counts, self.positions, self.histogram) = (features, counts, positions, histogram)
+        sorted = Self.ascending(entries, below: source.tables.features)
+        histogram = Self.histogram(of: sorted, rows: seen)
     }
 
-    /// The features of `entries` with their indices, sorted by a radix sort. Counters for all features would be as large as the model.
-    private static func ascending(_ entries: [FeatureEntry], below end: Int) -> [(feature: UInt32, index: UInt32)] {
-        let (digitBits, bits) = (11, Int.bitWidth - max(1, end - 1).leadingZeroBitCount)
-        let mask = UInt32(1 << digitBits - 1)
-        var sorted = entries.indices.map { (feature: entries[$0].feature, index: UInt32(truncatingIfNeeded: $0)) }
+    /// Sorts the features of `entries` by a radix sort. Counters for all features would be as large as the model.
+    private static func ascending(_ entries: [FeatureEntry], below end: Int) -> [Occurrence] {
+        var sorted = entries.indices.map { Occurrence(entries[$0].feature, UInt32(truncatingIfNeeded: $0)) }
         var next = sorted
-        for shift in stride(from: 0, to: UInt32(bits), by: digitBits) {
-            var starts = [Int](repeating: 0, count: 1 << digitBits + 1)
-            for entry in sorted { starts[Int(entry.feature &>> shift & mask) + 1] &+= 1 }
-            for digit in 1..<starts.count { starts[digit] &+= starts[digit - 1] }
-            for entry in sorted {
-                let digit = Int(entry.feature &>> shift & mask)
-                next[starts[digit]] = entry
-                starts[digit] &+= 1
-            }
+        let bits = Int.bitWidth - max(1, end - 1).leadingZeroBitCount
+        for shift in stride(from: 0, to: bits, by: digitBits) {
+            distribute(sorted, to: &next, byDigitAt: UInt32(shift))
             swap(&sorted, &next)
         }
         return sorted
+    }
+
+    private static var digitBits: Int { 11 }
+
+    /// One pass of the radix sort. Occurrences with equal digits keep their order.
+    private static func distribute(_ from: [Occurrence], to sorted: inout [Occurrence], byDigitAt shift: UInt32) {
+        func digit(_ occurrence: Occurrence) -> Int { Int(occurrence.feature &>> shift) & ((1 << digitBits) - 1) }
+        var counts = [Int](repeating: 0, count: 1 << digitBits)
+        var starts = counts.mutableSpan
+        for occurrence in from { starts[digit(occurrence)] &+= 1 }
+        var total = 0
+        for digit in starts.indices {
+            let count = starts[digit]
+            starts[digit] = total
+            total += count
+        }
+        var to = sorted.mutableSpan
+        for occurrence in from {
+            to[starts[digit(occurrence)]] = occurrence
+            starts[digit(occurrence)] &+= 1
+        }
+    }
+
+    /// Calls `body` with the places in `range` of each group that occurs. A group has `width` neighbouring features.
+    @inline(__always)
+    private static func forEachGroup(
+        of sorted: [Occurrence], in range: Range<Int>, width: UInt32,
+        _ body: (Range<Int>) -> Void
+    ) {
+        var first = range.lowerBound
+        while first < range.upperBound {
+            let group = sorted[first].feature / width
+            var end = first + 1
+            while end < range.upperBound, sorted[end].feature / width == group { end += 1 }
+            body(first..<end)
+            first = end
+        }
+    }
+
+    private static func histogram(of sorted: [Occurrence], rows: Int) -> [Int] {
+        var histogram = [Int](repeating: 0, count: rows + 1)
+        forEachGroup(of: sorted, in: sorted.indices, width: 1) { histogram[min(rows, $0.count)] += 1 }
+        return Array(histogram[...(histogram.lastIndex { $0 > 0 } ?? 0)])
     }
 
     /// The mean number of features in a row.
@@ -107,23 +131,21 @@ struct FeatureSample {
         return (histogram[least...].reduce(0, +), Double(rare) / Double(max(1, ends.count)))
     }
 
-    /// The positions in `features` of those with `least` rows, and of all on crowded cache lines.
+    /// The places in `sorted` of each feature that has `least` rows, or is on a crowded cache line.
     ///
     /// A line is crowded if its rare features together are in so many rows that N `workers` would queue for it. That
     /// happens if features are numbered by their frequency, or by their first row.
-    private func copied(least: Int, workers: Int) -> [Int] {
+    private func copied(least: Int, workers: Int) -> [Range<Int>] {
         let perLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
         let most = max(16, Int(0.7 * Double(ends.count) / Double(workers)))
-        var (copied, first) = ([Int](), 0)
-        while first < features.count {
-            let line = features[first] / perLine
-            var (end, rareRows) = (first, 0)
-            while end < features.count, features[end] / perLine == line {
-                if counts[end] < least { rareRows += counts[end] }
-                end += 1
+        var copied: [Range<Int>] = []
+        Self.forEachGroup(of: sorted, in: sorted.indices, width: perLine) { line in
+            guard line.count >= min(least, most) else { return }
+            var rareRows = 0
+            Self.forEachGroup(of: sorted, in: line, width: 1) { if $0.count < least { rareRows += $0.count } }
+            Self.forEachGroup(of: sorted, in: line, width: 1) {
+                if rareRows > most || $0.count >= least { copied.append($0) }
             }
-            for position in first..<end where rareRows > most || counts[position] >= least { copied.append(position) }
-            first = end
         }
         return copied
     }
@@ -136,10 +158,11 @@ struct FeatureSample {
     /// u_j = E(x_j^2)^(-1/4) moves the damping towards the most frequent features, which converge early anyway.
     func frequent(period: Int, workers: Int = 1) -> FrequentFeatures {
         let copied = copied(least: leastCount(period: period), workers: workers)
-        var places = [Int](repeating: -1, count: features.count)
-        for (place, position) in copied.enumerated() { places[position] = place }
-        // The place of each entry's feature; -1 for a rare one.
-        let placed = positions.map { places[Int($0)] }
+        // The place of each entry's feature among the copied ones; -1 for a rare one.
+        var placed = [Int](repeating: -1, count: entries.count)
+        for (place, range) in copied.enumerated() {
+            for k in range { placed[Int(sorted[k].entry)] = place }
+        }
         var squares = [Float](repeating: 0, count: copied.count)
         for (entry, place) in zip(entries, placed) where place >= 0 { squares[place] += entry.size * entry.size }
         let weights = squares.map { 1 / min(max($0, 1e-30), 1e30).squareRoot().squareRoot() }
@@ -153,7 +176,7 @@ struct FeatureSample {
         let bounds = zip(sums, weights).map { $0 / $1 / rows }
         let looseness = bounds.reduce(0, +) * rows / max(1e-30, squares.reduce(0, +))
         return FrequentFeatures(
-            source: source, features: copied.map { features[$0] }, weights: bounds,
+            source: source, features: copied.map { sorted[$0.lowerBound].feature }, weights: bounds,
             meanRow: meanRow(placed, count: weights.count),
             discount: DampingDiscount(looseness: Double(looseness), groupSize: groupSize(placed, squares: squares)))
     }

@@ -26,7 +26,7 @@ package struct RunNeeds: Sendable {
     package init(problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions)
         throws(InputError)
     {
-        let plan = try ResolvedPlan.resolve(problem, workers: workers, options)
+        let plan = try ResolvedPlan.check(problem, workers: workers, options)
         (epochs, stepSize) = (plan.run.options.epochs, plan.step.size.start ?? 1)
         switch plan.workers {
         case .inPlace: (ranks, rankThreads, collective, isInPlace) = (plan.run.workers, nil, nil, true)

@@ -131,6 +131,8 @@ public struct TrainingOptions: Sendable {
     package var mostComparedWorkers = 1
     /// Whether the run only measures the speed of its steps. It then leaves the rows where they are, and makes no other passes over them.
     var isTrial = false
+    /// Whether the run is only laid out, to check that it could start.
+    var isCheck = false
     /// The layout of `hogwild` that was chosen together with the number of workers; nil if an estimate is to choose it.
     var chosenLayout: ChosenLayout?
     /// Gets the gradients of sampled updates, in the pass of `StalenessStudy` that measures the gradient error.

@@ -12,6 +12,8 @@ internal import Platform
 final class LayoutEstimate {
     /// Runs that take less than this many seconds gain nothing from more workers or from copies.
     static let shortestSeconds = 0.004
+    /// The rows of the sample for a run that is only checked. The check needs the approximate memory of the copies, for every seed.
+    private static let rowsOfCheck = 256
     /// The seconds to fetch a cache line from memory.
     private static let memorySeconds = 100e-9
     /// How many moves of cache lines overlap: in the step along a row, and in a merge.
@@ -46,7 +48,8 @@ final class LayoutEstimate {
     init?(_ run: RunPlan, _ problem: any InPlaceProblem, _ distances: CoreDistances) {
         guard let features = problem.sparseFeatures, run.options.order != .withReplacement else { return nil }
         let perRow = Double(problem.summary.train.nonzeros) / Double(max(1, problem.rowCount))
-        sample = FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow)
+        let seen = run.options.isCheck ? Self.rowsOfCheck : FeatureSample.usualRows
+        sample = FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow, mostRows: seen)
         (self.problem, self.distances) = (problem, distances)
         (epochs, hasDominantClass) = (run.options.epochs, problem.hasDominantClass)
         let factor = run.options.stepSize.start.map {

@@ -26,6 +26,9 @@ extension RunRecord {
         /// How long the trial and the estimate took. The time of training does not include it.
         public let trialSeconds: Double
 
+        /// Whether a larger step size could change the choice. Replicas would then merge more often.
+        package var dependsOnStepSize: Bool { layout == HogwildLayout.perCore.rawValue }
+
         package var figure: AlgorithmFigure {
             let isEstimate = trial.isEmpty && estimates != nil
             let verb = isEstimate ? " should be" : workers == 1 ? " is" : " are"
