@@ -267,7 +267,9 @@ extension DenseModel {
         var made: [any DenseWorkspace] = []
         for _ in 0..<team.count { made.append(try network.makeWorkspace(maximumRows: blockRows)) }
         let workspaces = made
-        var predictions = [Float](repeating: 0, count: rowCount * outputs)
+        var predictions: [Float] = unsafe Blocks.array(of: rowCount * outputs) { block, start in
+            unsafe (start + block.lowerBound).initialize(repeating: 0, count: block.count)
+        }
         unsafe predictions.withUnsafeMutableBufferPointer { predictions in
             guard let base = predictions.baseAddress else { return }
             let target = unsafe SendablePointer(base)

@@ -30,8 +30,7 @@ internal import Platform
 
     /// Describes records that lack something, such as `2 rows have no label (first in line 7)`.
     static func describe(_ records: [Range<Int>], lacking what: String, in text: UnsafeBufferPointer<UInt8>) -> String {
-        var line = 1
-        for k in 0..<(records.first?.lowerBound ?? 0) where unsafe text[k] == UInt8(ascii: "\n") { line += 1 }
+        let line = 1 + Blocks.matches(of: records.first?.lowerBound ?? 0) { unsafe text[$0] == UInt8(ascii: "\n") }
         return records.count == 1
             ? "1 row has no \(what) (line \(line))" : "\(records.count) rows have no \(what) (first in line \(line))"
     }

@@ -121,8 +121,7 @@ public struct DenseReader: Sendable {
     }
 
     private func readArray(_ input: DataInput) throws(InputError) -> Result {
-        let bytes = try ByteReader(
-            input.decoder, plainFile: input.isPlainFile ? (input.file.descriptor, input.name) : nil)
+        let bytes = try ByteReader(input)
         let rows = try Self.array(input.name, input.format, bytes)
         let labels = try labelPath(input).map(Self.labels(at:))
         let groups = try options.groups.flatMap { path throws(InputError) in
@@ -138,7 +137,7 @@ public struct DenseReader: Sendable {
             throw InputError(at: path, found: "another kind of file", expected: "an IDX or NPY file with labels")
         }
         return try input.unchanged { () throws(InputError) in
-            try array(input.name, input.format, ByteReader(input.decoder), asLabels: true)
+            try array(input.name, input.format, ByteReader(input), asLabels: true)
         }
     }
 

@@ -144,7 +144,7 @@ final class ValuePages<Value: DenseElement>: Sendable {
     }
 
     fileprivate func copy(_ count: Int, width: Int, row: (Int) -> Int) throws(InputError) -> ValuePages {
-        let copied = try PageBuffer<Value>(count: count * width)
+        let copied = try PageBuffer<Value>(count: count * width, hugePages: true)
         let (source, target) = unsafe (buffer.pointer, copied.pointer)
         Blocks.forEach(of: count, length: Blocks.length(forRowsOf: width)) { block in
             for k in block { unsafe (target + k * width).update(from: source + row(k) * width, count: width) }

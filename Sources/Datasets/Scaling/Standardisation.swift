@@ -106,7 +106,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
             return dataset.with(values: .bytes(pages, divisor: divisor))
         }
         if let packing = dataset.packing { return try applied(to: dataset, packing) }
-        let scaled = try PageBuffer<Float>(count: dataset.rowCount * width)
+        let scaled = try PageBuffer<Float>(count: dataset.rowCount * width, hugePages: true)
         switch dataset.values {
         case .bytes(let pages, let divisor):
             precondition(divisor == 1, "the pixels are already scaled")
@@ -124,7 +124,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
             Float(((value.isNaN ? fills[column] : value) - offsets[column]) / scales[column])
         }
         let (values, fields) = unsafe (dataset.values.numbers, packing.fields)
-        let target = try PageBuffer<Float>(count: dataset.values.count)
+        let target = try PageBuffer<Float>(count: dataset.values.count, hugePages: true)
         let floats = unsafe target.pointer
         // A category keeps its number, even if it is missing.
         let kept = Standardisation(

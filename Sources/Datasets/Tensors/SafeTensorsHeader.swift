@@ -27,9 +27,7 @@ package struct SafeTensorsHeader: Sendable {
 
     /// The bytes before the elements. The same content gives the same bytes.
     package func bytes() throws -> [UInt8] {
-        let encoder = JSONEncoder()
-        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-        var text = try Array(encoder.encode(content))
+        var text = try content.jsonOnAllCores() ?? content.json()
         // Spaces after the header align the tensors to 8 bytes.
         text += [UInt8](repeating: UInt8(ascii: " "), count: (8 - text.count % 8) % 8)
         return (0..<8).map { UInt8(truncatingIfNeeded: text.count >> (8 * $0)) } + text
@@ -50,10 +48,11 @@ package struct SafeTensorsHeader: Sendable {
                 at: name, found: "a header of \(length) bytes in a file of \(bytes.count)", expected: expectedFile)
         }
         let text = Array(bytes.dropFirst(8).prefix(Int(length)))
-        guard let content = try? JSONDecoder().decode(Content.self, from: Data(text)) else {
+        guard let (content, outline) = Content.decodingOnAllCores(text) ?? Content(json: text).map({ ($0, text) })
+        else {
             throw InputError(at: name, found: "a header that is not a JSON object of tensors", expected: expectedFile)
         }
-        if let key = JSONKeys.duplicate(in: text) {
+        if let key = JSONKeys.duplicate(in: outline) {
             throw InputError(
                 at: name, found: "two keys \"\(key)\" in one object of its header", expected: "each key once")
         }
@@ -136,6 +135,57 @@ private struct Content: Codable {
         var container = encoder.container(keyedBy: Key.self)
         if !metadata.isEmpty { try container.encode(metadata, forKey: .metadata) }
         for (name, entry) in entries { try container.encode(entry, forKey: Key(stringValue: name)) }
+    }
+}
+
+// The metadata of a model of ratings have the names of all users and items. Foundation converts an outline, in which a
+// marker stands for each long text.
+extension Content {
+    private static let longBytes = 1 << 16
+
+    private static func marker(_ number: Int) -> String { "long text \(number)" }
+
+    init?(json: [UInt8]) {
+        guard let content = try? JSONDecoder().decode(Content.self, from: Data(json)) else { return nil }
+        self = content
+    }
+
+    func json() throws -> [UInt8] {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return try Array(encoder.encode(self))
+    }
+
+    /// The same bytes as `json()`; nil if there is no long text, or if another text equals a marker.
+    func jsonOnAllCores() throws -> [UInt8]? {
+        var outline = self
+        var texts: [[UInt8]: String] = [:]
+        for (key, text) in metadata where text.utf8.count > Self.longBytes {
+            let marker = Self.marker(texts.count)
+            outline.metadata[key] = marker
+            texts[Array(marker.utf8)] = text
+        }
+        if texts.isEmpty { return nil }
+        let json = try outline.json()
+        let found = JSONStrings.contents(in: json).compactMap { range in texts[Array(json[range])].map { (range, $0) } }
+        guard found.count == texts.count else { return nil }
+        return JSONStrings.replacing(found.map(\.0), in: json, with: found.map { JSONStrings.escaped($0.1) })
+    }
+
+    /// The content of a JSON text, and its outline; nil unless there are long texts, and all are values of the metadata.
+    static func decodingOnAllCores(_ json: [UInt8]) -> (Content, [UInt8])? {
+        let long = JSONStrings.contents(in: json).filter { $0.count > longBytes }
+        if long.isEmpty { return nil }
+        let markers = long.indices.map(marker)
+        let outline = JSONStrings.replacing(long, in: json, with: markers.map { [Array($0.utf8)] })
+        guard var content = Content(json: outline) else { return nil }
+        let short = content.metadata
+        for (marker, range) in zip(markers, long) {
+            let keys = short.filter { $0.value == marker }.map(\.key)
+            guard keys.count == 1, let text = JSONStrings.decodedLines(range, in: json) else { return nil }
+            content.metadata[keys[0]] = text
+        }
+        return (content, outline)
     }
 }
 

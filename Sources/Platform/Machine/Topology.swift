@@ -102,8 +102,14 @@ public struct Topology: Sendable, Equatable, Codable {
 
     /// The machine this process runs on, within the calling thread's affinity.
     public static func ofThisMachine() throws(InputError) -> Topology {
-        var topology = try Topology(files: MachineFiles(root: "/"), isThisMachine: true, place: "/sys")
+        var topology = try ignoringLoad()
         topology.busyCPUs = BusyCPUs.now()
+        return topology
+    }
+
+    /// The same without the busy CPUs, which take long to find on a busy machine.
+    static func ignoringLoad() throws(InputError) -> Topology {
+        var topology = try Topology(files: MachineFiles(root: "/"), isThisMachine: true, place: "/sys")
         topology.claims = .ofThisMachine
         topology.grantedCPUs = unsafe getenv("SLURM_CPUS_PER_TASK").flatMap { Int(unsafe String(cString: $0)) }
         return topology

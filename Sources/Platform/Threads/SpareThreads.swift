@@ -16,7 +16,7 @@ internal import Synchronization
     private static let idleNanoseconds: Int64 = 200_000_000
 
     /// The most threads that work on one loop, with the caller.
-    private let limit = (try? Topology.ofThisMachine())?.affordableHelperCount ?? 1
+    private let limit = (try? Topology.ignoringLoad())?.affordableHelperCount ?? 1
     private let isBusy = Atomic(false)
     /// The threads that exist. Relaxed: if one ends unnoticed, a loop only has less help.
     private let started = Atomic(0)

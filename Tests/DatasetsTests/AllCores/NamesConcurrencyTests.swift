@@ -35,6 +35,18 @@ import Testing
         #expect(NameTable(lines: lines + "\n7") == nil)
     }
 
+    @Test(arguments: ["short", "long text 0"])
+    func `long metadata of a model are written as Foundation writes them, and read back`(other: String) throws {
+        // The backslash and the n at the end of a name are no newline.
+        let names = (0..<9_000).map { "é\"\($0)\\n\\" }.joined(separator: "\n")
+        let metadata = ["users": names, "items": String(repeating: "x", count: 70_000), "other": other]
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        let bytes = try SafeTensorsHeader([], metadata: metadata).bytes()
+        #expect(try bytes.dropFirst(8).starts(with: encoder.encode(["__metadata__": metadata])))
+        #expect(try SafeTensorsHeader.parse(bytes, name: "model").header.metadata == metadata)
+    }
+
     @Test func `a set of keys counts the repeats, and skips rows without a key`() throws {
         let keys = (0..<9_000).map { $0 % 7 == 3 ? nil : UInt64($0 * $0 % 5_003) << 32 }
         let present = keys.compactMap(\.self)

@@ -172,6 +172,11 @@ private struct Content {
         buffer = try PageBuffer(count: 256 << 10)
     }
 
+    /// A reader of open data, which must stay open.
+    convenience init(_ input: DataInput) throws(InputError) {
+        try self.init(input.decoder, plainFile: input.isPlainFile ? (input.file.descriptor, input.name) : nil)
+    }
+
     /// The next `wanted` bytes of the header, or fewer at the end of the file.
     func header(_ wanted: Int) throws(InputError) -> [UInt8] {
         var bytes: [UInt8] = []
@@ -188,7 +193,7 @@ private struct Content {
     func numbers<Value: DenseElement>(
         _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
     ) throws(InputError) -> Int {
-        var done = unsafe keepsRemainders ? 0 : numbersOnAllCores(wanted, type, into: target)
+        var done = unsafe numbersOnAllCores(wanted, type, into: target)
         while done < wanted {
             let bytes = min(buffer.count, (wanted - done) * type.byteCount)
             let got = try fill(bytes)
@@ -208,15 +213,18 @@ private struct Content {
     ) -> Int {
         guard let descriptor = plainFile?.descriptor else { return 0 }
         let (start, size) = (count, type.byteCount)
-        let failed = Blocks.map(of: wanted) { block -> Int? in
+        let keepsRemainders = keepsRemainders
+        let blocks = Blocks.map(of: wanted) { block -> [LabelRemainder]? in
             let raw = UnsafeMutableRawPointer.allocate(byteCount: block.count * size, alignment: 8)
             defer { unsafe raw.deallocate() }
             let got = unsafe pread(descriptor, raw, block.count * size, start + block.lowerBound * size)
-            guard got == block.count * size else { return block.lowerBound }
+            guard got == block.count * size else { return nil }
             unsafe Value.take(block.count, type, at: raw, into: target + block.lowerBound)
-            return nil
+            return keepsRemainders ? unsafe type.remainders(block.count, at: raw, firstRow: block.lowerBound) : []
         }
-        let done = failed.compactMap(\.self).first ?? wanted
+        let whole = blocks.prefix { $0 != nil }.compactMap(\.self)
+        remainders += whole.joined()
+        let done = min(wanted, whole.count * Blocks.usualLength)
         count += done * size
         return done
     }

@@ -1,6 +1,5 @@
 // Writes and reads the lists of codes in the JSON of a `TableEncoding`. One thread calls it, and all cores work.
 
-internal import FoundationEssentials
 internal import Platform
 
 /// The arrays `"codes":[…]` of a compact JSON text. They may hold millions of texts, which Foundation would convert one
@@ -13,18 +12,11 @@ struct CodeLists {
     private var lists: [(bytes: Range<Int>, strings: Range<Int>)] = []
 
     private static let opening = Array(#""codes":["#.utf8)
-    private static var quote: UInt8 { UInt8(ascii: "\"") }
-    private static var backslash: UInt8 { UInt8(ascii: "\\") }
 
     /// Finds the lists that have only strings and commas.
     init(in json: [UInt8]) {
         func byte(_ place: Int) -> Unicode.Scalar { Unicode.Scalar(json.indices.contains(place) ? json[place] : 0) }
-        let quotes = Blocks.indices(of: json.count) { place in
-            guard json[place] == Self.quote else { return false }
-            var backslashes = 0
-            while byte(place - backslashes - 1) == "\\" { backslashes += 1 }
-            return backslashes.isMultiple(of: 2)
-        }
+        let quotes = JSONStrings.quotes(in: json)
         self.json = json
         self.quotes = quotes
         // The strings that a comma and another string do not follow: keys, and the last strings of lists.
@@ -44,23 +36,21 @@ struct CodeLists {
     /// The JSON text with other codes in each list.
     func replaced(by codes: [NameList]) -> [UInt8] {
         precondition(codes.count == lists.count, "\(codes.count) lists of codes for \(lists.count)")
-        var parts: [[UInt8]] = []
-        var copied = 0
-        for (list, names) in zip(lists, codes) {
-            parts.append(Array(json[copied..<list.bytes.lowerBound]))
-            parts += unsafe names.withTexts { texts in
+        let replacements = codes.map { names in
+            unsafe names.withTexts { texts in
                 Blocks.map(of: names.count, length: Blocks.shortLength) { block in
                     var bytes: [UInt8] = []
                     for k in block {
                         if k > 0 { bytes.append(UInt8(ascii: ",")) }
-                        unsafe Self.append(texts[k], to: &bytes)
+                        bytes.append(JSONStrings.quote)
+                        unsafe JSONStrings.append(texts[k], to: &bytes)
+                        bytes.append(JSONStrings.quote)
                     }
                     return bytes
                 }
             }
-            copied = list.bytes.upperBound
         }
-        return Blocks.concatenated(parts + [Array(json[copied...])])
+        return JSONStrings.replacing(lists.map(\.bytes), in: json, with: replacements)
     }
 
     /// The codes of list k; nil if one of them is not a valid JSON string.
@@ -71,42 +61,15 @@ struct CodeLists {
             NameList(count: strings.count) { place, bytes in
                 let first = 2 * (strings.lowerBound + place)
                 let text = unsafe UnsafeBufferPointer(rebasing: json[quotes[first] + 1..<quotes[first + 1]])
-                guard unsafe text.contains(where: Self.needsEscape) else {
-                    return unsafe bytes.append(contentsOf: text)
+                if unsafe text.allSatisfy({ $0 < 0x80 && !JSONStrings.needsEscape($0) }) {
+                    unsafe bytes.append(contentsOf: text)
+                } else if let code = unsafe JSONStrings.decoded(text) {
+                    bytes += code.utf8
+                } else {
+                    isValid.withLock { $0 = false }
                 }
-                let literal = unsafe Data(json[quotes[first]...quotes[first + 1]])
-                guard let code = try? JSONDecoder().decode(String.self, from: literal) else {
-                    return isValid.withLock { $0 = false }
-                }
-                bytes += code.utf8
             }
         }
         return isValid.withLock { $0 } ? names : nil
-    }
-
-    private static func needsEscape(_ byte: UInt8) -> Bool { byte < 0x20 || byte == quote || byte == backslash }
-
-    /// Appends a JSON string, with the escapes that Foundation uses.
-    private static func append(_ text: UnsafeBufferPointer<UInt8>, to bytes: inout [UInt8]) {
-        bytes.append(quote)
-        if unsafe text.contains(where: needsEscape) {
-            unsafe bytes += text.flatMap { needsEscape($0) ? Array(escape($0).utf8) : [$0] }
-        } else {
-            unsafe bytes.append(contentsOf: text)
-        }
-        bytes.append(quote)
-    }
-
-    private static func escape(_ byte: UInt8) -> String {
-        switch byte {
-        case quote: #"\""#
-        case backslash: #"\\"#
-        case 8: #"\b"#
-        case 9: #"\t"#
-        case 10: #"\n"#
-        case 12: #"\f"#
-        case 13: #"\r"#
-        default: #"\u00"# + String(byte / 16) + String(byte % 16, radix: 16)
-        }
     }
 }

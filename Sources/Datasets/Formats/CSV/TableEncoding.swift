@@ -96,20 +96,21 @@ extension TableEncoding {
     }
 
     package init(json: ArraySlice<UInt8>, at place: String) throws(InputError) {
-        guard String(validating: json, as: UTF8.self) != nil,
-            let found = Self.decoding(CodeLists(in: Array(json)))
-                ?? (try? JSONDecoder().decode(Self.self, from: Data(json))),
-            found.isValid
-        else {
+        let bytes = unsafe json.withUnsafeBufferPointer { unsafe Blocks.copy(of: $0) }
+        guard let found = Self.decoding(CodeLists(in: bytes)) ?? Self.decoding(bytes), found.isValid else {
             throw InputError(at: place, found: "a damaged list of columns", expected: "the line that train wrote")
         }
         self = found
     }
 
+    private static func decoding(_ json: [UInt8]) -> Self? {
+        String(validating: json, as: UTF8.self) == nil ? nil : try? JSONDecoder().decode(Self.self, from: Data(json))
+    }
+
     /// Decodes the codes on all cores. Nil unless the text has the compact form that `json()` writes.
     private static func decoding(_ lists: CodeLists) -> Self? {
         let outline = lists.replaced(by: Array(repeating: NameList(), count: lists.count))
-        guard var found = try? JSONDecoder().decode(Self.self, from: Data(outline)) else { return nil }
+        guard var found = decoding(outline) else { return nil }
         let coded = found.columns.indices.filter { found.columns[$0].codes != nil }
         guard coded.count == lists.count else { return nil }
         for (k, column) in coded.enumerated() {
