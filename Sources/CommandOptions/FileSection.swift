@@ -11,7 +11,8 @@ public final class FileSection: OptionSection {
 
     public let modelIn = file(
         .modelIn,
-        "Start from this saved model. Options that describe the model then default to its properties.", [.train],
+        "Continue this saved model, which keeps all that it knows. Options that describe the model default to its properties.",
+        [.train],
         OptionTraits(rare: true, soughtAs: ["load", "checkpoint"]))
 
     public let gradientOut = file(

@@ -38,7 +38,7 @@ package struct Continuation: Sendable {
         let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : max(Self.assumedRows, earlier == nil ? file.rows : 0))
         let byRows = min(1, (isFactorisation ? 1 : 2) * Double(file.rows) / (Double(seen) + Double(file.rows)))
         stepShare = max(byRows, newShare)
-        let added = "the file adds \(Quantity.plural(file.rows, "row"))"
+        let added = "the file adds \(Quantity.grouped(file.rows)) \(file.rows == 1 ? "row" : "rows")"
         reason =
             if newShare > byRows {
                 "\(Quantity.percent(newShare)) of the file is new to the model"

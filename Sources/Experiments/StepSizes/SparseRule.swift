@@ -7,8 +7,8 @@ internal import Training
 ///
 /// Only large steps learn a feature with few rows. A small sample shows their noise, but not their gain.
 struct SparseRule: PilotRule {
-    /// With fewer rows, the best trial is too often a lucky one.
-    static let fewestRows = 2_000
+    /// With fewer rows, the best trial is too often a lucky one. On 2,800 real texts, it was twice the best step size.
+    static let fewestRows = 5_000
 
     /// The first sample is an eighth of the rows, within these limits.
     private static let firstRows = 5_000.0...50_000.0

@@ -151,7 +151,7 @@ extension TableFields {
         }
         if unknown > 0 {
             notes.append(
-                "\(unknown) of \(all) text fields have a code that the training data lack, and count as absent")
+                "\(unknown) of \(all) text fields have a code that the model lacks, and are left out")
         }
         return columns.map(\.features)
     }
