@@ -12,9 +12,22 @@ public func addClassProducts(
     _ values: UnsafePointer<Float>, _ count: Int, classes: Int
 ) {
     if isShared {
-        unsafe addProducts(SharedAccess.self, to: sums, model, indices, values, count, classes)
+        unsafe addProducts(SharedAccess.self, to: sums, model, indices, values, count, classes) { _ in }
     } else {
-        unsafe addProducts(PlainAccess.self, to: sums, model, indices, values, count, classes)
+        unsafe addProducts(PlainAccess.self, to: sums, model, indices, values, count, classes) { _ in }
+    }
+}
+
+/// The same, and meanwhile prefetches the weights of the `count` features at `later`.
+package func addClassProducts(
+    to sums: UnsafeMutablePointer<Float>, _ model: ParameterPointer, isShared: Bool, _ indices: UnsafePointer<UInt32>,
+    _ values: UnsafePointer<Float>, _ count: Int, classes: Int, prefetching later: UnsafePointer<UInt32>
+) {
+    @inline(__always) func prefetch(_ i: Int) { unsafe prefetchWeights(model, of: later[i], classes: classes) }
+    if isShared {
+        unsafe addProducts(SharedAccess.self, to: sums, model, indices, values, count, classes, prefetch: prefetch)
+    } else {
+        unsafe addProducts(PlainAccess.self, to: sums, model, indices, values, count, classes, prefetch: prefetch)
     }
 }
 
@@ -84,12 +97,13 @@ private struct Outputs {
 
 @inline(__always) private func addProducts<Access: ModelAccess>(
     _: Access.Type, to sums: UnsafeMutablePointer<Float>, _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>,
-    _ values: UnsafePointer<Float>, _ count: Int, _ classes: Int
+    _ values: UnsafePointer<Float>, _ count: Int, _ classes: Int, prefetch: (_ i: Int) -> Void
 ) {
     if classes < 8 {
         for k in 0..<classes {
             var sum = unsafe sums[k]
             for i in 0..<count {
+                if k == 0 { prefetch(i) }
                 unsafe sum.addProduct(Access.load(model + (Int(indices[i]) &* classes &+ k)), values[i])
             }
             unsafe sums[k] = sum
@@ -103,6 +117,7 @@ private struct Outputs {
         var (sumA, sumB) = unsafe (eight(sums, a), eight(sums, b))
         var (sumC, sumD) = unsafe (eight(sums, c), eight(sums, d))
         for i in 0..<count {
+            if first == 0 { prefetch(i) }
             let weights = unsafe model + Int(indices[i]) &* classes
             let value = unsafe SIMD8<Float>(repeating: values[i])
             unsafe sumA.addProduct(Access.loadEight(weights + a), value)

@@ -23,14 +23,13 @@ public import CPlatformShims
         return prefetch
     }
 
-    /// For rows that are mostly visited as they are stored, and each applied before the next is read.
+    /// For rows that are mostly visited as they are stored.
     ///
     /// A step then spreads its prefetches over its own arithmetic. That is faster than `byRow`, because a core can wait for only about
     /// 12 cache lines at a time.
-    package static func inStorageOrder(rows: Int, nonzeros: Int) -> Self {
+    package static func inStorageOrder(nonzeros: Int, distance: Int) -> Self {
         var prefetch = Self()
-        // Half of the prefetches come only when a row is applied, so the distance must exceed the length of most rows.
-        prefetch.distance = max(64, 2 * nonzeros / max(1, rows))
+        prefetch.distance = distance
         prefetch.end = nonzeros - prefetch.distance + 1
         return prefetch
     }
@@ -60,19 +59,21 @@ package func prefetchWeights(_ model: UnsafeRawPointer, _ indices: UnsafePointer
 }
 
 /// Prefetches the weights of `count` features, in a model with `classes` adjacent floats for each feature.
-///
-/// Prefetches at most the first 256 bytes of a feature. From there on the processor's own prefetcher follows.
 @inlinable @inline(__always)
 package func prefetchWeights(_ model: UnsafeRawPointer, _ indices: UnsafePointer<UInt32>, _ count: Int, classes: Int) {
-    let stride = 4 &* classes
-    let last = min(stride, 256) &- 4
-    for k in 0..<count {
-        let weights = unsafe model + stride &* Int(indices[k])
-        var offset = 0
-        while offset < last {
-            unsafe relaxed_prefetch(weights + offset)
-            offset &+= 64
-        }
-        unsafe relaxed_prefetch(weights + last)
+    for k in 0..<count { unsafe prefetchWeights(model, of: indices[k], classes: classes) }
+}
+
+/// Prefetches the `classes` adjacent weights of one feature.
+///
+/// Prefetches at most the first 256 bytes. From there on the processor's own prefetcher follows.
+@inlinable @inline(__always) package func prefetchWeights(_ model: UnsafeRawPointer, of feature: UInt32, classes: Int) {
+    let weights = unsafe model + 4 &* classes &* Int(feature)
+    let last = min(4 &* classes, 256) &- 4
+    var offset = 0
+    while offset < last {
+        unsafe relaxed_prefetch(weights + offset)
+        offset &+= 64
     }
+    unsafe relaxed_prefetch(weights + last)
 }

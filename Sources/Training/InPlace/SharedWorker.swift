@@ -96,12 +96,16 @@ final class SharedWorker: @unchecked Sendable {
     /// Whether its steps are applied later than they are read, or to other parameters.
     var defersSteps: Bool { batchSize > 1 || makeLossStep != nil }
 
-    /// How its steps along `rows` prefetch the weights of a model with one float for each of `features`.
+    /// How its steps along `rows` prefetch the weights of a model with `outputs` floats for each of `features`.
     func weightPrefetch(_ rows: CSRRows, features: Int) -> WeightPrefetch {
-        guard CoreCache.isExceeded(byParameters: features) else { return WeightPrefetch() }
-        let isInStorageOrder = schedule.blockLength > 1 || schedule.order == .sequential
-        guard isInStorageOrder && batchSize == 1 else { return .byRow }
-        return unsafe .inStorageOrder(rows: rows.rowCount, nonzeros: rows.rowOffsets[rows.rowCount])
+        guard CoreCache.isExceeded(byParameters: features * outputs) else { return WeightPrefetch() }
+        guard schedule.blockLength > 1 || schedule.order == .sequential else { return .byRow }
+        let nonzeros = unsafe rows.rowOffsets[rows.rowCount]
+        if outputs > 1 { return .inStorageOrder(nonzeros: nonzeros, distance: 16) }
+        // A linear step makes half of its prefetches when it applies a row. So it must apply each row before it reads
+        // the next, and the distance must exceed the length of most rows.
+        guard batchSize == 1 else { return .byRow }
+        return unsafe .inStorageOrder(nonzeros: nonzeros, distance: max(64, 2 * nonzeros / max(1, rows.rowCount)))
     }
 
     /// The step size per row of its next update.

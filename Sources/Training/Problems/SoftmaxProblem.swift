@@ -106,7 +106,8 @@ extension SoftmaxProblem: InPlaceProblem {
                 unsafe .softmax(
                     SoftmaxStep(
                         rows, features: features, objective, on: model, isShared: true, penalty: penalty,
-                        dither: worker.dither.pointer))
+                        dither: worker.dither.pointer
+                    ).prefetching(for: worker))
             })
     }
 
@@ -124,7 +125,8 @@ extension SoftmaxProblem: InPlaceProblem {
             unsafe .softmax(
                 SoftmaxStep(
                     self.train, self.objective, on: parameters.pointer, isShared: !worker.isAlone,
-                    penalty: spreadsPenalty ? self.penalty?.weights.pointer : nil, dither: worker.dither.pointer))
+                    penalty: spreadsPenalty ? self.penalty?.weights.pointer : nil, dither: worker.dither.pointer
+                ).prefetching(for: worker))
         }
     }
 }
@@ -143,7 +145,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
     private let penalty: UnsafePointer<Float>?
     private let dither: UnsafeMutablePointer<UInt64>?
     private let classes: Int
-    let prefetchesByRow: Bool
+    var weightPrefetch = WeightPrefetch()
 
     /// A step along rows of `data`. Both `data` and the model must stay alive.
     init(
@@ -166,9 +168,15 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
         self.objective = objective
         self.features = features
         classes = objective.classes
-        prefetchesByRow = CoreCache.isExceeded(byParameters: features * objective.classes)
         unsafe self.penalty = unsafe penalty
         unsafe self.dither = unsafe dither
+    }
+
+    /// This step with the prefetching that suits the size of the model and the row order of `worker`.
+    fileprivate func prefetching(for worker: SharedWorker) -> SoftmaxStep {
+        var step = self
+        step.weightPrefetch = unsafe worker.weightPrefetch(rows, features: features)
+        return step
     }
 
     var outputCount: Int { classes }
@@ -185,8 +193,14 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
             unsafe outputs[k] =
                 objective.intercept ? model[features &* classes &+ k].load(ordering: .relaxed) : 0
         }
-        unsafe addClassProducts(
-            to: outputs, model, isShared: isShared, rows.indices + start, rows.values + start, count, classes: classes)
+        let (indices, values) = unsafe (rows.indices + start, rows.values + start)
+        if start &+ count < weightPrefetch.end {
+            unsafe addClassProducts(
+                to: outputs, model, isShared: isShared, indices, values, count, classes: classes,
+                prefetching: indices + weightPrefetch.distance)
+        } else {
+            unsafe addClassProducts(to: outputs, model, isShared: isShared, indices, values, count, classes: classes)
+        }
     }
 
     func differentiate(_ row: Int, _ outputs: UnsafeMutablePointer<Float>) -> Bool {
@@ -260,8 +274,12 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
     func prefetch(_ range: Range<Int>) { unsafe rows.prefetch(range) }
 
+    var prefetchesByRow: Bool { weightPrefetch.isByRow }
+
+    /// Prefetches only the start of a long row. A longer burst stalls the core for as long as the row's own loads would.
     func prefetchWeights(of row: Int) {
-        let (start, count) = nonzeros(row)
+        let (start, length) = nonzeros(row)
+        let count = min(length, 32)
         unsafe Kernels.prefetchWeights(model, rows.indices + start, count, classes: classes)
         if let penalty = unsafe penalty { unsafe Kernels.prefetchWeights(penalty, rows.indices + start, count) }
     }

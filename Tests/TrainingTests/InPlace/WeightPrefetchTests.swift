@@ -26,10 +26,30 @@ import Testing
             }
             return withExtendedLifetime((worker, penalty, problem)) { model.values }
         }
-        let prefetch: WeightPrefetch = isByRow ? .byRow : .inStorageOrder(rows: 200, nonzeros: data.nonzeroCount)
+        let prefetch: WeightPrefetch = isByRow ? .byRow : .inStorageOrder(nonzeros: data.nonzeroCount, distance: 64)
         let plain = try trained(with: WeightPrefetch())
         #expect(plain.contains { $0 != 0 })
         #expect(try trained(with: prefetch) == plain)
+    }
+
+    @Test(arguments: [3, 10, 40], [true, false])
+    func `softmax steps that prefetch give the same scores`(classes: Int, isShared: Bool) throws {
+        let data = try classificationRows(20)
+        let objective = SoftmaxObjective(classes: classes)
+        let model = try SharedParameters(count: objective.parameterCount(features: data.featureCount))
+        for j in 0..<model.count { model[j] = Float(j % 7) / 3 - 1 }
+        func scores(with prefetch: WeightPrefetch) -> [[Float]] {
+            var step = SoftmaxStep(data, objective, on: model.pointer, isShared: isShared)
+            step.weightPrefetch = prefetch
+            return (0..<data.rowCount).map { row in
+                var scores = [Float](repeating: 0, count: classes)
+                step.predict(row, into: &scores)
+                return scores
+            }
+        }
+        let ahead = WeightPrefetch.inStorageOrder(nonzeros: data.nonzeroCount, distance: 16)
+        #expect(ahead.end > 16 && scores(with: ahead) == scores(with: WeightPrefetch()))
+        withExtendedLifetime((model, data)) {}
     }
 
     @Test(arguments: 0...21)
@@ -46,7 +66,7 @@ import Testing
 
     @Test(arguments: [10, 64, 65, 5_000])
     func `a step reads no index after the last nonzero`(nonzeros: Int) {
-        let prefetch = WeightPrefetch.inStorageOrder(rows: 10, nonzeros: nonzeros)
+        let prefetch = WeightPrefetch.inStorageOrder(nonzeros: nonzeros, distance: 64)
         let lastRowEnd = prefetch.end - 1
         #expect(lastRowEnd + prefetch.distance == nonzeros)
     }
