@@ -1,4 +1,5 @@
 import Histogram
+internal import Platform
 
 /// The staleness of a run in updates: its distribution over all workers and for each worker, and related figures.
 public struct StalenessSummary: Codable, Sendable, Equatable {
@@ -208,13 +209,25 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     public var measurementCost: MeasurementCost?
 
     public init(method: Method, every: Int, recorders: [StalenessRecorder], readSpans: [StalenessRecorder] = []) {
+        self.init(.staleness, method: method, every: every, recorders: recorders, readSpans: readSpans)
+    }
+
+    /// The same for what the recorders have counted. Only staleness gets a fitted law.
+    package init(
+        _ counts: Counted, method: Method, every: Int, recorders: [StalenessRecorder],
+        readSpans: [StalenessRecorder] = []
+    ) {
+        self.counts = counts
         self.method = method
         self.every = every
         let merged = StalenessRecorder(all: recorders)
         all = Distribution(merged)
-        perWorker = recorders.enumerated().map { rank, recorder in Distribution(recorder, rank: rank) }
+        let blocks = Blocks.map(of: recorders.count, length: 4) { $0.map { Distribution(recorders[$0], rank: $0) } }
+        perWorker = Array(blocks.joined())
         if merged.count > 0 { concurrencyMean = Double(merged.sum) / Double(merged.count) + 1 }
-        if all.count > 0, method == .exact || method == .sampled { fit = DelayFitter(all, every: every).fit }
+        if all.count > 0, counts == .staleness, method == .exact || method == .sampled {
+            fit = DelayFitter(all, every: every).fit
+        }
         if !readSpans.isEmpty { readSpan = Distribution(StalenessRecorder(all: readSpans)) }
     }
 

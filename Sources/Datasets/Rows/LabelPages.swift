@@ -54,13 +54,7 @@ final class LabelPages: Sendable {
     }
 
     /// The distinct labels. They are counted once, since many decisions depend on them.
-    var summary: LabelSummary {
-        counted.withLock { known in
-            let summary = known ?? LabelSummary(of: self)
-            known = summary
-            return summary
-        }
-    }
+    var summary: LabelSummary { counted.once { LabelSummary(of: self) } }
 
     /// New labels: `change` of each label. It is called on several threads at once.
     @inline(__always) func mapped(_ change: (Label) -> Float) throws(InputError) -> LabelPages {

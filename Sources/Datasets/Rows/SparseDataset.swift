@@ -178,27 +178,21 @@ final class NonzeroPages: Sendable {
 
     /// The largest number of nonzeros in a row. It is computed once, since the buffers of each worker depend on it.
     var longestRow: Int {
-        longest.withLock { known in
-            if let known { return known }
+        longest.once {
             let offsets = unsafe rowOffsets.pointer
             let blocks = Blocks.map(of: rowOffsets.count - 1) { rows in
                 rows.reduce(0) { unsafe max($0, offsets[$1 + 1] - offsets[$1]) }
             }
-            known = blocks.max()
-            return known ?? 0
+            return blocks.max() ?? 0
         }
     }
 
     /// The sum of the squares of all values. It is computed once, since several step sizes depend on it.
     var sumOfSquares: Double {
-        squares.withLock { known in
-            let sum =
-                known
-                ?? Blocks.sum(of: values.count, length: Self.blockValues) {
-                    unsafe Kernels.sumOfSquares(values.pointer + $0.lowerBound, count: $0.count)
-                }
-            known = sum
-            return sum
+        squares.once {
+            Blocks.sum(of: values.count, length: Self.blockValues) {
+                unsafe Kernels.sumOfSquares(values.pointer + $0.lowerBound, count: $0.count)
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 // Fits a law to a histogram of tau. Any thread may use it.
 
 internal import Glibc
+internal import Platform
 
 extension StalenessSummary {
     /// The law that describes a distribution of tau.
@@ -74,7 +75,11 @@ struct DelayFitter {
         // A binomial whose mean is nearly its trials would only be another name for a constant.
         let flexible: [Family] = best.distance < Self.tolerance ? [.negativeBinomial] : [.binomial, .negativeBinomial]
         for families in [[.geometric, .poisson], flexible] where best.distance > margin {
-            best = preferring(best, to: closest(families.map { candidate($0, estimator.point($0)) }))
+            // A search through a wide histogram takes so long that each family gets a thread.
+            let found = Blocks.map(of: families.count, length: cells.count > 256 ? 1 : families.count) { block in
+                families[block].map { candidate($0, estimator.point($0)) }
+            }
+            best = preferring(best, to: closest(Array(found.joined())))
         }
         // Rounding must not let a distance of exactly `tolerance` pass.
         let fits = best.distance + 1e-9 < Self.tolerance + (best.law?.family == .constant ? 0 : samplingDistance)

@@ -40,12 +40,13 @@ enum WeightLines {
     }
 
     private static func newlines(in text: UnsafeBufferPointer<UInt8>) -> Int {
-        var count = 0
-        // Sums of 128 bytes fit into a byte, so the compiler can add 32 of them at once.
-        for first in stride(from: 0, to: text.count, by: 128) {
-            var some: UInt8 = 0
-            for k in first..<min(text.count, first + 128) { some &+= unsafe text[k] == UInt8(ascii: "\n") ? 1 : 0 }
-            count += Int(some)
+        let bytes = UnsafeRawBufferPointer(text)
+        let lowBits: UInt64 = 0x7F7F_7F7F_7F7F_7F7F
+        var count = unsafe text[(text.count / 8 * 8)...].count { $0 == UInt8(ascii: "\n") }
+        for k in 0..<text.count / 8 {
+            // Newlines become zero bytes, and only these end up with their high bit clear.
+            let word = unsafe bytes.loadUnaligned(fromByteOffset: 8 &* k, as: UInt64.self) ^ 0x0A0A_0A0A_0A0A_0A0A
+            count &+= (~(((word & lowBits) &+ lowBits) | word | lowBits)).nonzeroBitCount
         }
         return count
     }

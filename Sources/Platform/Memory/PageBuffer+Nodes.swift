@@ -53,29 +53,32 @@ extension PageBuffer {
     /// Copies the touched pages of a range to newly allocated pages, which the kernel takes from the nodes of the current policy. Addresses do
     /// not change.
     func renew(_ pages: Range<Int>) {
-        let most = Page.hugeBytes
-        let copy = UnsafeMutableRawPointer.allocate(byteCount: most, alignment: 64)
-        defer { unsafe copy.deallocate() }
-        var isThere = [UInt8](repeating: 0, count: most / Page.bytes)
-        var next = pages.lowerBound
-        while next < pages.upperBound {
-            let memory = unsafe UnsafeMutableRawPointer(base) + next
-            // Stops at the next huge-page boundary, so that huge pages stay whole.
-            let bytes = min(most - Int(bitPattern: memory) % most, pages.upperBound - next)
-            next += bytes
-            let count = bytes / Page.bytes
-            guard unsafe mincore(memory, count * Page.bytes, &isThere) == 0 else { continue }
-            var page = 0
-            while page < count {
-                // Skips pages that are not in memory: untouched ones take no space, and swapped-out ones must not be dropped.
-                let run = isThere[page..<count].prefix { ($0 & 1 != 0) == (isThere[page] & 1 != 0) }
-                defer { page = run.endIndex }
-                if run[page] & 1 == 0 { continue }
-                let (from, bytes) = unsafe (memory + page * Page.bytes, run.count * Page.bytes)
-                unsafe memcpy(copy, from, bytes)
-                unsafe madvise(from, bytes, MADV_DONTNEED)
-                unsafe memcpy(from, copy, bytes)
+        // Blocks begin with a huge page, so that these stay whole.
+        let first = unsafe pages.lowerBound - (Int(bitPattern: base) + pages.lowerBound) % Page.hugeBytes
+        // Each thread holds a copy of a huge page. With four for each block, the copies take at most a quarter more memory.
+        Blocks.forEach(of: pages.upperBound - first, length: 4 * Page.hugeBytes) { block in
+            for start in stride(from: first + block.lowerBound, to: first + block.upperBound, by: Page.hugeBytes) {
+                renew(withinHugePage: (start..<start + Page.hugeBytes).clamped(to: pages))
             }
+        }
+    }
+
+    private func renew(withinHugePage pages: Range<Int>) {
+        let memory = unsafe UnsafeMutableRawPointer(base) + pages.lowerBound
+        var isThere = [UInt8](repeating: 0, count: pages.count / Page.bytes)
+        guard unsafe mincore(memory, isThere.count * Page.bytes, &isThere) == 0 else { return }
+        let copy = UnsafeMutableRawPointer.allocate(byteCount: pages.count, alignment: 64)
+        defer { unsafe copy.deallocate() }
+        var page = 0
+        while page < isThere.count {
+            // Skips pages that are not in memory: untouched ones take no space, and swapped-out ones must not be dropped.
+            let run = isThere[page...].prefix { ($0 & 1 != 0) == (isThere[page] & 1 != 0) }
+            defer { page = run.endIndex }
+            if run[page] & 1 == 0 { continue }
+            let (from, bytes) = unsafe (memory + page * Page.bytes, run.count * Page.bytes)
+            unsafe memcpy(copy, from, bytes)
+            unsafe madvise(from, bytes, MADV_DONTNEED)
+            unsafe memcpy(from, copy, bytes)
         }
     }
 

@@ -30,3 +30,16 @@
         return try unsafe body(&storage.pointee)
     }
 }
+
+extension Locked {
+    /// The value, which the first caller computes. Other callers wait for it meanwhile.
+    package func once<Known, Failure: Error>(_ compute: () throws(Failure) -> Known) throws(Failure) -> Known
+    where Value == Known? {
+        try withLock { value throws(Failure) in
+            if let value { return value }
+            let computed = try compute()
+            value = computed
+            return computed
+        }
+    }
+}

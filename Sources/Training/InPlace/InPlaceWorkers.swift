@@ -231,9 +231,9 @@ extension InPlaceWorkers {
         let recorders = workers.map { $0.copy?.staleness ?? $0.staleness }
         if recording == .off { return StalenessSummary(method: .off, every: 0, recorders: recorders) }
         guard let observation else {
-            var summary = StalenessSummary(method: .exact, every: 1, recorders: recorders)
+            var summary = StalenessSummary(
+                copies == nil ? .staleness : .mergeDelay, method: .exact, every: 1, recorders: recorders)
             if copies != nil {
-                summary.counts = .mergeDelay
                 let delayedBy = workers.compactMap { $0.copy?.delayedBy }
                 summary.delayedBy = delayedBy.isEmpty ? nil : delayedBy
                 // Merge delay counts updates that were made but not merged yet. No gradient was in flight during that time.

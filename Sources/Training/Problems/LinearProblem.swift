@@ -15,6 +15,7 @@ public final class LinearProblem: MinibatchProblem {
     let test: SparseDataset?
     let steepestRow = SteepestRow()
     private let counted = Locked<SparsePenalty?>(nil)
+    private let sampledCurvature = Locked<Double??>(nil)
 
     /// The labels must suit the objective: -1 and +1 for classification.
     public init(objective: LinearObjective, train: SparseDataset, test: SparseDataset? = nil) {
@@ -149,6 +150,11 @@ extension LinearProblem: InPlaceProblem {
                         dither: worker.dither.pointer
                     ).prefetching(for: worker))
             })
+    }
+
+    /// It is kept, because each check of a run asks for it.
+    func largestCurvature() throws(InputError) -> Double? {
+        try sampledCurvature.once { () throws(InputError) in try capabilities.linearRows?.largestCurvature() }
     }
 
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {

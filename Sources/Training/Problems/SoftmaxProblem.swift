@@ -13,6 +13,7 @@ public final class SoftmaxProblem: MinibatchProblem {
     public let objective: SoftmaxObjective
     let train: SparseDataset
     let test: SparseDataset?
+    private let sampledCurvature = Locked<Double??>(nil)
     let penalty: SparsePenalty?
 
     /// Labels must be class indices: see `SparseDataset.classified`. `test` must have the same classes as `train`.
@@ -109,6 +110,11 @@ extension SoftmaxProblem: InPlaceProblem {
                         dither: worker.dither.pointer
                     ).prefetching(for: worker))
             })
+    }
+
+    /// It is kept, because each check of a run asks for it.
+    func largestCurvature() throws(InputError) -> Double? {
+        try sampledCurvature.once { () throws(InputError) in try capabilities.linearRows?.largestCurvature() }
     }
 
     func mergePeriod(replicas: Int, rows: Int) throws(InputError) -> MergePeriod {

@@ -102,19 +102,42 @@ final class MergePeriod: Sendable {
         let scale = (perOutput ?? curvature) / Float(max(1, seen))
         let together = Self.together(replicas: replicas)
         let csr = unsafe data.rows
+        let (rowCount, first) = unsafe (data.rowCount, sums.pointer)
+        @inline(__always) func nonzeros(_ i: Int) -> Range<Int> {
+            let row = i * rowCount / seen
+            return unsafe csr.rowOffsets[row]..<csr.rowOffsets[row + 1]
+        }
+        @inline(__always) func add(_ x: Float, to feature: Int, length: Float) {
+            unsafe first[feature * outputs] += scale * (x * x + together * x * (length - x))
+        }
         var squares = 0.0
+        var lengths = [Float](repeating: intercept ? 1 : 0, count: seen)
         for i in 0..<seen {
-            let row = i * data.rowCount / seen
-            let nonzeros = unsafe csr.rowOffsets[row]..<csr.rowOffsets[row + 1]
-            var length: Float = intercept ? 1 : 0
-            if together > 0 { for k in nonzeros { unsafe length += abs(csr.values[k]) } }
-            func add(_ value: Float, to feature: Int) {
-                let x = abs(value)
+            var length = lengths[i]
+            for k in nonzeros(i) {
+                let x = unsafe abs(csr.values[k])
                 squares += Double(x * x)
-                unsafe sums.pointer[feature * outputs] += scale * (x * x + together * x * (length - x))
+                length += x
             }
-            for k in nonzeros { unsafe add(csr.values[k], to: Int(csr.indices[k])) }
-            if intercept { add(1, to: data.featureCount) }
+            if together > 0 { lengths[i] = length }
+            if intercept {
+                squares += 1
+                add(1, to: data.featureCount, length: lengths[i])
+            }
+        }
+        // The sums of a wide model miss the caches and touch new pages, so threads divide its features.
+        let width =
+            data.featureCount <= Blocks.usualLength
+            ? Blocks.usualLength : data.featureCount / min(32, Blocks.threadCount) + 1
+        Blocks.forEach(of: data.featureCount, length: width) { [lengths] own in
+            for i in 0..<seen {
+                let all = nonzeros(i)
+                var k = unsafe csr.firstNonzero(from: own.lowerBound, in: all)
+                while k < all.upperBound, unsafe Int(csr.indices[k]) < own.upperBound {
+                    unsafe add(abs(csr.values[k]), to: Int(csr.indices[k]), length: lengths[i])
+                    k += 1
+                }
+            }
         }
         if let penalty {
             let weights = unsafe penalty.shares.weights.pointer
