@@ -12,7 +12,8 @@ struct SparseRule: PilotRule {
 
     /// The first sample is an eighth of the rows, within these limits.
     private static let firstRows = 5_000.0...50_000.0
-    private static let mostRows = 200_000.0
+    /// If twice the rows would do, the rare features have enough rows to show their gain.
+    private static let toleratedGrowth = 2.0
     /// A sample that grows by less than this factor gives the same step size.
     private static let leastGrowth = 1.5
     /// Two epochs with this decay move a model about as far as any number with a decay of at most `usualDecay`.
@@ -20,16 +21,17 @@ struct SparseRule: PilotRule {
     private static let usualDecay = 0.3
 
     let problem: any SparseRowsProblem
+    var mostRows = 200_000.0
 
     func search(_ setup: StepLadder.Setup) throws -> PilotResult {
         let share = problem.usualShare(within: Self.firstRows)
         guard let first = try Self.stage(setup, of: problem, share: share) else { return PilotResult() }
-        let larger = min(1, share * first.neededGrowth, Self.mostRows / Double(problem.rowCount))
+        let larger = min(1, share * first.neededGrowth, mostRows / Double(problem.rowCount))
         let grows = larger >= Self.leastGrowth * share
         let last = try (grows ? Self.stage(setup, of: problem, share: larger) : nil) ?? first
         var result = last.result
-        // Without a sample of twice the size, the limit has cost little.
-        if last.neededGrowth >= 2, max(share, larger) <= 0.5, larger < share * first.neededGrowth {
+        // A sample with half of the rows has lost little by the limit.
+        if last.neededGrowth > 1, max(share, larger) <= 0.5, larger < share * first.neededGrowth {
             result.wasLimited = true
         }
         return result
@@ -44,7 +46,8 @@ struct SparseRule: PilotRule {
             let ladder = StepLadder(shortened(setup.afterShuffle), on: sample.problem)
         else { return nil }
         let best = try ladder.best(along: StepLadder.upwards)
-        return (ladder.result(choosing: best), try hasSeenGain(ladder, best: best) ? 1 : sample.neededGrowth)
+        let isEnough = try sample.neededGrowth <= toleratedGrowth || hasSeenGain(ladder, best: best)
+        return (ladder.result(choosing: best), isEnough ? 1 : sample.neededGrowth)
     }
 
     /// Whether at least 4 times `auto` has gained 1 percent of the constant's loss over `auto`. The sample then has
