@@ -84,7 +84,9 @@ final class InPlaceRunner: Runner {
 
     func fill() throws(InputError) {
         // The first evaluation reads the model. Some kernels give only small pages to memory that is read before it is written.
-        if usesMostPages { for model in [run.model, run.kept] { model.allocatePages(team: run.team) } }
+        if usesMostPages { run.model.allocatePages(team: run.team) }
+        // A trial only measures speed, and keeps no model.
+        if usesMostPages && !run.plan.options.isTrial { run.kept.allocatePages(team: run.team) }
         run.model.load(try InPlaceSetup.start(run.plan))
         switch run.plan.options.controlModels {
         case .shared:
