@@ -6,8 +6,19 @@ internal import Kernels
 internal import Measurement
 public import Platform
 
-/// The loop of the paper. Every worker runs it on the same model, and none takes a lock.
+/// Compiles the loop a second time for small models, on which the tests for prefetching would cost 3 percent.
 @inline(never) private func runHogwild(
+    _ worker: SharedWorker, _ step: some RowStep, _ rows: RowCursor, _ stepSize: EpochStepSize
+) {
+    if let step = step.withoutPrefetchTests {
+        hogwildLoop(worker, step, rows, stepSize)
+    } else {
+        hogwildLoop(worker, step, rows, stepSize)
+    }
+}
+
+/// The loop of the paper. Every worker runs it on the same model, and none takes a lock.
+@inline(__always) private func hogwildLoop(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: RowCursor, _ stepSize: EpochStepSize
 ) {
     var rows = rows
