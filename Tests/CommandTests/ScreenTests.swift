@@ -52,17 +52,21 @@ import Testing
     }
 
     @Test func `the README shows the headings that the commands print`() throws {
-        try workspace.write("data", sampleRows(200))
+        try workspace.write("data", sampleRows(300))
         let file = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../../README.md")
         let readme = try String(contentsOf: file.standardizedFileURL, encoding: .utf8)
         var (command, checked) = (Substring(), 0)
         for (place, block) in readme.components(separatedBy: "```").enumerated() where !place.isMultiple(of: 2) {
             if block.hasPrefix("sh\n") {
-                command = block.firstMatch(of: #/relaxed ([^\n&]*)/#)?.1 ?? ""
+                let joined = block.replacing(#/\s*\\\n\s*/#, with: " ").replacing("'", with: "")
+                command = joined.firstMatch(of: #/relaxed ([^\n&]*)/#)?.1 ?? ""
                 continue
             }
-            if headings(block).isEmpty { continue }
-            let outcome = try workspace.relaxed("\(command) data --test data")
+            // What these two print depends on the cores.
+            let variesByMachine = command.contains("distances") || command.hasPrefix("bench collectives")
+            if headings(block).isEmpty || command.isEmpty || variesByMachine { continue }
+            let small = command.hasPrefix("bench") ? "-b 4K -e 4K -n 1" : "data --test data"
+            let outcome = try workspace.relaxed("\(command) \(small)")
             let printed = headings(outcome.output)
             for heading in headings(block) {
                 checked += 1
