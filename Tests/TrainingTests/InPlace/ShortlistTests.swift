@@ -46,6 +46,14 @@ import Testing
         }
         let winner = Shortlist.winner(timed)
         #expect(winner?.workers == fastest && winner?.layout == .perCore)
-        #expect(timed.count <= 5 && !timed.contains { $0.layout == .shared })
+        #expect(timed.count <= 6 && !timed.contains { $0.layout == .shared })
+    }
+
+    @Test func `a trial finds all cores fastest although a few more than a cache are slow`() {
+        let speeds = [4: 50.0, 8: 100, 16: 60, 32: 90, 64: 200]
+        let estimated = speeds.keys.sorted().map {
+            Candidate(workers: $0, layout: .frequent, rowsPerSecond: $0 == 8 ? 100 : 50)
+        }
+        #expect(Shortlist.winner(Shortlist(estimated: estimated).search { speeds[$0.workers] })?.workers == 64)
     }
 }

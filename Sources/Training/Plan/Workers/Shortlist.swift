@@ -21,6 +21,9 @@ struct Shortlist {
     /// Ascending by their workers.
     let candidates: [Candidate]
     let starts: [Candidate]
+    /// The promising candidate with the most workers, which is timed last. A few workers beyond a cache can be slower than
+    /// a full cache, and many faster again.
+    private var largest: Candidate?
 
     /// Starts with the best count of each layout. `estimated` is ascending by its workers.
     init(estimated: [Candidate]) {
@@ -28,6 +31,7 @@ struct Shortlist {
         let promising = estimated.filter { $0.rowsPerSecond >= least }
         candidates = promising
         starts = HogwildLayout.allCases.compactMap { layout in Self.winner(promising.filter { $0.layout == layout }) }
+        largest = Self.winner(promising.filter { $0.workers == promising.last?.workers })
     }
 
     /// Starts with one worker, and goes through the counts that fill a cache, a node and a socket, up to `most`.
@@ -60,7 +64,9 @@ struct Shortlist {
             timed.append(Candidate(workers: candidate.workers, layout: candidate.layout, rowsPerSecond: rate))
         }
         starts.forEach(time)
-        while let best = Self.winner(timed), let next = neighbours(of: best).first(where: { !asked.contains($0) }) {
+        while let best = Self.winner(timed) {
+            let wanted = neighbours(of: best) + [largest].compactMap(\.self)
+            guard let next = wanted.first(where: { !asked.contains($0) }) else { break }
             time(next)
         }
         return timed

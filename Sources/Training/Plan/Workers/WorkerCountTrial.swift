@@ -10,7 +10,7 @@ package struct WorkerCountTrial {
     /// Returns the rows per second of N `workers` in a layout, or nil if they cannot run.
     package typealias Timing = @Sendable (_ workers: Int, _ layout: String?) -> Double?
 
-    /// A trial of layouts takes about a tenth of this, because each candidate starts its threads and fills its copies.
+    /// The shortest run that pays for a trial of layouts. Each candidate takes several milliseconds, also to start its threads and fill its copies.
     private static let shortestSeconds = 0.1
 
     /// The problem and the options as they were given.
