@@ -15,6 +15,8 @@ package struct Continuation: Sendable {
     private static let assumedRows = 50_000
     /// A second run on the same rows can only overfit or converge further.
     private static let shareForRepeatedFile = 0.25
+    /// Smaller steps would be lost when the weights are rounded to single precision.
+    private static let leastShare = 1e-4
 
     /// The step size as a share of the one that a new model would get on these rows, at most 1.
     package let stepShare: Double
@@ -37,7 +39,7 @@ package struct Continuation: Sendable {
         let isCounted = earlier != nil && earlier?.isPartial != true
         let seen = (earlier?.rows ?? 0) + (isCounted ? 0 : max(Self.assumedRows, earlier == nil ? file.rows : 0))
         let byRows = min(1, (isFactorisation ? 1 : 2) * Double(file.rows) / (Double(seen) + Double(file.rows)))
-        stepShare = max(byRows, newShare)
+        stepShare = max(byRows, newShare, Self.leastShare)
         let added = "the file adds \(Quantity.grouped(file.rows)) \(file.rows == 1 ? "row" : "rows")"
         reason =
             if newShare > byRows {

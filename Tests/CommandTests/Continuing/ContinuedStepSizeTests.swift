@@ -62,6 +62,14 @@ struct ContinuedStepSizeTests {
         #expect(try !notes("next --algorithm sgd").contains("starts again") && !notes("first").contains("starts again"))
     }
 
+    @Test func `a few rows still change a model of very many`() throws {
+        try workspace.write("first", DailyFile.linear.rows(96, of: 2...13, seed: 1))
+        try workspace.write("next", DailyFile.linear.rows(24, of: 2...13, seed: 2))
+        _ = try firstStep("first --model-out m")
+        try workspace.write("m", workspace.text("m").replacing("\"rows\":96", with: "\"rows\":9600000000000"))
+        #expect(abs(try share("next", .linear) / 1e-4 - 1) < 0.01)
+    }
+
     private func notes(_ line: String) throws -> String {
         let errors = try workspace.relaxed("train \(line) --workers 1 --epochs 2 --model-in m").errors
         return errors.split(whereSeparator: \.isWhitespace).joined(separator: " ")

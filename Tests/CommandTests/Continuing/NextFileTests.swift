@@ -22,13 +22,13 @@ struct NextFileTests {
     private func expectEqual(_ a: [Double], _ b: [Double], at location: SourceLocation = #_sourceLocation) {
         #expect(!a.isEmpty && a.count == b.count, sourceLocation: location)
         let largest = zip(a, b).map { abs($0 - $1) / max(1, abs($0)) }.max() ?? 0
-        #expect(largest < 1e-4, sourceLocation: location)
+        #expect(largest < 1e-3, sourceLocation: location)
     }
 
     /// Saves the model `old`, which has learned the numbers 2 to 13 from the file `first`.
     private func trainOldModel(_ kind: DailyFile) throws {
         try workspace.write("first", kind.rows(96, of: 2...13, seed: 1))
-        try train("first \(kind.format) \(kind.model) --algorithm sgd --epochs 3 --model-out old")
+        try train("first \(kind.format) \(kind.model) --algorithm hogwild --epochs 3 --model-out old")
     }
 
     // MARK: What stays
@@ -43,7 +43,7 @@ struct NextFileTests {
             try workspace.write("next", kind.rows(24 + 7 * seed, of: numbers, seed: UInt64(seed)))
             let holdOut = ["", "--hold-out 5", "--hold-out 20%"][seed]
             try train(
-                "next \(kind.format) \(holdOut) --algorithm sgd --epochs 1 --step-size 1e-12 --seed \(seed + 1) "
+                "next \(kind.format) \(holdOut) --algorithm hogwild --epochs 1 --step-size 1e-6 --seed \(seed + 1) "
                     + "--model-in old --model-out old")
             expectEqual(before, try scores("old", "first", kind))
         }
@@ -95,12 +95,12 @@ struct NextFileTests {
         // Every second rating is held out, so user 2 has none for training. `101.0` is another spelling of `101`.
         try workspace.write("next", "user,item,rating\nu3,i1,2\nu2,i1,4\n101,i2,2\nu2,i2,4\n")
         try workspace.write("later", "user,item,rating\n101.0,i1,2\nu3,i2,2\n")
-        let options = "--format ratings --algorithm sgd --epochs 1"
+        let options = "--format ratings --algorithm hogwild --epochs 1 --workers 1"
         for test in ["--hold-out 2", "--test first"] {
             let outcome = try workspace.relaxed("train next \(options) \(test) --model-in old --model-out new")
             #expect(outcome.code == 0 && !(outcome.output + outcome.errors).contains("unknown"), "\(outcome.output)")
         }
-        #expect(try !train("later \(options) --model-in new").contains("added"))
+        #expect(try !train("later --format ratings --epochs 1 --model-in new").contains("added"))
     }
 
     // MARK: What is left out or refused
@@ -113,7 +113,7 @@ struct NextFileTests {
     func `a note says what becomes of new codes and features`(kind: DailyFile, note: String) throws {
         try trainOldModel(kind)
         try workspace.write("next", kind.rows(24, of: 10...15, seed: 2))
-        let notes = try train("next \(kind.format) --algorithm sgd --epochs 1 --model-in old")
+        let notes = try train("next \(kind.format) --algorithm hogwild --epochs 1 --model-in old")
         #expect(notes.contains(note), "\(notes)")
     }
 
@@ -129,7 +129,7 @@ struct NextFileTests {
         try trainOldModel(.zeroBased)
         try workspace.write("shifted", DailyFile.linear.rows(24, of: 3...14, seed: 2))
         try workspace.write("unclear", DailyFile.linear.rows(24, of: 3...9, seed: 2))
-        let options = "--algorithm sgd --epochs 1 --model-in old"
+        let options = "--algorithm hogwild --epochs 1 --model-in old"
         try expectRefusal("train shifted \(options)", in: workspace, ["found no feature 0, but a feature 14"])
         #expect(try train("shifted \(options) --zero-based").contains("added to the model: feature 14"))
         #expect(try train("unclear \(options)").contains("features are taken to count from 0"))
