@@ -31,6 +31,26 @@ struct Spellings {
         return first != UInt8(ascii: "0") || text.count == 1
     }
 
+    /// `1005` for its other spellings; nil for any other text.
+    ///
+    /// Programs write `1005.0`, `1005.00` or `1005,0` once the column has a gap, and spreadsheets may write `1,005` or
+    /// `1 005`. `007.0` is not such a number, and `1.005` is more likely a version than a thousand.
+    static func wholeNumber(_ text: some BidirectionalCollection<UInt8>) -> [UInt8]? {
+        let isMark = { (byte: UInt8) in byte == UInt8(ascii: ".") || byte == UInt8(ascii: ",") }
+        let isGap = { (byte: UInt8) in byte == UInt8(ascii: ",") || byte == UInt8(ascii: " ") }
+        // Most codes are rejected here, without an allocation.
+        guard text.reversed().prefix(4).contains(where: { isMark($0) || isGap($0) }) else { return nil }
+        var whole = Array(text)
+        let zeros = whole.reversed().prefix { $0 == UInt8(ascii: "0") }.count
+        if (1...2).contains(zeros), whole.dropLast(zeros).last.map(isMark) == true { whole.removeLast(zeros + 1) }
+        let groups = whole.split(omittingEmptySubsequences: false, whereSeparator: isGap)
+        let firstDigits = groups[0].count { $0 != UInt8(ascii: "-") }
+        guard groups.count == 1 || (1...3).contains(firstDigits) && groups.dropFirst().allSatisfy({ $0.count == 3 })
+        else { return nil }
+        let digits = Array(groups.joined())
+        return isWholeNumber(digits) ? digits : nil
+    }
+
     private static func spaced(_ text: String) -> String {
         let words = text.split { $0 == "\u{A0}" || $0 == "\u{202F}" }
         return words.isEmpty ? text : words.joined(separator: " ")

@@ -96,18 +96,6 @@ struct CSVFault: Error {
         return unsafe ["na", "n/a", "nan", "null", "?"].contains(String(decoding: text, as: UTF8.self).lowercased())
     }
 
-    /// The field `1005` if this one is `1005.0`, `1005.00` or `1005,0`; otherwise nil. Programs write whole numbers
-    /// like that once their column has a gap. `007.0` is not such a number, and `1.000` may be a thousand.
-    var withoutZeroFraction: CSVField? {
-        guard unsafe text.last == UInt8(ascii: "0") else { return nil }
-        let whole = unsafe text.prefix { $0 != UInt8(ascii: ".") && $0 != UInt8(ascii: ",") }
-        let zeros = unsafe text.dropFirst(whole.count + 1)
-        guard unsafe (1...2).contains(zeros.count) && zeros.first == UInt8(ascii: "0"),
-            unsafe Spellings.isWholeNumber(whole)
-        else { return nil }
-        return unsafe CSVField(text: UnsafeBufferPointer(rebasing: whole))
-    }
-
     /// The text without the blanks around it.
     static func trimmed(_ text: UnsafeBufferPointer<UInt8>) -> UnsafeBufferPointer<UInt8> {
         let isBlank = { isSpace($0) || $0 == UInt8(ascii: "\n") }

@@ -52,8 +52,8 @@ internal import Synchronization
     }
 
     /// The table with each text replaced, and the new number of each text. Texts that become equal are joined.
-    func replacingTexts(_ replace: (CSVField) -> CSVField) -> (table: CategoryTable, numbers: [UInt32]) {
-        let replaced = unsafe Blocks.elements(of: count, length: Blocks.shortLength) { unsafe replace(fields[$0]) }
+    func replacingTexts(_ replace: (_ number: Int, CSVField) -> CSVField) -> (table: CategoryTable, numbers: [UInt32]) {
+        let replaced = unsafe Blocks.elements(of: count, length: Blocks.shortLength) { unsafe replace($0, fields[$0]) }
         let names = MergedNames([NameList(count: count) { unsafe $1.append(contentsOf: replaced[$0].text) }])
         return (unsafe Self.counting(replaced, times: counts, names), names.numbers)
     }

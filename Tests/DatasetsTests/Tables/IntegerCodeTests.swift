@@ -37,9 +37,12 @@ import Testing
         return try dense(scratch.file("table.csv", text)) { $0.categories = ["c"] }.columnNames.dropLast()
     }
 
-    @Test func `only a fraction of zeros is another spelling of a code`() throws {
-        #expect(try categories(["1005.0", "1005", "1005.00", "1005,0", "-3.0", "0.0"]) == ["c=-3", "c=0", "c=1005"])
-        let distinct = ["007", "007.0", "1", "1.000", "1.1", "1.10", "7", "v1", "v1.0"]
+    @Test func `a fraction of zeros and groups of thousands are other spellings of a code`() throws {
+        #expect(
+            try categories(["1005.0", "1005", "1005.00", "1005,0", "1,005", "1 005.00", "-3.0", "0.0"]) == [
+                "c=-3", "c=0", "c=1005",
+            ])
+        let distinct = ["007", "007.0", "1", "1,05", "1.000", "1.1", "1.10", "7", "v1", "v1.0"]
         #expect(try categories(distinct) == distinct.map { "c=\($0)" })
     }
 
@@ -48,9 +51,11 @@ import Testing
         var joined = 0
         for _ in 0..<1_000 {
             let bytes = damaged(Array("1005.0".utf8), &random)
-            let whole = unsafe bytes.withUnsafeBufferPointer { unsafe CSVField(text: $0).withoutZeroFraction?.string }
-            let match = String(decoding: bytes, as: UTF8.self).wholeMatch(of: /(0|-?[1-9][0-9]*)[.,]00?/)
-            #expect(whole == match.map { String($0.1) }, "\(bytes)")
+            let whole = Spellings.wholeNumber(bytes).map { String(decoding: $0, as: UTF8.self) }
+            let text = String(decoding: bytes, as: UTF8.self)
+            let match = text.wholeMatch(of: /(0|-?[1-9][0-9]*|-?[1-9][0-9]{0,2}(?:[, ][0-9]{3})+)(?:[.,]00?)?/)
+            let expected = match.map { String($0.1.filter { $0 != "," && $0 != " " }) }
+            #expect(whole == (expected == text ? nil : expected), "\(bytes)")
             if whole != nil { joined += 1 }
         }
         #expect(joined > 50)

@@ -9,6 +9,8 @@ struct TextColumn {
     private(set) var numbers: [[UInt32]] = []
     private(set) var areHexCodes = false
     private(set) var dates: DateColumn?
+    /// Owns the texts of `table` that are not in the file.
+    private var storage: DigitStorage?
 
     /// The texts of `columns`, by the number of the column.
     static func merging(_ chunks: [CSVChunk], columns: [Int], team: WorkerTeam) -> [Int: TextColumn] {
@@ -26,8 +28,13 @@ struct TextColumn {
 
     /// Counts each text such as `1005.0` as the whole number that it is.
     mutating func joinWholeNumbers() {
-        guard unsafe table.contains(where: { unsafe $0.withoutZeroFraction != nil }) else { return }
-        let (joined, places) = unsafe table.replacingTexts { unsafe $0.withoutZeroFraction ?? $0 }
+        guard unsafe table.contains(where: { unsafe Spellings.wholeNumber($0.text) != nil }) else { return }
+        let storage = DigitStorage(slots: table.count)
+        let (joined, places) = unsafe table.replacingTexts { number, field in
+            guard let digits = unsafe Spellings.wholeNumber(field.text) else { return unsafe field }
+            return unsafe storage.field(digits, slot: number) ?? field
+        }
+        self.storage = storage
         numbers = Blocks.elements(of: numbers.count, length: 1) { [numbers] in numbers[$0].map { places[Int($0)] } }
         table = joined
     }
@@ -50,5 +57,25 @@ struct TextColumn {
     func places(in categories: [String]) -> [Double] {
         let places = Spellings(categories)
         return table.strings.map { Double(places[$0] ?? -1) }
+    }
+}
+
+/// Memory for the digits of whole numbers. Threads may fill different slots at once.
+@safe private final class DigitStorage {
+    /// Each slot has 7 spare bytes, which `NameTable.key` reads.
+    private static let (mostDigits, slotBytes) = (41, 48)
+    private let bytes: UnsafeMutablePointer<UInt8>
+
+    init(slots: Int) { unsafe bytes = .allocate(capacity: slots * Self.slotBytes) }
+
+    deinit { unsafe bytes.deallocate() }
+
+    /// A field with a copy of `digits`, valid as long as `self` exists; nil if they do not fit.
+    func field(_ digits: [UInt8], slot: Int) -> CSVField? {
+        guard digits.count <= Self.mostDigits else { return nil }
+        let start = unsafe bytes + slot * Self.slotBytes
+        unsafe start.initialize(repeating: 0, count: Self.slotBytes)
+        unsafe start.update(from: digits, count: digits.count)
+        return unsafe CSVField(text: UnsafeBufferPointer(start: start, count: digits.count))
     }
 }
