@@ -112,6 +112,7 @@ package final class DataReader {
         (options.header, options.separator, options.decimal) = (plan.header ?? .automatic, plan.separator, plan.decimal)
         (options.ignored, options.categories) = (plan.ignored ?? [], plan.categories ?? [])
         (options.missing, options.needsEveryRow) = (plan.missing ?? [], purpose == .predicting)
+        options.notesUnusedColumns = purpose == .training
         options.groups = purpose == .training ? plan.partition?.groupColumn : nil
         if case .dense(let columns, let inFile, let label) = known {
             (options.like, options.likeColumns, options.usualLabel) = (columns, inFile, label)

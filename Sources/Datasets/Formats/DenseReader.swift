@@ -54,6 +54,8 @@ public struct DenseReader: Sendable {
         /// without any labels. A line such as `,,` is a row of missing values, unless only such lines follow. By default,
         /// rows without a label or without any value are left out.
         public var needsEveryRow = false
+        /// Whether a note names the columns that `like` leaves out, apart from those in `ignored`.
+        package var notesUnusedColumns = false
         /// Whether `1005.0` is the category `1005`. With `like`, its columns decide.
         var joinsWholeNumbers = true
         /// What groups the rows: a column by name or number, even an ignored one. For arrays it can also be a place like

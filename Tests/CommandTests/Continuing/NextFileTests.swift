@@ -117,6 +117,16 @@ struct NextFileTests {
         #expect(notes.contains(note), "\(notes)")
     }
 
+    @Test(arguments: [DailyFile.dense, .sparseTable, .hashed])
+    func `a note names new columns, unless they are ignored`(kind: DailyFile) throws {
+        try trainOldModel(kind)
+        let rows = kind.rows(24, of: 2...13, seed: 2).replacing("\n", with: ",5\n")
+        try workspace.write("next", rows.replacing("code,5", with: "code,extra"))
+        let line = "next \(kind.format) --algorithm hogwild --epochs 1 --model-in old"
+        #expect(try train(line).contains("columns that the model does not have are left out: \"extra\""))
+        #expect(try !train("\(line) --ignore extra").contains("extra"))
+    }
+
     @Test(arguments: [DailyFile.linear, .softmax, .networkOnFeatures, .dense, .network, .sparseTable, .hashed])
     func `a new class is refused`(kind: DailyFile) throws {
         try trainOldModel(kind)

@@ -108,6 +108,13 @@ struct CSVLayout {
                     at: name, found: "one column that matches two columns of the training data",
                     expected: "distinct columns")
             }
+            let expected = Set(features + [label, group].compactMap(\.self) + options.ignored.compactMap(column))
+            let unused = (head.names ?? []).enumerated().filter { !expected.contains($0) && !$1.isEmpty }.map(\.element)
+            if options.notesUnusedColumns, !unused.isEmpty {
+                let list = unused.prefix(10).map { TextLines.shown($0) }.joined(separator: ", ")
+                notes.append(
+                    "columns that the model does not have are left out: \(list)\(unused.count > 10 ? ", …" : "")")
+            }
         } else {
             let ignored = try options.ignored.map { wanted throws(InputError) in
                 try index(of: wanted, by: "\(Setting.ignore)")
