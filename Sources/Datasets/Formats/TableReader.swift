@@ -48,7 +48,7 @@ package struct TableReader {
             options.like = encoding.columns.map {
                 $0.scale == nil
                     ? DenseColumn(column: $0.name, category: "", joinsWholeNumbers: $0.joinsWholeNumbers == true)
-                    : DenseColumn(name: $0.name, isDayFirst: $0.isDayFirst)
+                    : DenseColumn(name: $0.name, hasDates: $0.hasDates == true, isDayFirst: $0.isDayFirst)
             }
             (options.likeColumns, options.usualLabel) = (encoding.fileColumns, encoding.label)
         }

@@ -17,11 +17,17 @@ public struct DenseColumn: Codable, Sendable, Equatable {
     public let kind: Kind
     /// The order in dates such as `1/2/2024`; nil if the column has none.
     private(set) var isDayFirst: Bool?
+    /// True if the numbers stand for dates or times.
+    private(set) var hasDates: Bool?
     /// True if the category is a whole number such as `1005`, which may also be written `1005.0`. Models without this
     /// key tell the two apart.
     private(set) var joinsWholeNumbers: Bool?
 
-    init(name: String, isDayFirst: Bool?) { (self.name, kind, self.isDayFirst) = (name, .numeric, isDayFirst) }
+    init(name: String, hasDates: Bool, isDayFirst: Bool?) {
+        self.init(name: name)
+        self.hasDates = hasDates ? true : nil
+        self.isDayFirst = isDayFirst
+    }
 
     public init(name: String, kind: Kind = .numeric) {
         self.name = name

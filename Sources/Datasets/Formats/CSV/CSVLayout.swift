@@ -20,6 +20,8 @@ struct CSVLayout {
     private(set) var categories: [[String]?]
     /// Whether the day comes first, by the number of each column for which that is known.
     var isDayFirst: [Int: Bool] = [:]
+    /// The columns that have dates or times, here or in the training data.
+    var dateColumns: Set<Int> = []
     /// Columns in which `1005.0` is the code `1005`.
     let joiningWholeNumbers: Set<Int>
     /// Columns that may be row numbers: those without a name, or with a name such as `id`.
@@ -147,8 +149,10 @@ struct CSVLayout {
             }
         }
         joiningWholeNumbers = Set(joining ?? (options.joinsWholeNumbers ? features : []))
-        for known in options.like ?? [] where known.isDayFirst != nil {
-            if let k = column(known.name) { isDayFirst[k] = known.isDayFirst }
+        for known in options.like ?? [] where known.isDayFirst != nil || known.hasDates == true {
+            guard let k = column(known.name) else { continue }
+            isDayFirst[k] = known.isDayFirst
+            if known.hasDates == true { dateColumns.insert(k) }
         }
     }
 

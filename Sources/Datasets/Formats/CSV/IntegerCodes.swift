@@ -16,7 +16,7 @@ extension TableFields {
     /// are whole, such as years. There, a column must be named like a code, or the table must have nothing else.
     func noteIntegerCodes(isLog: Bool, profiles: [NumberProfile]? = nil) {
         guard isLog || rowCount >= Self.leastRowsForCodes else { return }
-        let numeric = (0..<width).filter { texts(ofFeature: $0) == nil && !dateColumns.contains(layout.features[$0]) }
+        let numeric = (0..<width).filter { texts(ofFeature: $0) == nil && !hasDates(feature: $0) }
         let profiles = profiles ?? NumberProfile.sampled(self)
         let areAllWhole =
             width <= Self.mostColumnsOfCodes && numeric.allSatisfy { profiles[$0].areWhole }

@@ -42,7 +42,7 @@ extension TableFields {
             let mayBeWhole = codes != nil && (hashed != nil || texts(ofFeature: k)?.hasWholeNumbers == true)
             return TableEncoding.Column(
                 name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil,
-                isDayFirst: isDayFirst(feature: k),
+                isDayFirst: isDayFirst(feature: k), hasDates: hasDates(feature: k) ? true : nil,
                 joinsWholeNumbers: mayBeWhole && joinsWholeNumbers(feature: k) ? true : nil)
         }
         var joined: [String]?

@@ -38,6 +38,8 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         let scale: Scale?
         fileprivate(set) var codes: Codes?
         let isDayFirst: Bool?
+        /// True if the numbers stand for dates or times.
+        var hasDates: Bool?
         /// True if `1005.0` is the code `1005`. Models without this key tell the two apart.
         var joinsWholeNumbers: Bool?
 

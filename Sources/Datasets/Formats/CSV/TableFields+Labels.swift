@@ -16,7 +16,7 @@ extension TableFields {
         let hasNames = !names.allSatisfy { Int($0) != nil }
         let usable = (0..<width).filter { k in
             guard let count = texts(ofFeature: k)?.table.count else {
-                return profiles[k].range != nil && !dateColumns.contains(layout.features[k])
+                return profiles[k].range != nil && !hasDates(feature: k)
             }
             return count > 1 && count <= min(CategoryTable.limit, rowCount - 1)
         }

@@ -18,12 +18,12 @@ final class TableFields {
     /// `width` numbers for each row.
     private(set) var values: PageBuffer<Double>
     private var texts: [Int: TextColumn]
-    private(set) var dateColumns: Set<Int> = []
 
     var rowCount: Int { labels.count }
     var width: Int { layout.features.count }
     var labelName: String? { layout.label.map { layout.names[$0] } }
     func name(ofFeature k: Int) -> String { layout.names[layout.features[k]] }
+    func hasDates(feature k: Int) -> Bool { layout.dateColumns.contains(layout.features[k]) }
     func isDayFirst(feature k: Int) -> Bool? { layout.isDayFirst[layout.features[k]] }
     /// Nil for a column of numbers.
     func texts(ofFeature k: Int) -> TextColumn? { texts[layout.features[k]] }
@@ -68,6 +68,7 @@ final class TableFields {
 
     /// Makes numbers of dates and times, unless the user or the training data have the column as categories.
     func convertDates() {
+        noteNumbersForDates()
         let dates = (0..<width).map {
             layout.categories[$0] == nil && !layout.named.contains(layout.features[$0])
                 ? texts(ofFeature: $0)?.dates?.read(dayFirst: isDayFirst(feature: $0)) : nil
@@ -76,8 +77,20 @@ final class TableFields {
         for case (let k, let own?) in dates.enumerated() {
             notes.append("column \"\(name(ofFeature: k))\" \(own.remark)")
             layout.isDayFirst[layout.features[k]] = own.isDayFirst
-            dateColumns.insert(layout.features[k])
+            layout.dateColumns.insert(layout.features[k])
             texts[layout.features[k]] = nil
+        }
+    }
+
+    /// Adds a note on each column that had dates in training and has numbers here. A spreadsheet saves a date as a
+    /// number if the cell loses its format.
+    private func noteNumbersForDates() {
+        let (values, width) = unsafe (values.pointer, width)
+        for k in 0..<width where hasDates(feature: k) && texts(ofFeature: k) == nil {
+            if Blocks.firstIndex(of: rowCount, where: { unsafe !values[$0 * width + k].isNaN }) == nil { continue }
+            notes.append(
+                "column \"\(name(ofFeature: k))\" had dates or times in training; its numbers are read as days since "
+                    + "1970, but spreadsheets count from 1900")
         }
     }
 
@@ -139,7 +152,9 @@ final class TableFields {
         }
         let columns = (0..<width).flatMap { k -> [DenseColumn] in
             let name = name(ofFeature: k)
-            guard let own = categories[k] else { return [DenseColumn(name: name, isDayFirst: isDayFirst(feature: k))] }
+            guard let own = categories[k] else {
+                return [DenseColumn(name: name, hasDates: hasDates(feature: k), isDayFirst: isDayFirst(feature: k))]
+            }
             let joins = joinsWholeNumbers(feature: k)
             return own.map {
                 DenseColumn(column: name, category: $0, joinsWholeNumbers: joins && Spellings.isWholeNumber($0.utf8))
