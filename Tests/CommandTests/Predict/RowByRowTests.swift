@@ -52,7 +52,7 @@ import Testing
     func `a missing category may have a meaning`(options: String, garages: [String]) throws {
         let prices = [garages[0]: 1.0, "no": 0, garages[2]: -3]
         let rows = (0..<30).map { "\($0 % 2),\(garages[$0 % 3]),\(prices[garages[$0 % 3]]!)\n" }
-        let run = "--algorithm sgd --batch-size 1 --step-size 0.05 --epochs 40"
+        let run = "--algorithm minibatch-sgd --batch-size 2 --step-size 0.1 --epochs 40"
         try train("x,garage,y\n" + rows.joined(), "--label y --objective squared \(run) \(options)")
         let found = try predictions("x,garage", garages.map { "0,\($0)" })
         #expect(areClose(found, garages.map { prices[$0]! }, within: 0.05), "\(found)")
