@@ -81,7 +81,7 @@ import Testing
     @Test func `a run that fails with the pilot's step size is repeated with auto`() throws {
         // The sample lacks the long row, along which a larger step overshoots.
         let rows = (0..<8_000).map {
-            $0 % 200 == 0 ? "1.5 3:60\n" : "\($0 % 2 * 2 - 1).5 1:\($0 % 2) 2:\(Double($0) / 1e5)\n"
+            $0 % 200 == 0 ? "1.5 3:62\n" : "\($0 % 2 * 2 - 1).5 1:\($0 % 2) 2:\(Double($0) / 1e5)\n"
         }
         try workspace.write("rows", rows.joined())
         let line = "train rows --objective squared --standardise none --workers 1 --epochs 1"
