@@ -91,16 +91,13 @@ import Training
         }
     }
 
-    @Test func `the target is reached in the update, and at the time, at which a line between evaluations crosses it`()
-        throws
-    {
+    @Test func `the target is reached in the update that first meets it, also between evaluations`() throws {
         // norm(x)^2 / 2 without noise, so that every step multiplies x by 1 - gamma.
         let problem = SampledQuadratic(curvatures: [1, 1], centres: [[0, 0]], start: [2, 0], rowCount: 64)
         let (stepSize, target) = (0.05, 0.677)
         let losses = (0...16).map { step in (0..<step).reduce(2.0) { loss, _ in loss * 0.95 * 0.95 } }
         // With 2 workers, an epoch has 32 steps. It is evaluated after every eighth.
-        let crossing = 8 + 8 * (losses[8] - target) / (losses[8] - losses[16])
-        #expect(crossing > 11.1 && crossing < 11.9)
+        #expect(losses[10] > target && losses[11] < target)
 
         let runs = try TargetRuns(
             problem, team: WorkerTeam(placement: .unpinned(workers: 1)), workers: 2, batchSize: 1, epochs: 1, seed: 1,
@@ -111,7 +108,7 @@ import Training
         let candidate = try Candidate.all(workers: 2)[0]
         let found = try #require(
             try runs.measure(candidate, workers: 2, stepSize: stepSize, clock: clock, evaluationsPerEpoch: 4))
-        #expect(found.updates == 12 && abs(found.seconds - 3) < 1e-9)
+        #expect(found.updates == 11 && abs(found.seconds - 2.75) < 1e-9)
         #expect(abs(found.secondsPerIteration - 0.25) < 1e-9 && found.stepSize == stepSize)
 
         // The best step size needs fewer updates. The time per update stays the same.

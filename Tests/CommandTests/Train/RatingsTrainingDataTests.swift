@@ -119,7 +119,8 @@ struct RatingsTrainingDataTests {
         #expect(!usual.output.contains("that of stars") && scaled.output.contains("times that of stars"))
         #expect(zip(usual.predictions, scaled.predictions).allSatisfy { abs($0 - $1) < 1e-3 })
 
-        let continued = try stars(scale: scale, "--algorithm sgd --epochs 1 --step-size 1e-9 --model-in model")
+        let continued = try stars(
+            scale: scale, "--algorithm sgd --epochs 1 --step-size \(1e-5 / scale) --model-in model")
         #expect(zip(continued.predictions, scaled.predictions).allSatisfy { abs($0 - $1) < 1e-3 })
     }
 
