@@ -18,7 +18,7 @@ struct ContinuedStepSizeTests {
             / firstStep("\(file) \(kind.format) \(kind.model)")
     }
 
-    @Test(arguments: [DailyFile.linear, .softmax, .hashed])
+    @Test(arguments: [DailyFile.linear, .zeroBased, .softmax])
     func `the step size follows the file's share of all rows`(kind: DailyFile) throws {
         for (seed, count) in [96, 96, 64, 24].enumerated() {
             try workspace.write("day\(seed)", kind.rows(count, of: 2...13, seed: UInt64(seed)))
@@ -30,8 +30,8 @@ struct ContinuedStepSizeTests {
         }
     }
 
-    @Test(arguments: [(DailyFile.dense, "0.4"), (.network, "0.4"), (.ratings, "0.2")])
-    func `safetensors models keep their history, too`(kind: DailyFile, share: String) throws {
+    @Test(arguments: [(DailyFile.dense, "0.4"), (.network, "0.4"), (.hashed, "0.4"), (.ratings, "0.2")])
+    func `models of tables and ratings keep their history, too`(kind: DailyFile, share: String) throws {
         try workspace.write("first", kind.rows(192, of: 2...13, seed: 1))
         try workspace.write("next", kind.rows(48, of: 2...13, seed: 2))
         _ = try firstStep("first \(kind.format) \(kind.model) --model-out m")
