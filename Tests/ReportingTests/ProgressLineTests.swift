@@ -34,7 +34,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (0.2, 0.5 as Double?, ""), (6, 0.25, "reading  25%  18.0 s left"), (2, nil, "reading  2.00 s so far"),
+        (0.2, 0.5 as Double?, ""), (6, 0.25, "reading  25%  18 s left"), (2, nil, "reading  2 s so far"),
     ])
     func `only a long stage shows its progress`(seconds: Double, share: Double?, expected: String) {
         let text = written(isShown: true) { line in

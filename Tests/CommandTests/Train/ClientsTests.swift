@@ -33,7 +33,8 @@ import Testing
         let outcome = try workspace.relaxed(
             "train many.csv --label y --ignore id --partition by:id --algorithm local-sgd --clock virtual --epochs 1 --details"
         )
-        let lines = try #require(outcome.output.components(separatedBy: "by:id\n").last).split(separator: "\n")
+        let end = try #require(outcome.output.components(separatedBy: "by:id\n").last)
+        let lines = end.components(separatedBy: "\n\n")[0].split(separator: "\n")
         #expect(lines.count == 27 && lines[1] == "     0     2  u0" && lines[26].contains("of 299 workers"))
     }
 
