@@ -34,7 +34,7 @@ import Testing
             linear(try skewedRows(8_000, features: 200)), linear(try skewedRows(2_000, features: 1 << 20))
         )
         #expect(
-            try [2, 8, 9, 200].map { try choice(small, workers: $0) } == [
+            try [2, 8, 9, 200].map { try choice(small, workers: $0) { $0.epochs = 20 } } == [
                 "per-core", "per-core", "frequent", "frequent",
             ])
         #expect(try choice(large, workers: 128) == "frequent")

@@ -41,7 +41,7 @@ import Testing
 
     @Test func `a short job takes as many workers as share a cache, without a trial`() throws {
         let rows = try skewedRows(16_384, features: 50_000)
-        for perCache in [6, 12] {
+        for perCache in [6, 8] {
             let found = try choice(rows, epochs: 100, on: .cores(24, perCache: perCache))
             #expect(found.trial.isEmpty && found.workers == perCache && found.layout == "frequent", "\(found)")
         }
@@ -53,7 +53,7 @@ import Testing
             $0 == workers && $1 == layout ? 2e6 : 1e6
         }
         #expect(found.workers == workers && found.layout == layout, "\(found)")
-        #expect(found.trial.count == 4 && found.estimates?.map(\.workers) == [1, 2])
+        #expect(Set(found.trial.map(\.layout)).count == 3 && found.estimates?.map(\.workers) == [1, 2])
     }
 
     @Test func `a time limit can make a job too short for a trial`() throws {

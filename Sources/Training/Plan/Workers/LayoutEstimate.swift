@@ -20,6 +20,8 @@ final class LayoutEstimate {
     private static let (overlapInStep, overlapInMerge) = (12.0, 6.0)
     /// The seconds to merge or copy one float that is in the cache.
     private static let floatSeconds = 2.5e-10
+    /// The seconds to give one feature of a row its number in a worker's copy.
+    private static let renameSeconds = 1e-9
     /// The seconds that each worker costs the coordinator: to start its thread, and to wake it during an epoch.
     private static let (startSeconds, epochSeconds) = (30e-6, 12e-6)
     /// `stepShare` for the logistic loss and the step size `auto`.
@@ -165,10 +167,11 @@ final class LayoutEstimate {
         guard frequent > 0 else { return nil }
         let rows = Double(period.rows(atShareOfFirstStep: 0.5))
         let merging = Double(frequent * sample.source.tables.width) * mergeSeconds(workers: workers) / rows
-        // The whole model is copied after each epoch.
+        // The features of all rows are renamed once, and the whole model is copied after each epoch.
+        let renaming = Self.renameSeconds * sample.featuresPerRow / Double(max(1, epochs))
         let settling = Self.floatSeconds * Double(problem.parameterCount) / Double(max(1, problem.rowCount))
-        let parallel =
-            (stepSeconds(sharedFeatures: rarePerRow, workers: workers) + merging + settling) / Double(workers)
+        let step = stepSeconds(sharedFeatures: rarePerRow, workers: workers)
+        let parallel = (step + merging + renaming + settling) / Double(workers)
         // Merges pass through each line of the common copy one after the other.
         return max(parallel, distances.moveSeconds(workers: workers) / rows)
     }
