@@ -21,7 +21,8 @@ import Testing
             var cursor = worker.cursor(0..<worker.schedule.blockCount)
             var derivative: Float = 0
             while let row = cursor.next(step) {
-                _ = step.read(row, into: &derivative)
+                step.predict(row, into: &derivative)
+                _ = step.differentiate(row, &derivative)
                 step.apply(row, derivative: derivative, stepSize: 0.2)
             }
             return withExtendedLifetime((worker, penalty, problem)) { model.values }
@@ -77,10 +78,10 @@ import Testing
             try worker(order, rows: 200, batchSize: batchSize).weightPrefetch(data.rows, features: features)
         }
         let fitting = CoreCache.bytes / 4
-        #expect(try prefetch(.shuffleOnce, features: fitting) == WeightPrefetch())
-        #expect(try prefetch(.shuffleOnce, features: fitting + 1).end > 0)
+        #expect(try prefetch(.blocks, features: fitting) == WeightPrefetch())
+        #expect(try prefetch(.blocks, features: fitting + 1).end > 0)
         #expect(try prefetch(.shuffled, features: fitting + 1) == .byRow)
-        #expect(try prefetch(.shuffleOnce, features: fitting + 1, batchSize: 8) == .byRow)
+        #expect(try prefetch(.blocks, features: fitting + 1, batchSize: 8) == .byRow)
     }
 
     private func worker(_ order: RowOrder, rows: Int, batchSize: Int = 1) throws -> SharedWorker {
