@@ -213,7 +213,8 @@ package struct LoadedVariant {
         {
             run.origin.defaultsOfPilot.append((.epochs, "\(run.options.epochs)"))
         }
-        if rows.format == .libsvm, kind == .sparse, request.data.scaling == nil,
+        // A saved model brings its own scales.
+        if rows.format == .libsvm, kind == .sparse, request.data.scaling == nil, start == nil,
             let scaling = (rows as? PreparedData)?.preparation.scaling, scaling != .unscaled
         {
             run.origin.defaultsOfPilot.append((.standardise, scaling.rawValue))

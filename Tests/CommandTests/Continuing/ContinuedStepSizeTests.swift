@@ -18,6 +18,14 @@ struct ContinuedStepSizeTests {
             / firstStep("\(file) \(kind.format) \(kind.model)")
     }
 
+    @Test func `the options that repeat a continued run leave the scales to the model`() throws {
+        let kind = DailyFile.scaled
+        try workspace.write("rows", kind.rows(600, of: 2...13, seed: 1))
+        _ = try firstStep("rows \(kind.format) \(kind.model) --model-out m")
+        let output = try workspace.relaxed("train rows \(kind.format) --model-in m --workers 1 --epochs 1").output
+        #expect(output.contains("--step-size") && !output.contains("--standardise"))
+    }
+
     @Test(arguments: [DailyFile.linear, .zeroBased, .softmax])
     func `the step size follows the file's share of all rows`(kind: DailyFile) throws {
         for (seed, count) in [96, 96, 64, 24].enumerated() {

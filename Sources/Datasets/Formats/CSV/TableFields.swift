@@ -147,7 +147,8 @@ final class TableFields {
             let count = zip(places, table.counts).reduce(0) { $0 + ($1.0 < 0 ? $1.1 : 0) }
             notes.append(
                 "column \"\(name(ofFeature: k))\": \(count) row\(count == 1 ? " has" : "s have") texts that "
-                    + "the model does not know, such as \(TextLines.shown(table.strings[first])); their indicators are all 0"
+                    + "the model does not know, such as \(TextLines.shown(table.strings[first])); "
+                    + "they are left out, so their indicators are all 0"
             )
         }
         let columns = (0..<width).flatMap { k -> [DenseColumn] in

@@ -29,11 +29,13 @@ extension RunRecord {
         /// Whether a larger step size could change the choice. Replicas would then merge more often.
         package var dependsOnStepSize: Bool { layout == HogwildLayout.perCore.rawValue }
 
+        private var chosenSpeed: Double { trial.filter { $0.workers == workers }.map(\.rowsPerSecond).max() ?? 0 }
+
         package var figure: AlgorithmFigure {
             let isEstimate = trial.isEmpty && estimates != nil
             let verb = isEstimate ? " should be" : workers == 1 ? " is" : " are"
             var text: FigureText =
-                "\(workers) worker\(workers == 1 ? "" : "s")\(verb) fastest for this job, of up to \(cores) ("
+                "\(workers) worker\(workers == 1 ? "" : "s")\(verb) best for this job, of up to \(cores) ("
             text +=
                 isEstimate
                 ? "estimated, because the run is too short for a trial"
@@ -41,6 +43,9 @@ extension RunRecord {
             for (index, speed) in trial.enumerated() {
                 let layout = speed.workers == 1 ? nil : speed.layout.map { " \($0)" }
                 text += "\(index == 0 ? "" : ", ")\(.rate(speed.rowsPerSecond)) with \(speed.workers)\(layout ?? "")"
+            }
+            if trial.contains(where: { $0.workers > workers && $0.rowsPerSecond > chosenSpeed }) {
+                text += "; more workers must gain \(Int((100 * (Shortlist.worthwhile - 1)).rounded()))%"
             }
             text += "); \(Setting.workers.description) sets their number"
             return AlgorithmFigure("workerChoice", self, text: text, isRemark: true)

@@ -12,7 +12,7 @@ struct Candidate: Equatable {
 /// The candidates that a trial may time. It times the `starts`, and then changes the worker count of the winner for as long as that helps.
 struct Shortlist {
     /// The factor by which more workers must be faster. Their gradients are staler, and other programs lose the cores.
-    private static let worthwhile = 1.15
+    static let worthwhile = 1.15
     /// The factor by which an estimate may be too low. Candidates that are even slower by their estimate are not timed.
     private static let estimateError = 4.0
     /// Without an estimate, each count has at most this many times the workers of the one before it.
