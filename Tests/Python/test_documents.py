@@ -98,7 +98,7 @@ def test_a_benchmark_runs_briefly(name, row):
 
 
 @pytest.mark.parametrize(
-    "page", ["README.md", "Sources/RelaxedSGD/RelaxedSGD.docc/Guides/Cluster.md"]
+    "page", ["README.md", "Sources/RelaxedSGD/RelaxedSGD.docc/Clusters.md"]
 )
 def test_a_method_runs_simulated_and_in_processes(page, tmp_path):
     blocks = re.findall(
