@@ -54,6 +54,7 @@ public struct PreparedData {
         holdOut = test == nil ? plan.holdOut : nil
         if let holdOut { (train, test) = try train.split(holdOut, seed: plan.seed, groups: &file.groups) }
         try (union.map { try labels.applied(to: $0.rows) } ?? train).refuseOneClass()
+        if start != nil, union == nil, let note = train.absentClassesNote { reader.notes.append(note) }
         if let rows = train.dense {
             reader.notes += [rows.categoryNote, test?.dense.flatMap(rows.classMismatch)].compactMap(\.self)
         }

@@ -138,6 +138,12 @@ package struct StartingModel {
         guard let rows = file.rows.sparse, let count = featureCount, let columns = preparation?.columns else { return }
         if case .features(let fromZero) = columns {
             if !input.isSparseMatrix { try checkNumbering(of: rows, fromZero: fromZero, count: count, reader) }
+            // Training would erase its weight, to undo the large error that the zeros cause in every row.
+            if let absent = try preparation?.scales.features?.neededFeature(absentFrom: rows) {
+                throw InputError(
+                    at: rows.name, found: "no row with feature \(Int(absent) + (fromZero ? 0 : 1))",
+                    expected: "its values, because they were far from 0 in the rows of the model \(path)")
+            }
             if rows.featureCount > count {
                 let (first, last) = (count + (fromZero ? 0 : 1), rows.featureCount - (fromZero ? 1 : 0))
                 let new = first == last ? "feature \(first)" : "features \(first) to \(last)"

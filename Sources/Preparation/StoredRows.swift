@@ -37,6 +37,15 @@ public enum StoredRows: Sendable {
         }
     }
 
+    /// For rows that continue a model: a note if they lack some of its classes.
+    var absentClassesNote: String? {
+        guard let all = sparse?.classLabels?.count ?? dense?.classNames?.count,
+            case .distinct(let own) = sparse?.labelSummary() ?? dense?.labelSummary(), own.count < all
+        else { return nil }
+        return
+            "\(name): the rows have only \(own.count) of the model's \(all) classes, so it will predict the others less often"
+    }
+
     /// Throws if the labels are classes, and all rows have the same one.
     func refuseOneClass() throws(InputError) {
         if let dense, dense.classNames != nil { try dense.refuseOneClass() }

@@ -22,7 +22,7 @@ struct TextFormat {
             let isCertain = isWhole || rows >= Self.leastRows
             // The start of a line says enough about it, however wide the rows are.
             let lines = sample.rows.map { unsafe Array(head[$0.range.prefix(256)]) }
-            if !lines.isEmpty && 2 * lines.count(where: Self.isRating) >= lines.count { return (.ratings, isCertain) }
+            if Self.areRatings(lines) { return (.ratings, isCertain) }
             if isNamedTable { return (.csv, true) }
             let isTable = unsafe !Self.areSparse(lines) && sample.separator(in: head) != nil
             return (isTable ? .csv : .libsvm, isCertain)
@@ -36,9 +36,13 @@ struct TextFormat {
         return !head.contains(0) && (isUnicode || 2 * letters.count(where: { $0 >= 0x80 }) <= letters.count)
     }
 
-    /// Whether `::` ends the first field of a line. In a later field of a table, it is part of a text.
-    private static func isRating(_ line: [UInt8]) -> Bool {
-        TextSample.hasDoubleColons(line.prefix { !"\t,;|".utf8.contains($0) })
+    /// Whether most lines have `::` in their first field. In a later field of a table, it is part of a text. So it is in
+    /// the first one, such as `std::map`, if a header without it stands above, and the rows have the header's separator.
+    private static func areRatings(_ lines: [[UInt8]]) -> Bool {
+        let separators = Array("\t,;|".utf8)
+        func isRating(_ line: [UInt8]) -> Bool { TextSample.hasDoubleColons(line.prefix { !separators.contains($0) }) }
+        guard let first = lines.first, 2 * lines.count(where: isRating) >= lines.count else { return false }
+        return isRating(first) || !separators.contains { mark in lines.allSatisfy { $0.contains(mark) } }
     }
 
     /// Whether at least half of the lines are `LABEL INDEX:VALUE …`. A label without features says nothing.

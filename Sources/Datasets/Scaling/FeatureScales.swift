@@ -114,6 +114,14 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     /// The features that have an offset, ascending.
     package var centredFeatures: [UInt32] { zip(features, offsets).filter { $1 != 0 }.map(\.0) }
 
+    /// The first feature that no row of `data` has, although 0 is far from all values that it had in training.
+    package func neededFeature(absentFrom data: SparseDataset) throws(InputError) -> UInt32? {
+        let needed = features.indices.filter { abs(offsets[$0]) > 3 * divisors[$0] }.map { features[$0] }
+        if needed.isEmpty { return nil }
+        let present = Set(try FeatureMoments.all(of: data).map(\.feature))
+        return needed.first { !present.contains($0) }
+    }
+
     /// The same scales for the features, and none for the targets.
     package var withoutTargets: FeatureScales {
         var scales = self

@@ -7,6 +7,8 @@ struct DateColumn {
     /// The days of each text in either order, with nil for a placeholder; nil if a text rules the order out.
     private let monthFirst, dayFirst: [Double?]?
     private let hasDate: Bool
+    /// Whether there are few texts, and all have a short form that codes have, too: `2003-04` or `10.11.11`.
+    private let mayBeCodes: Bool
     /// The number of fields that are placeholders, and the first of them.
     private let placeholders: (count: Int, first: String)?
 
@@ -23,6 +25,7 @@ struct DateColumn {
         } else if isAmbiguous {
             remark += "; the month is taken to come first, so write them as 2024-12-31 if it does not"
         }
+        if mayBeCodes { remark += "; if they are codes, \(Setting.category) reads them as categories" }
         if let (count, first) = placeholders {
             remark +=
                 count == 1 ? "; one field, \(first), is missing" : "; \(count) fields such as \(first) are missing"
@@ -37,6 +40,11 @@ struct DateColumn {
         monthFirst = readings[0]?.days
         dayFirst = readings[1]?.days
         hasDate = first.hasDate ?? true
+        mayBeCodes =
+            table.count <= CategoryTable.mostDatesAsCategories
+            && (0..<table.count).map { table.names[$0] }.allSatisfy {
+                $0.count <= 8 && $0.allSatisfy("0123456789.-".contains)
+            }
         let gaps = first.days.indices.filter { first.days[$0] == nil }
         placeholders = gaps.first.map { k in (gaps.reduce(0) { $0 + table.counts[$1] }, table.names[k]) }
     }
@@ -77,7 +85,7 @@ private struct DateReading {
 
 extension CategoryTable {
     /// Up to this many different dates are useful as categories, so a word among them is no mistake.
-    private static let mostDatesAsCategories = 20
+    fileprivate static let mostDatesAsCategories = 20
 
     /// The first text that is not a date, if the column is one of dates. `base` is the start of the file's text.
     ///

@@ -135,6 +135,22 @@ struct NextFileTests {
         try expectRefusal("train next \(kind.format) --model-in old --model-out new", in: workspace, ["next", "7"])
     }
 
+    @Test func `a file without a feature that was never near 0 is refused`() throws {
+        try trainOldModel(.scaled)
+        let rows = DailyFile.scaled.rows(24, of: 2...13, seed: 2)
+        try workspace.write("next", rows.replacing(/\ 1:\d+/, with: ""))
+        try expectRefusal("train next --model-in old", in: workspace, ["no row with feature 1"])
+    }
+
+    @Test(arguments: ["", "--hidden 3"]) func `a note says that the file lacks a class`(model: String) throws {
+        try workspace.write("three", DailyFile.softmax.rows(48, of: 2...13, seed: 1))
+        try workspace.write("two", DailyFile.softmax.rows(48, of: 3...4, seed: 2))
+        try train("three \(model) --algorithm hogwild --epochs 1 --model-out old")
+        let options = "--algorithm hogwild --epochs 1 --model-in old"
+        #expect(try train("two \(options)").contains("only 2 of the model's 3 classes"))
+        #expect(try !train("three \(options)").contains("classes"))
+    }
+
     @Test func `features from 1 are refused by a model that counts from 0`() throws {
         try trainOldModel(.zeroBased)
         try workspace.write("shifted", DailyFile.linear.rows(24, of: 3...14, seed: 2))

@@ -25,6 +25,12 @@ import Testing
         #expect(data.values(ofRow: 2).prefix(2) == [3.25, 4.25])
     }
 
+    @Test(arguments: ["std::map", "fe80::1"])
+    func `double colons in a table's first column do not make it ratings`(name: String) throws {
+        #expect(try format("name,y\n" + lines(30) { "\(name),\($0 % 2)" }) == .csv)
+        #expect(try format("ratings, 2024\n" + lines(30) { "\($0)::7::4" }) == .ratings)
+    }
+
     @Test func `unusual first lines do not decide`() throws {
         let comments = lines(200) { _ in "# " + String(repeating: "word ", count: 20) }
         #expect(try format(comments + "# end\n1 2 3\n4 5 6\n") == .csv)
