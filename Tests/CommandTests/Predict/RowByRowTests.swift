@@ -58,6 +58,13 @@ import Testing
         #expect(areClose(found, garages.map { prices[$0]! }, within: 0.05), "\(found)")
     }
 
+    @Test(arguments: [("10.11.1", true), ("2003-0", true), ("2003-04-0", false)])
+    func `a note says that a few short dates may be codes`(start: String, isDoubted: Bool) throws {
+        try workspace.write("few.csv", "when,y\n" + (0..<20).map { "\(start)\($0 % 3 + 1),\($0 % 2)\n" }.joined())
+        let notes = try workspace.relaxed("train few.csv --label y --algorithm sgd --epochs 1").errors
+        #expect(notes.contains("has dates") && notes.contains("--category") == isDoubted)
+    }
+
     @Test(arguments: ["", "--sparse", "--hash 999"])
     func `a whole number is one code with and without a point`(options: String) throws {
         let rows = (0..<12).map { "\(["1005", "7.0", "007"][$0 % 3]),1,\($0 % 3).5\n" }
