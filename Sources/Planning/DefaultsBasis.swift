@@ -11,6 +11,19 @@ struct DefaultsBasis {
     /// Whether the defaults are those of version 0.3: a worker for each core on every clock, and no plain command.
     var isFormer = false
 
+    /// Whether finished runs show that version 0.4 began their sweep. Its default training kept weight decay as it was
+    /// given, and continued a saved model without a pilot.
+    static func areOfVersion4(_ stored: [RunRecord]) -> Bool {
+        let plain = stored.filter { $0.defaults?.isPlain == true && $0.status != .interrupted }
+        let keptDecay =
+            plain.contains { $0.exchange?.weightDecay ?? 0 > 0 } && plain.allSatisfy { $0.exchange != nil }
+        let hadNoPilot = plain.contains { run in
+            let setsStep = [Setting.stepSize.name, "tune"].contains { run.settings.options?[$0] != nil }
+            return run.modelIn != nil && run.pilot == nil && !setsStep
+        }
+        return plain.allSatisfy { $0.modelIn == nil || $0.pilot == nil } && (keptDecay || hadNoPilot)
+    }
+
     /// The bases that the runs of a record can have had, the most likely first. `cpus` is from the record's header.
     static func candidates(for stored: [RunRecord], cpus: Int?, variesWorkers: Bool, on machine: Topology)
         -> [DefaultsBasis]

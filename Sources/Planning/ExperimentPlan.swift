@@ -31,12 +31,17 @@ package struct ExperimentPlan {
         let stored = try resumed.map { try RunRecords.contents(of: $0) }
         var bases = DefaultsBasis.candidates(
             for: stored?.runs ?? [], cpus: stored?.cpus, variesWorkers: first.variesWorkers, on: machine)
+        var isOfVersion4 = DefaultsBasis.areOfVersion4(stored?.runs ?? [])
         // Only process 0 has the record.
         if let group = first.processes?.group {
             bases[0].isFormer = try group.share(ControlMessage(bases[0].isFormer))[0].first(Bool.self)
+            isOfVersion4 = try group.share(ControlMessage(isOfVersion4))[0].first(Bool.self)
         }
         var requests = requests
-        for index in requests.indices { requests[index].data.hasFormerDefaults = bases[0].isFormer }
+        for index in requests.indices {
+            requests[index].data.hasFormerDefaults = bases[0].isFormer
+            requests[index].hasDefaultsOfVersion4 = isOfVersion4
+        }
         (self.machine, team) = (machine, try WorkerTeam(placement: Self.readers(of: first, on: machine)))
         variants = try LoadedVariant.all(of: requests, on: machine, team: team)
         let finished = stored?.runs.filter { $0.status != .interrupted }.compactMap(\.identity) ?? []

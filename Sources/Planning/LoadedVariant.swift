@@ -114,6 +114,7 @@ package struct LoadedVariant {
 
     var hasPilot: Bool {
         if case .pilot = request.step { return true }
+        if start != nil && request.hasDefaultsOfVersion4 { return false }
         return request.step == nil && plain != nil && request.tuning == nil && request.parts.isEmpty
     }
 

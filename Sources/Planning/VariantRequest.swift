@@ -75,6 +75,8 @@ package struct VariantRequest {
 
     /// Whether `withWeightDecayAsPenalty` has moved a weight decay into the L2 penalty.
     private(set) var hasWeightDecayAsPenalty = false
+    /// Whether the variant resumes a sweep of version 0.4. See `DefaultsBasis.areOfVersion4`.
+    var hasDefaultsOfVersion4 = false
 
     package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64]) {
         (self.data, self.algorithms, self.seeds) = (data, algorithms, seeds)
@@ -94,7 +96,9 @@ package struct VariantRequest {
     /// The request for sparse rows; nil if it needs no change. Weight decay changes all parameters in every step. For plain SGD it
     /// is the L2 penalty, which `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
-        guard algorithms.lacksOnlyWeightDecay, !variesWorkers, !data.hasFormerDefaults else { return nil }
+        guard algorithms.lacksOnlyWeightDecay, !variesWorkers, !data.hasFormerDefaults, !hasDefaultsOfVersion4 else {
+            return nil
+        }
         var request = self
         request.algorithms.restoreHogwild()
         request.data.l2 = (data.l2 ?? 0) + common.stepRule.weightDecay

@@ -103,6 +103,16 @@ struct ReleasedFilesTests {
         }
     }
 
+    @Test(arguments: [("decay.json", "--weight-decay 0.001"), ("continued.json", "--model-in logistic.model")])
+    func `old seeds resume with the defaults that they had`(record: String, option: String) throws {
+        let workspace = try workspace(with: "41dffe74/" + record, "26e4e35/logistic.model", "data/binary.libsvm")
+        for seeds in [3, 4] {
+            let outcome = try workspace.relaxed(
+                "train binary.libsvm \(option) --workers 1 --seeds \(seeds) --json \(record) --resume")
+            #expect(outcome.errors.contains("the record has \(seeds - 1) of \(seeds) runs"), "\(outcome.errors)")
+        }
+    }
+
     @Test func `an old sweep keeps its runs when it is resumed with a second seed`() throws {
         let workspace = try workspace(with: "92f56a33/sweep.json", "data/binary.libsvm", "data/clients.txt")
         let old: Sweep = try decode(workspace.text("sweep.json"))
