@@ -70,7 +70,9 @@ import Testing
             let printed = headings(outcome.output)
             for heading in headings(block) {
                 checked += 1
-                #expect(printed.contains(heading), "\(command): \(heading) is none of \(printed), \(outcome.errors)")
+                // Other data may leave room for more columns.
+                let isPrinted = printed.contains { $0.filter(heading.contains) == heading }
+                #expect(isPrinted, "\(command): \(heading) is none of \(printed), \(outcome.errors)")
             }
         }
         #expect(checked > 0)
