@@ -160,7 +160,10 @@ import Testing
             }
             let problem = LinearProblem(
                 objective: LinearObjective(loss: .hinge, intercept: false), train: try oneHot(rows))
-            let training = try dataParallelRun(problem, algorithm, workers: workers) {
+            // A backup worker's gradient would be dropped.
+            let waiting =
+                algorithm == .backupWorkers ? try Algorithm(parsing: "backup-workers:take=\(workers)") : algorithm
+            let training = try dataParallelRun(problem, waiting, workers: workers) {
                 $0.order = order
                 $0.batchSize = 1
                 $0.stepSize = StepSize(1e-9)
