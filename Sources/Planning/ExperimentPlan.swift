@@ -28,6 +28,7 @@ package struct ExperimentPlan {
     /// Reads the data, and checks all runs. They get the defaults that those in the record `resumed` have had.
     package init(_ requests: [VariantRequest], resuming resumed: String?) throws {
         let (first, machine) = (requests[0], try Topology.ofThisMachine())
+        if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
         let stored = try resumed.map { try RunRecords.contents(of: $0) }
         var bases = DefaultsBasis.candidates(
             for: stored?.runs ?? [], cpus: stored?.cpus, variesWorkers: first.variesWorkers, on: machine)

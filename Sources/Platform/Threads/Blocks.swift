@@ -16,6 +16,9 @@ package enum Blocks {
     /// The number of threads that would share a long loop of the calling thread. No result may depend on it.
     package static var threadCount: Int { SpareThreads.count }
 
+    /// From now on, at most `count` threads work on a loop. This is for processes that share their machine with many others.
+    package static func limitThreads(to count: Int) { SpareThreads.most.store(count, ordering: .relaxed) }
+
     /// Calls `body` with each block of `0..<count`. All blocks but the last have `length` elements.
     package static func forEach(of count: Int, length: Int = usualLength, _ body: (Range<Int>) -> Void) {
         precondition(count >= 0 && length > 0, "blocks of \(length) in \(count) elements")

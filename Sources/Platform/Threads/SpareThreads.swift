@@ -14,9 +14,12 @@ internal import Synchronization
 
     private static let shared = SpareThreads()
     private static let idleNanoseconds: Int64 = 200_000_000
+    /// See `Blocks.limitThreads`. Relaxed: it publishes no other data.
+    static let most = Atomic(Int.max)
 
     /// The most threads that work on one loop, with the caller.
-    private let limit = (try? Topology.ignoringLoad())?.affordableHelperCount ?? 1
+    private var limit: Int { min(affordable, Self.most.load(ordering: .relaxed)) }
+    private let affordable = (try? Topology.ignoringLoad())?.affordableHelperCount ?? 1
     private let isBusy = Atomic(false)
     /// The threads that exist. Relaxed: if one ends unnoticed, a loop only has less help.
     private let started = Atomic(0)
