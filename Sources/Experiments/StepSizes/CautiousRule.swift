@@ -41,7 +41,7 @@ struct CautiousRule: PilotRule {
             guard let loss = try ladder.loss(at: rung) else { return (.tooLarge, false) }
             let constant = ladder.constantLoss
             defer { previous = loss }
-            // A model that has hardly begun to learn cannot gain the margin in one doubling, so the search goes on.
+            // A model that has hardly begun to learn cannot gain the margin in one doubling, so the search continues.
             guard loss < lossToBeat else { return (.usable, loss < previous && loss > (1 - 3 * margin) * constant) }
             (best, least, lossToBeat) = (rung, loss, loss - margin * constant)
             return (.usable, true)

@@ -15,7 +15,7 @@ public struct AtomicFile: ~Copyable {
     /// The temporary name of the new file; nil while it has none.
     private var temporary: String?
     private var descriptor: Int32
-    /// The bytes that were written, and those of them that are on their way to the disk.
+    /// The number of bytes written, and how many of them are on their way to the disk.
     private var writtenBytes = 0
     private var startedBytes = 0
 

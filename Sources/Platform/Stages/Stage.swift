@@ -28,6 +28,6 @@ package enum Stage: String, CaseIterable, Sendable {
         return try body()
     }
 
-    /// Says that the current stage goes on, and which share of its work is done, if that is known.
+    /// Reports progress in the current stage. `share` is the part of its work that is done; nil if that is not known.
     package static func advance(to share: Double? = nil) { StageClock.current?.advance(to: share) }
 }

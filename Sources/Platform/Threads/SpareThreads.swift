@@ -27,7 +27,7 @@ internal import Synchronization
     private var process = getpid()
     private var task: UnsafePointer<(Int) -> Void>? = nil
     private var taskCount = 0
-    /// The tasks that nobody has claimed, as the bits of an Int64. It falls below 0 when threads come too late.
+    /// The number of unclaimed tasks, as the bits of an Int64. It falls below 0 when threads come too late.
     private let unclaimed = PaddedCounter()
     private let unfinished = Futex(0)
     private let generation = Futex(0)

@@ -136,7 +136,8 @@ public final class RatingsDataset: Sendable {
     /// The number of ratings by each user, and of each item.
     public var counts: (users: [Int], items: [Int]) { counts(users: users.count, items: items.count) }
 
-    /// The same for a model with so many users and items. That of a `RatingsSample` has fewer than there are names.
+    /// The number of ratings for each of the first `users` users and the first `items` items. A `RatingsSample` needs
+    /// this, because its model has fewer users and items than its tables have names.
     package func counts(users: Int, items: Int) -> (users: [Int], items: [Int]) {
         (occurrences(below: users) { $0.user }, occurrences(below: items) { $0.item })
     }

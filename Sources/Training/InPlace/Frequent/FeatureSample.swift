@@ -133,8 +133,8 @@ struct FeatureSample {
 
     /// The places in `sorted` of each feature that has `least` rows, or is on a crowded cache line.
     ///
-    /// A line is crowded if its rare features together are in so many rows that N `workers` would queue for it. That
-    /// happens if features are numbered by their frequency, or by their first row.
+    /// Several rare features share one cache line. Together they may occur often enough that the workers would queue
+    /// for the line, which is then crowded. This happens if features are numbered by frequency, or by their first row.
     private func copied(least: Int, workers: Int) -> [Range<Int>] {
         let perLine = UInt32(max(1, lineFloats / (source.tables.widths.min() ?? 1)))
         let most = max(16, Int(0.7 * Double(ends.count) / Double(workers)))
