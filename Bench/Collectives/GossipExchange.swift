@@ -43,7 +43,9 @@ struct GossipExchange {
     private func measure(
         _ communicator: Communicator, _ neighbours: Neighbourhood, count: Int
     ) throws -> (mix: Double, plain: Double) {
-        let (x, mixed, other) = (try Vector(count: count), try Vector(count: count), try Vector(count: count))
+        let x = try Vector(count: count)
+        let mixed = try Vector(count: count)
+        let other = try Vector(count: count)
         var times: [[Double]] = [[], []]
         for i in 0..<2 * max(51, min(1_000 * rounds + 1, 20_000_000 * rounds / count)) {
             x.fill(with: Float(i + communicator.rank))

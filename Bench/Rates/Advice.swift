@@ -137,8 +137,12 @@ struct Advice: ParsableCommand {
             default: 32
             }
         var options = TrainingOptions(candidate.algorithm)
-        (options.clock, options.seed, options.stepSize) = (clock, seed, StepSize(1))
-        (options.batchSize, options.epochs, options.evaluationsPerEpoch) = (1, 1, 4)
+        options.clock = clock
+        options.seed = seed
+        options.stepSize = StepSize(1)
+        options.batchSize = 1
+        options.epochs = 1
+        options.evaluationsPerEpoch = 4
         options.exchange = candidate.exchangeOptions
         (options.trainLoss, options.staleness) = (.never, .off)
         let points = try TrainingRun(

@@ -63,7 +63,9 @@ struct Bounds: ParsableCommand {
                 experiment: TheoremExperiment(
                     algorithm, workers: algorithm.facts.isSerial ? 1 : workers,
                     constants: constants {
-                        ($0.noise, $0.codecNoise, $0.delay) = (sigma, codecNoise, delay)
+                        $0.noise = sigma
+                        $0.codecNoise = codecNoise
+                        $0.delay = delay
                         if one { $0.workers = 1 }
                     },
                     // Each of the N chunks is compressed separately and adds 1/N of the noise variance.
@@ -90,7 +92,9 @@ struct Bounds: ParsableCommand {
                 experiment: TheoremExperiment(
                     Algorithm(DSGD.self), workers: ring.workers,
                     constants: constants {
-                        ($0.workers, $0.spread, $0.rho) = (ring.workers, ring.spreadVariance.squareRoot(), rho)
+                        $0.workers = ring.workers
+                        $0.spread = ring.spreadVariance.squareRoot()
+                        $0.rho = rho
                     })
             ) { _, _ in ring },
         ]

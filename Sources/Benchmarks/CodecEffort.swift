@@ -20,7 +20,11 @@ package struct CodecEffort: Sendable {
 
     /// Makes the timed rounds take at most about `limit` seconds.
     package mutating func shorten(to limit: Double) {
-        if limit < seconds { (seconds, leastRounds, warmups) = (limit, min(3, leastRounds), min(1, warmups)) }
+        if limit < seconds {
+            seconds = limit
+            leastRounds = min(3, leastRounds)
+            warmups = min(1, warmups)
+        }
     }
 
     /// The default for each tensor of a file, where `counts` are their numbers of elements.
@@ -36,7 +40,10 @@ package struct CodecEffort: Sendable {
             effort.seconds *= Double(weight) / Double(total)
             effort.startsAnew = true
             if total > 4 << 20 {
-                (effort.draws, effort.warmups, effort.leastRounds, effort.findsBound) = (2, 0, 3, false)
+                effort.draws = 2
+                effort.warmups = 0
+                effort.leastRounds = 3
+                effort.findsBound = false
             }
             return effort
         }

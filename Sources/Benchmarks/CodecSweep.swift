@@ -18,7 +18,10 @@ package struct CodecSweep: Sendable {
     let effort: CodecEffort
 
     package init(configuration: CodecConfiguration, shape: [Int], seed: UInt64, effort: CodecEffort) {
-        (self.configuration, self.shape, self.seed, self.effort) = (configuration, shape, seed, effort)
+        self.configuration = configuration
+        self.shape = shape
+        self.seed = seed
+        self.effort = effort
         count = shape.reduce(1, *)
     }
 
@@ -72,7 +75,9 @@ package struct CodecSweep: Sendable {
             message = try Message(byteCount: codec!.maximumEncodedBytes)
         }
         defer { withExtendedLifetime(message) {} }
-        let (name, isUnbiased, bytes) = (codec!.name, codec!.isUnbiased, unsafe message!.buffer.pointer)
+        let name = codec!.name
+        let isUnbiased = codec!.isUnbiased
+        let bytes = unsafe message!.buffer.pointer
         let speed = try unsafe measureSpeed(codec!, arena, message: bytes, rank: rank, in: lockstep)
         guard rank == 0 else { return nil }
         // Frees the codec's buffers before `check` makes more instances.
@@ -163,7 +168,9 @@ package struct CodecSweep: Sendable {
         for step in stride(from: 0, to: effort.draws, by: 2) {
             try unsafe draw(step, into: first)
             try unsafe draw(step + 1, into: second)
-            var (ofFirst, ofSecond, product) = (0.0, 0.0, 0.0)
+            var ofFirst = 0.0
+            var ofSecond = 0.0
+            var product = 0.0
             for i in 0..<count {
                 let a = unsafe Double(first[i]) - Double(input[i])
                 let b = unsafe Double(second[i]) - Double(input[i])

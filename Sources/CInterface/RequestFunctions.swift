@@ -27,7 +27,9 @@ public func replyAndTakeNext(
     _ handle: UInt64, _ rank: Int32, _ seconds: Double, _ request: UnsafeMutablePointer<relaxed_request>?
 ) -> Int32 {
     call {
-        let (queue, lane, deadline) = try (Job.open[handle].queue, lane(of: rank), deadline(after: seconds))
+        let queue = try Job.open[handle].queue
+        let lane = try lane(of: rank)
+        let deadline = try deadline(after: seconds)
         let request = unsafe try checked(request, "request")
         unsafe try queue.reply(to: request.pointee.id, with: .gradient)
         return unsafe queue.take(from: lane, deadline: deadline, into: request)

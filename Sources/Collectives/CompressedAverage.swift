@@ -153,7 +153,7 @@ public final class CompressedAverage: CodedMessages {
                 let payload = unsafe payload(vector, iteration, communicator)
                 try payload.sendToServer()
                 try payload.receiveFromServer()
-            case .ring: try unsafe payload(vector, iteration, communicator).goRound(0..<2 * (workers - 1))
+            case .ring: try unsafe payload(vector, iteration, communicator).runRingSteps(0..<2 * (workers - 1))
             case .gathered: try unsafe gather(vector, iteration, communicator)
             case .sums(let sums): try unsafe average(vector, iteration, communicator, by: sums)
             }
@@ -227,7 +227,7 @@ extension CompressedAverage {
         try code(elements, communicator) { () throws(CodecError) in
             try unsafe encode(vector, at: 0, step: iteration.step, into: rank)
         }
-        try GatheredPayload(average: self, communicator: communicator).goRound(last..<2 * last)
+        try GatheredPayload(average: self, communicator: communicator).runRingSteps(last..<2 * last)
         let codec = sites.codec(of: 0, count: elements)
         try code(workers * elements, communicator) { () throws(CodecError) in
             try unsafe codec.decode(messages[0], scale: share, into: vector)

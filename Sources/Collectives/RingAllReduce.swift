@@ -25,7 +25,7 @@ extension Communicator {
         if count == 2 && sharesMemory { return try unsafe exchangeHalves(vector, rings) }
         let steps = 0..<2 * (count - 1)
         if rings > 1 && count > 1 { try compareLengths(vector.count) }
-        for ring in 0..<rings { try unsafe FloatPayload(vector, self).goRound(steps, ring: ring, of: rings) }
+        for ring in 0..<rings { try unsafe FloatPayload(vector, self).runRingSteps(steps, ring: ring, of: rings) }
         try completeAll()
     }
 
@@ -84,21 +84,21 @@ extension Communicator {
     /// Reduce-scatter, the first half of `ringAllReduce`. Afterwards, chunk n + 1 (mod N) of rank n's vector has the
     /// sum over all ranks, and its other chunks have partial sums.
     public func reduceScatter(_ vector: FloatVector) throws {
-        try unsafe FloatPayload(vector, self).goRound(0..<count - 1)
+        try unsafe FloatPayload(vector, self).runRingSteps(0..<count - 1)
         try completeAll()
     }
 
     /// All-gather, the second half of `ringAllReduce`. It copies chunk n + 1 (mod N) of each rank n to all other ranks,
     /// so that all vectors are equal afterwards.
     public func allGather(_ vector: FloatVector) throws {
-        try unsafe FloatPayload(vector, self).goRound(count - 1..<2 * (count - 1))
+        try unsafe FloatPayload(vector, self).runRingSteps(count - 1..<2 * (count - 1))
         try completeAll()
     }
 }
 
 extension Payload {
     /// Runs some of the 2 (N - 1) steps. Each chunk is divided into `rings` parts, and only part `ring` is processed.
-    func goRound(_ steps: Range<Int>, ring: Int = 0, of rings: Int = 1) throws {
+    func runRingSteps(_ steps: Range<Int>, ring: Int = 0, of rings: Int = 1) throws {
         let count = communicator.count
         if steps.isEmpty {
             try pack(whole)

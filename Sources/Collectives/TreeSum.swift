@@ -15,7 +15,10 @@ struct TreeSum {
 
     /// All ranks have shown their vectors of `elements` floats in `shared`.
     init(_ shared: MemoryRendezvous, rank: Int, count: Int, elements: Int) {
-        (self.shared, self.rank, self.count, self.elements) = (shared, rank, count, elements)
+        self.shared = shared
+        self.rank = rank
+        self.count = count
+        self.elements = elements
     }
 
     /// Sums a term of each of `ranks` ranks. `take` copies or adds the term of a rank to a partial sum, and is called in the order of the ranks.

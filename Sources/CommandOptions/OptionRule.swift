@@ -14,12 +14,18 @@ public struct OptionRule: Sendable {
     public let verbs: Set<Verb>
 
     init(_ option: OptionFacts, excludes other: OptionFacts, of values: [String]? = nil, verbs: Set<Verb>? = nil) {
-        (self.option, self.other, self.values, isNeed) = (option, other, values, false)
+        self.option = option
+        self.other = other
+        self.values = values
+        isNeed = false
         self.verbs = option.verbs.intersection(other.verbs).intersection(verbs ?? option.verbs)
     }
 
     init(_ option: OptionFacts, needs other: OptionFacts, of values: [String]? = nil, verbs: Set<Verb>? = nil) {
-        (self.option, self.other, self.values, isNeed) = (option, other, values, true)
+        self.option = option
+        self.other = other
+        self.values = values
+        isNeed = true
         self.verbs = option.verbs.intersection(verbs ?? option.verbs)
     }
 

@@ -28,7 +28,9 @@ package struct DataInfo {
         _ loaded: DatasetFile.Loaded, name: String, positive rule: PositiveRule?, workers: Int, top: Int
     ) throws(InputError) {
         let (dataset, profile) = (loaded.dataset, try DatasetProfile(loaded.dataset))
-        let (rows, nonzeros, used) = (profile.rowCount, profile.nonzeroCount, profile.features.count)
+        let rows = profile.rowCount
+        let nonzeros = profile.nonzeroCount
+        let used = profile.features.count
         let mean = Double(nonzeros) / Double(rows)
         let labels = Labels(profile.labels, rows: rows) { ($0, $0.text) }
         let reading = Reading(bytes: loaded.textBytes, seconds: loaded.seconds, workers: workers, unit: " of text")
@@ -172,7 +174,9 @@ package struct DataInfo {
     /// Describes ratings, and lists the `top` items with the most ratings.
     package init(_ loaded: RatingsReader.Loaded, name: String, workers: Int, top: Int) throws(InputError) {
         let dataset = loaded.dataset
-        let (rows, counts, mean) = (dataset.rowCount, dataset.counts, dataset.mean)
+        let rows = dataset.rowCount
+        let counts = dataset.counts
+        let mean = dataset.mean
         var squares = 0.0
         var values: [Float: Int] = [:]
         var sums = [Double](repeating: 0, count: dataset.items.count)
@@ -189,7 +193,9 @@ package struct DataInfo {
         }
         func spread(_ counts: [Int]) -> (record: JSONObject, text: String) {
             let sorted = counts.sorted()
-            let (min, median, max) = (sorted[0], sorted[sorted.count / 2], sorted[sorted.count - 1])
+            let min = sorted[0]
+            let median = sorted[sorted.count / 2]
+            let max = sorted[sorted.count - 1]
             let mean = Double(counts.reduce(0, +)) / Double(counts.count)
             return (
                 ["min": min, "median": median, "mean": mean, "max": max],

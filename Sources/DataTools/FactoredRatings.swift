@@ -13,7 +13,10 @@ package struct FactoredRatings {
     private let noise: Double
 
     package init(users: Int, items: Int, factors: Int, noise: Double) {
-        (self.users, self.items, self.factors, self.noise) = (users, items, factors, noise)
+        self.users = users
+        self.items = items
+        self.factors = factors
+        self.noise = noise
     }
 
     package func write(ratings: Int, seed: UInt64, to file: inout RowWriter) throws {

@@ -12,7 +12,9 @@ package struct ZipfRows {
     private let weightSeed: UInt64
 
     package init(features: Int, nonzeros: Int, weightSeed: UInt64) {
-        (self.features, self.nonzeros, self.weightSeed) = (features, nonzeros, weightSeed)
+        self.features = features
+        self.nonzeros = nonzeros
+        self.weightSeed = weightSeed
     }
 
     package func write(rows: Int, seed: UInt64, to file: inout RowWriter) throws {

@@ -128,7 +128,9 @@ public struct PreparedRun: Sendable {
         let problem = request.problem
         var options = request.options(seed: seed)
         if let choice { options.use(choice) }
-        (workerChoice, awaitsWorkers, trialTiming) = (choice, choice?.estimates != nil, request.trialTiming)
+        workerChoice = choice
+        awaitsWorkers = choice?.estimates != nil
+        trialTiming = request.trialTiming
         if let survey = request.survey {
             options.epochs = try TrainingRun.epochs(problem: problem, workers: workers, options: options)
             let theory = try survey.forecast(options, workers: workers).record
@@ -144,8 +146,13 @@ public struct PreparedRun: Sendable {
         }
         var identity = series
         identity[.seed] = "\(seed)"
-        (self.problem, self.options, self.workers, self.identity) = (problem, options, workers, identity)
-        (self.needs, placement, isTuned) = (needs, team, request.tunesStepSize)
+        self.problem = problem
+        self.options = options
+        self.workers = workers
+        self.identity = identity
+        self.needs = needs
+        placement = team
+        isTuned = request.tunesStepSize
         (safeStepSize, pilotsMomentum) = (options.stepSize.start, request.pilotsMomentum)
         shareOfPilot = request.shareOfPilot
         label = request.label ?? options.algorithm.description
@@ -154,7 +161,9 @@ public struct PreparedRun: Sendable {
 
     /// Gives the run its final number of workers and its layout.
     mutating func use(_ choice: RunRecord.WorkerChoice, on machine: Topology) throws(InputError) {
-        (workers, workerChoice, awaitsWorkers) = (choice.workers, choice, false)
+        workers = choice.workers
+        workerChoice = choice
+        awaitsWorkers = false
         options.use(choice)
         placement = try Placement(placement.rule, workers: choice.workers, on: machine)
     }
@@ -191,7 +200,9 @@ public struct PreparedRun: Sendable {
 
     mutating func use(_ tuning: StepSizeTuning) {
         options.stepSize = tuner?.schedules.first { $0.description == tuning.schedule } ?? options.stepSize
-        (self.tuning, tuner, options.stepSize.start) = (tuning, nil, tuning.stepSize)
+        self.tuning = tuning
+        tuner = nil
+        options.stepSize.start = tuning.stepSize
     }
 
     /// The run with this first step size; nil for `auto`. `momentum` counts only if the pilot may choose it.
@@ -338,7 +349,9 @@ public struct PreparedRun: Sendable {
     package func labelled(_ record: RunRecord) -> RunRecord {
         var record = record
         (record.identity, record.varied) = (identity, varied.isEmpty ? nil : varied)
-        (record.settings.options, record.modelIn, record.network) = (origin.options, origin.modelIn, origin.network)
+        record.settings.options = origin.options
+        record.modelIn = origin.modelIn
+        record.network = origin.network
         if let name = origin.dataName { record.train.name = name }
         return record
     }

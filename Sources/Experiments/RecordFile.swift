@@ -16,7 +16,9 @@ package final class RecordFile {
 
     /// `arrange` orders the series of seeds as the file has them.
     package init(_ path: String, _ environment: RunEnvironment, arrange: @escaping ([[RunRecord]]) -> RunRecords) {
-        (self.path, self.environment, self.arrange) = (path, environment, arrange)
+        self.path = path
+        self.environment = environment
+        self.arrange = arrange
     }
 
     func save(_ series: [[RunRecord]]) throws { try arrange(series).write(environment, to: path) }

@@ -59,7 +59,10 @@ public struct RunRequest {
 
     /// `seeds` defaults to the seed of the options.
     public init(problem: any MinibatchProblem, workers: Int, options: TrainingOptions, seeds: [UInt64]? = nil) {
-        (self.problem, self.workers, self.options, self.seeds) = (problem, workers, options, seeds ?? [options.seed])
+        self.problem = problem
+        self.workers = workers
+        self.options = options
+        self.seeds = seeds ?? [options.seed]
     }
 
     /// The options of the run with `seed`.

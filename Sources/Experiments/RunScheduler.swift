@@ -51,7 +51,9 @@ final class RunScheduler {
 
     /// `team` is reused by the runs that have its placement.
     init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
-        (runs, self.machine, self.team) = (series.flatMap(\.self), machine, team)
+        runs = series.flatMap(\.self)
+        self.machine = machine
+        self.team = team
         records = Array(repeating: nil, count: runs.count)
         chooser = WorkerChooser(on: machine)
         var ranges: [Range<Int>] = []

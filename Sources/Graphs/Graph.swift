@@ -215,10 +215,14 @@ public enum Connections {
                     // The receiver's port is busy in `slot`. Swap `slot` and `other` along the alternating path of
                     // messages that starts there. The path ends, because the sender's port is free in `slot`.
                     var path: [(side: Int, rank: Int, peer: Int, slot: Int)] = []
-                    var (side, rank, busy) = (receiving, receiver, slot)
+                    var side = receiving
+                    var rank = receiver
+                    var busy = slot
                     while let peer = ports[side][rank][busy] {
                         path.append((side, rank, peer, busy))
-                        (side, rank, busy) = (1 - side, peer, busy == slot ? other : slot)
+                        side = 1 - side
+                        rank = peer
+                        busy = busy == slot ? other : slot
                     }
                     for step in path {
                         ports[step.side][step.rank][step.slot] = nil

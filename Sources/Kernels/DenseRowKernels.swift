@@ -42,8 +42,14 @@ public func addRowSteps(
         let b = unsafe weights + min(first &+ 1, last) &* width
         let c = unsafe weights + min(first &+ 2, last) &* width
         let d = unsafe weights + min(first &+ 3, last) &* width
-        var (a0, a1, b0, b1) = (SIMD8<Float>.zero, SIMD8<Float>.zero, SIMD8<Float>.zero, SIMD8<Float>.zero)
-        var (c0, c1, d0, d1) = (a0, a0, a0, a0)
+        var a0 = SIMD8<Float>.zero
+        var a1 = SIMD8<Float>.zero
+        var b0 = SIMD8<Float>.zero
+        var b1 = SIMD8<Float>.zero
+        var c0 = a0
+        var c1 = a0
+        var d0 = a0
+        var d1 = a0
         var j = 0
         while j &+ 16 <= width {
             let (x0, x1) = unsafe (eight(x, j), eight(x, j &+ 8))

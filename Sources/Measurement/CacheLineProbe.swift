@@ -77,7 +77,9 @@ import Synchronization
 
     /// Waits with compare-and-swap, which moves the line once for each turn. A load and a store would move it twice.
     private static func take(_ count: UInt64, turnsOf counter: borrowing PaddedCounter, from first: UInt64) {
-        var (turn, tries, backoff) = (first, 0, Backoff(.long))
+        var turn = first
+        var tries = 0
+        var backoff = Backoff(.long)
         let end = first + 2 * count
         while turn < end {
             // Relaxed: the counter publishes nothing.

@@ -139,7 +139,11 @@ extension StalenessSummary {
 /// The ratio of two sums over windows. Its standard error follows from how much the windows differ.
 struct RatioEstimate: Sendable {
     private var count = 0.0
-    private var (x, y, xx, xy, yy) = (0.0, 0.0, 0.0, 0.0, 0.0)
+    private var x = 0.0
+    private var y = 0.0
+    private var xx = 0.0
+    private var xy = 0.0
+    private var yy = 0.0
 
     mutating func add(_ numerator: Double, over denominator: Double) {
         count += 1

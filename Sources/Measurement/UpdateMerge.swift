@@ -172,7 +172,9 @@ struct LoggedDelays: Sendable {
 
     init(workers: Int) {
         passed = Array(repeating: 0, count: workers)
-        (missedInUpdate, missedElsewhere, missedAnywhere) = (passed, passed, passed)
+        missedInUpdate = passed
+        missedElsewhere = passed
+        missedAnywhere = passed
     }
 
     /// Adds a stretch of training. `probes` are the logs of all workers. With `time`, only that part of the stretch counts.

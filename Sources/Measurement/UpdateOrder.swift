@@ -172,7 +172,9 @@ public final class UpdateOrder {
         let isOneEach = unsafe !order.parts.isEmpty
         // The first read and the last update of a sequence, and the number of updates between them. `last` is -1 before
         // the first sequence.
-        var (read, last, between) = (0, -1, UInt64(0))
+        var read = 0
+        var last = -1
+        var between = UInt64(0)
         func finish(_ sums: inout Sums) {
             if last < 0 { return }
             if read < sums.summed {
@@ -193,7 +195,9 @@ public final class UpdateOrder {
             if unsafe place >= order.end || tau > place || sums.additions > mostAdditions { continue }
             sums.covered &+= 1
             finish(&sums)
-            (read, last, between) = (place &- tau, place, 0)
+            read = place &- tau
+            last = place
+            between = 0
             let behind = isOneEach ? part.countReadRightBehind(from: next) : 0
             if behind > 0 {
                 next &+= behind

@@ -27,7 +27,7 @@ internal import SwitchModel
 
     /// The number of messages to one peer that may be unread: `post` and `send` wait while there are that many. The
     /// virtual clock has no such limit.
-    public static let messagesUnderWay = unsafe MessageChannel.slotCount
+    public static let messagesUnderWay = unsafe Mailbox.slotCount
 
     /// A message that `post` has sent. The peer may still read it in the sender's memory.
     public struct Posted: Sendable {
@@ -416,7 +416,9 @@ internal import SwitchModel
         _ window: WindowMemory, byteCount: Int, _ apply: (Vector, UInt64) -> Bool
     ) throws(FabricError) -> (t: UInt64, isUpdate: Bool) {
         if window.owner != rank { count(&traffic.pushed, byteCount) }
-        var (t, isUpdate, isClosed) = (UInt64(0), false, false)
+        var t = UInt64(0)
+        var isUpdate = false
+        var isClosed = false
         if let nativeWindows = unsafe nativeWindows, !signals.isOver {
             (t, isUpdate) = unsafe nativeWindows._withUnsafeGuaranteedRef {
                 $0.push(window) { x, t in

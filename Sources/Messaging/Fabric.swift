@@ -79,14 +79,14 @@ public final class Fabric: Sendable {
 
         init(senders: Int, node: Int?) throws(InputError) {
             // Most ranks exchange messages with few others: see `memoryBytes`.
-            block = try unsafe PageBuffer(count: senders * MessageChannel.blockBytes, touching: 0)
+            block = try unsafe PageBuffer(count: senders * Mailbox.blockBytes, touching: 0)
             if let node { block.bind(0..<block.count, toNode: node) }
         }
     }
 
     /// Tests whether there is enough memory for the stacks of `count` ranks, and throws if not. Call it before you prepare the ranks' data.
     public static func check(count: Int, clock: FabricClock) throws(InputError) {
-        if clock.isVirtual && relaxed_is_sanitized() == 0 { _ = try LightRanks(count: count) }
+        if clock.isVirtual && relaxed_is_sanitized() == 0 { _ = try FiberRanks(count: count) }
     }
 
     /// A fabric of `count` ranks. It can run one program only.
@@ -314,9 +314,9 @@ public final class Fabric: Sendable {
 
     init(blocks: UnsafePointer<UInt>) { unsafe self.blocks = unsafe blocks }
 
-    func channel(from sender: Int, to receiver: Int) -> MessageChannel {
-        unsafe MessageChannel(
-            block: UnsafeMutableRawPointer(bitPattern: blocks[receiver])! + sender * MessageChannel.blockBytes)
+    func channel(from sender: Int, to receiver: Int) -> Mailbox {
+        unsafe Mailbox(
+            block: UnsafeMutableRawPointer(bitPattern: blocks[receiver])! + sender * Mailbox.blockBytes)
     }
 }
 
@@ -341,8 +341,8 @@ extension Fabric {
     /// The approximate bytes of extra address space that the ranks map on the virtual clock but never touch.
     public static func reservedBytes(ranks: Int, clock: FabricClock) -> Int {
         // A stack, and 56 KB that small buffers and the C library map in advance, measured with 16,000 workers.
-        clock.isVirtual ? ranks.multiplied(by: LightRanks.bytesPerRank + (56 << 10)) : 0
+        clock.isVirtual ? ranks.multiplied(by: FiberRanks.bytesPerRank + (56 << 10)) : 0
     }
 
-    private static var channelBytes: Int { unsafe MessageChannel.blockBytes }
+    private static var channelBytes: Int { unsafe Mailbox.blockBytes }
 }

@@ -191,12 +191,12 @@ public struct MailboxClosed: Error, Sendable, Equatable, CustomStringConvertible
 /// A place where one thread sleeps until the thread that changes its condition wakes it.
 struct WaitPoint: ~Copyable, Sendable {
     private let futex: Futex
-    private let order: WakeOrder
+    private let order: AsymmetricFence
     private let spinning: Spinning
 
     init(threads: Int) {
         spinning = Spinning(threads: threads)
-        order = WakeOrder(sleepsRarely: spinning != .never)
+        order = AsymmetricFence(sleepsRarely: spinning != .never)
         futex = Futex(order.idle)
     }
 

@@ -185,7 +185,9 @@ internal import Synchronization
 
     /// The part of `meet` that spins on, yields and sleeps, because `first` and maybe others are missing.
     @inline(never) private func sleep(_ phase: UInt64, _ first: Int, or isLost: ((Int) -> Bool)?) -> Int? {
-        let (rank, count, sleepers) = unsafe (rank, count, own.pointee.sleepers)
+        let rank = rank
+        let count = count
+        let sleepers = unsafe own.pointee.sleepers
         let isLost = unsafe isLost ?? own.pointee.signals.isLost
         var awaited = first
         func allHaveCome() -> Bool {

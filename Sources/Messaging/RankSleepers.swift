@@ -26,7 +26,7 @@ internal import Synchronization
 
     private let count: Int
     private let words: UnsafeMutableRawPointer
-    let order: WakeOrder
+    let order: AsymmetricFence
 
     /// Bytes of zeroed memory that the words need.
     static func byteCount(ranks: Int) -> Int { 128 * ranks }
@@ -35,7 +35,7 @@ internal import Synchronization
     init(_ cores: RankCores, sleepsOften: Bool = false, memory: UnsafeMutableRawPointer) {
         count = cores.spinning.count
         unsafe words = memory
-        order = WakeOrder(sleepsRarely: cores.allSpin && !sleepsOften)
+        order = AsymmetricFence(sleepsRarely: cores.allSpin && !sleepsOften)
         for (rank, spinning) in cores.spinning.enumerated() {
             // Relaxed: no rank runs yet.
             unsafe word(rank).pointee.store(order.idle, ordering: .relaxed)
@@ -89,7 +89,7 @@ internal import Synchronization
     /// or if the run ends. Only the thread of `rank` may call this.
     func sleep(_ rank: Int, nanoseconds: Int64, for awaited: Awaited = .time, unless isOver: () -> Bool) {
         let token = awaited.token | order.idle
-        // Relaxed: as in `WakeOrder.keepWaiting`.
+        // Relaxed: as in `AsymmetricFence.keepWaiting`.
         unsafe word(rank).pointee.store(token, ordering: .relaxed)
         order.beforeLastLook()
         if !isOver() { unsafe Futex.wait(on: word(rank), while: token, nanoseconds: nanoseconds) }

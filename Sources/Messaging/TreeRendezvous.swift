@@ -32,7 +32,10 @@ internal import Synchronization
     private let signals: FailureSignals
 
     init(rank: Int, count: Int, memory: UnsafeMutableRawPointer, sleepers: RankSleepers, signals: FailureSignals) {
-        (self.rank, self.count, self.sleepers, self.signals) = (rank, count, sleepers, signals)
+        self.rank = rank
+        self.count = count
+        self.sleepers = sleepers
+        self.signals = signals
         unsafe base = memory
     }
 

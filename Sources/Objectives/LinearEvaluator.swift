@@ -80,7 +80,9 @@ public final class LinearEvaluator {
         try layOutGradient()
         gradientPass(model, team: team)
         let mean = 1 / Double(max(1, data.rowCount))
-        let (slices, features, l2) = (slices, features, objective.l2)
+        let slices = slices
+        let features = features
+        let l2 = objective.l2
         let partial = unsafe SendablePointer(gradients.pointer)
         unsafe gradient.withUnsafeMutableBufferPointer { gradient in
             let gradient = unsafe SendablePointer(gradient.baseAddress!)
@@ -119,7 +121,9 @@ public final class LinearEvaluator {
     /// Fills `scores` and `sums` for the rows of each part. `model` is nil if all its parameters are zero, because then all scores are zero too.
     private func pass(_ model: SharedParameters?, _ ranges: [Range<Int>], team: WorkerTeam) {
         let rows = unsafe data.rows
-        let (features, hasIntercept, loss) = (features, objective.intercept, objective.loss)
+        let features = features
+        let hasIntercept = objective.intercept
+        let loss = objective.loss
         let scores = unsafe SendablePointer(scores.pointer)
         let sums = unsafe SendablePointer(sums.pointer)
         let length = max(1, data.blockRows / 4 / max(1, ranges[0].count))
@@ -151,7 +155,10 @@ public final class LinearEvaluator {
     private func gradientPass(_ model: SharedParameters, team: WorkerTeam) {
         let rows = unsafe data.rows
         let rowCount = data.rowCount
-        let (slices, features, hasIntercept, loss) = (slices, features, objective.intercept, objective.loss)
+        let slices = slices
+        let features = features
+        let hasIntercept = objective.intercept
+        let loss = objective.loss
         let gradients = unsafe SendablePointer(gradients.pointer)
         team.forEachBlock(of: slices, length: rowCount > data.blockRows ? 1 : slices) { own in
             for slice in own {
@@ -283,7 +290,9 @@ extension LinearEvaluator {
             let range = start..<min(start + window, features)
             unsafe sumGradients(
                 of: range, SendablePointer(derivatives.pointer), team: team, into: SendablePointer(sums.pointer))
-            let (summed, weights, l2) = unsafe (sums.pointer, model.floats, objective.l2)
+            let summed = unsafe sums.pointer
+            let weights = unsafe model.floats
+            let l2 = objective.l2
             squares += Blocks.sum(of: range.count) { block in
                 block.reduce(0.0) { squares, j in
                     let g = unsafe summed[j] * mean + l2 * Double(weights[start + j])

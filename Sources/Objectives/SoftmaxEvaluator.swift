@@ -141,7 +141,9 @@ public final class SoftmaxEvaluator {
         _ ranges: [Range<Int>], _ parameters: Span<Float>,
         _ body: @Sendable (_ block: Int, _ rows: Range<Int>, _ scores: UnsafeMutablePointer<Float>) -> Void
     ) {
-        let (rows, objective, features) = unsafe (data.rows, objective, features)
+        let rows = unsafe data.rows
+        let objective = objective
+        let features = features
         let (classes, prefetches) = (objective.classes, CoreCache.isExceeded(byParameters: parameters.count))
         let length = max(1, data.blockRows / classes / max(1, ranges.first?.count ?? 1))
         let mayExceed = data.featureCount > features

@@ -31,7 +31,9 @@ package struct AlgorithmChoice {
         _ named: [Algorithm]?, focus: Focus?, given: Set<Setting>, clock: ClockKind, measuresStaleness: Bool,
         isHosted: Bool
     ) throws(InputError) {
-        (self.named, self.focus, self.measuresStaleness) = (named, focus, measuresStaleness)
+        self.named = named
+        self.focus = focus
+        self.measuresStaleness = measuresStaleness
         let inPlace = isHosted ? [] : [Algorithm(Hogwild.self)]
         let all = measuresStaleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
         standard = all.filter { SettingUse.missing([$0], given) == nil }

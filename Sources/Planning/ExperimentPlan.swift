@@ -77,7 +77,9 @@ package struct ExperimentPlan {
     }
 
     private mutating func plan(for basis: DefaultsBasis) throws {
-        (series, head, takesTurns) = ([], "", false)
+        series = []
+        head = ""
+        takesTurns = false
         for index in variants.indices { variants[index].basis = basis }
         guard variants[0].request.processes?.group.isLeader != false else { return }
         var lines: [String] = []

@@ -36,7 +36,10 @@ package struct LoadedVariant {
     }
 
     private init(_ request: VariantRequest, _ machine: Topology, _ rows: any TrainingRows, _ groups: RowGroups?) {
-        (self.request, self.machine, self.rows, self.groups) = (request, machine, rows, groups)
+        self.request = request
+        self.machine = machine
+        self.rows = rows
+        self.groups = groups
         basis = DefaultsBasis(cores: machine.defaultWorkerCount)
         identify()
     }
@@ -64,7 +67,9 @@ package struct LoadedVariant {
         self.request = request
         try start?.check(request.data)
         if !isSameModel {
-            (rows, survey, heldOut) = (try rows.withModel(of: request.data, like: start), nil, nil)
+            rows = try rows.withModel(of: request.data, like: start)
+            survey = nil
+            heldOut = nil
             identify()
         }
         try prepareSteps(team: team)
@@ -184,7 +189,9 @@ package struct LoadedVariant {
 
     private func runRequest(_ options: TrainingOptions, workers: Int, team: Placement) -> RunRequest {
         var run = RunRequest(problem: rows.problem, workers: workers, options: options, seeds: request.seeds)
-        (run.options.files, run.options.rowGroups, run.options.mostComparedWorkers) = (files, groups, largest ?? 1)
+        run.options.files = files
+        run.options.rowGroups = groups
+        run.options.mostComparedWorkers = largest ?? 1
         if request.variesWorkers, request.workers?.contains(1) ?? true { run.options.probing = .forSpeedUp }
         run.options.isOnlyRun =
             algorithms.count == 1 && request.seeds.count == 1 && !request.variesWorkers && !request.isPart
@@ -194,11 +201,15 @@ package struct LoadedVariant {
         (run.team, run.coresToChooseFrom) = (team, coresToChooseFrom)
         (run.tunesStepSize, run.tuningTrials) = (request.tuning != nil, request.tuning?.trials)
         (run.tunesByHeldOutRows, run.heldOut) = (request.tuning?.byHeldOutRows == true, heldOut)
-        (run.namesSchedule, run.pilotsStepSize, run.pilotsMomentum) = (request.step != nil, hasPilot, pilotsMomentum)
+        run.namesSchedule = request.step != nil
+        run.pilotsStepSize = hasPilot
+        run.pilotsMomentum = pilotsMomentum
         run.survey = request.stepsByTheory ? survey : nil
         run.shareOfPilot = pilotedContinuation?.stepShare
         if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
-        (run.label, run.swept, run.ownOptions) = (request.names.label, request.names.swept, request.names.own)
+        run.label = request.names.label
+        run.swept = request.names.swept
+        run.ownOptions = request.names.own
         return run
     }
 

@@ -79,7 +79,9 @@ package struct VariantRequest {
     var hasDefaultsOfVersion4 = false
 
     package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64]) {
-        (self.data, self.algorithms, self.seeds) = (data, algorithms, seeds)
+        self.data = data
+        self.algorithms = algorithms
+        self.seeds = seeds
     }
 
     var stepsByTheory: Bool { if case .theory = step { true } else { false } }
@@ -114,7 +116,9 @@ package struct VariantRequest {
 
     func defaults(on kind: RowKind) -> RunDefaults {
         var defaults = RunDefaults(on: kind, comparing: algorithms.compared(on: kind))
-        (defaults.batchSize, defaults.epochs, defaults.order) = (batchSize, epochs, order)
+        defaults.batchSize = batchSize
+        defaults.epochs = epochs
+        defaults.order = order
         defaults.keepsStepSize = schedule != nil || stepsByTheory
         return defaults
     }
@@ -126,7 +130,9 @@ package struct VariantRequest {
                 at: "\(Setting.stepSize) theory", "cannot be used for ratings: the book has no theorem for them")
         }
         var options = common
-        (options.algorithm, options.seed, options.partition) = (algorithm, seeds[0], data.partition)
+        options.algorithm = algorithm
+        options.seed = seeds[0]
+        options.partition = data.partition
         options.stepSize = schedule ?? algorithm.facts.stepSize
         options.needsStaleness = variesWorkers && !algorithm.asksForFastestLayout
         options.countsStalenessTogether = variesWorkers && epochs == nil

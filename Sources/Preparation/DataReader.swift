@@ -109,13 +109,17 @@ package final class DataReader {
         var options = DenseReader.Options()
         options.label = label(of: input, for: purpose)
         options.array = (purpose == .testing ? plan.testArray : nil) ?? plan.array
-        (options.header, options.separator, options.decimal) = (plan.header ?? .automatic, plan.separator, plan.decimal)
+        options.header = plan.header ?? .automatic
+        options.separator = plan.separator
+        options.decimal = plan.decimal
         (options.ignored, options.categories) = (plan.ignored ?? [], plan.categories ?? [])
         (options.missing, options.needsEveryRow) = (plan.missing ?? [], purpose == .predicting)
         options.notesUnusedColumns = purpose == .training
         options.groups = purpose == .training ? plan.partition?.groupColumn : nil
         if case .dense(let columns, let inFile, let label) = known {
-            (options.like, options.likeColumns, options.usualLabel) = (columns, inFile, label)
+            options.like = columns
+            options.likeColumns = inFile
+            options.usualLabel = label
         }
         var reader = TableReader(team: team, options: options)
         if let encoding = known?.encoding { return try reader.read(input, as: .like(encoding)) }
@@ -166,8 +170,12 @@ package final class DataReader {
         throws(InputError) -> RatingsReader.Loaded
     {
         var options = RatingsReader.Options()
-        (options.header, options.separator, options.decimal) = (plan.header ?? .automatic, plan.separator, plan.decimal)
-        (options.columns, options.like, options.needsRatings) = (plan.ratingColumns, known, needsValues)
+        options.header = plan.header ?? .automatic
+        options.separator = plan.separator
+        options.decimal = plan.decimal
+        options.columns = plan.ratingColumns
+        options.like = known
+        options.needsRatings = needsValues
         options.needsEveryRow = needsEveryRow
         let reader = RatingsReader(team: team, options: options)
         let loaded = try Stage.reading.time { () throws(InputError) in try reader.read(input) }

@@ -39,7 +39,10 @@ public struct PreparedData {
 
     /// With a model to `start` from, nothing is fitted: the rows get its preparation.
     init(_ input: DataInput, _ reader: DataReader, like start: StartingModel?) throws {
-        let (begin, plan, known, files) = (monotonicNanoseconds(), reader.plan, start?.preparation, OwnFiles(reader))
+        let begin = monotonicNanoseconds()
+        let plan = reader.plan
+        let known = start?.preparation
+        let files = OwnFiles(reader)
         var file = try files.read(input, like: known?.columns)
         try start?.giveFeatures(to: &file, of: input, reader)
         let union = try files.allLabels(of: file)
@@ -75,7 +78,9 @@ public struct PreparedData {
             history: start == nil ? own : own.following(known?.history))
         (self.train, self.test) = try (scales.applied(to: train), test.map(scales.applied))
         problem = try Self.problem(self.train, self.test, preparation, plan, like: start)
-        (notes, format, groups) = (try files.notes(), input.format, file.groups)
+        notes = try files.notes()
+        format = input.format
+        groups = file.groups
         readSeconds = Double(monotonicNanoseconds() - begin) / 1e9
     }
 
@@ -98,7 +103,9 @@ public struct PreparedData {
         _ train: StoredRows, _ test: StoredRows?, _ preparation: DataPreparation, _ plan: DataPlan,
         like start: StartingModel?
     ) throws -> any MinibatchProblem {
-        let (l2, layers, labels) = (plan.l2 ?? 0, try plan.layers(like: start?.network), preparation.labels)
+        let l2 = plan.l2 ?? 0
+        let layers = try plan.layers(like: start?.network)
+        let labels = preparation.labels
         switch train {
         case .dense(let train):
             if let intercept = plan.intercept {

@@ -168,7 +168,9 @@ public struct NetworkLinks: Sendable, Hashable {
             ($0.value, $0.key.secondsPerMegabyte, $0.key.latencySeconds)
                 < ($1.value, $1.key.secondsPerMegabyte, $1.key.latencySeconds)
         }
-        (copy.pairs, copy.serverLink, copy.firstServer) = (pairs, commonest?.key, workers)
+        copy.pairs = pairs
+        copy.serverLink = commonest?.key
+        copy.firstServer = workers
         return copy
     }
 
@@ -198,7 +200,9 @@ public struct NetworkLinks: Sendable, Hashable {
             Link(latencySeconds: link.latencySeconds, secondsPerMegabyte: link.secondsPerMegabyte * factor)
         }
         var copy = self
-        (copy.within, copy.between, copy.pairs) = (scaled(within), scaled(between), pairs.mapValues(scaled))
+        copy.within = scaled(within)
+        copy.between = scaled(between)
+        copy.pairs = pairs.mapValues(scaled)
         copy.serverLink = serverLink.map(scaled)
         copy.access = access.map { $0.map { Access(up: $0.up * factor, down: $0.down * factor) } }
         copy.site = site.map { $0 * factor }

@@ -28,7 +28,7 @@ package struct ReadyQueue {
     }
 
     /// Moves a rank in the queue to an earlier time. Searches all ranks.
-    package mutating func hasten(_ rank: Int, to time: Double) {
+    package mutating func decreaseKey(_ rank: Int, to time: Double) {
         guard let place = entries.firstIndex(where: { $0.rank == rank }) else { return }
         rise(Entry(time: time, rank: rank), from: place)
     }

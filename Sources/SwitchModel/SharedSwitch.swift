@@ -9,7 +9,9 @@ struct SharedSwitch: Sendable {
     private var calendars: [PortCalendar]
 
     init(ranks: Int, links: NetworkLinks, ports: PortSemantics) {
-        (self.ranks, self.links, self.ports) = (ranks, links, ports)
+        self.ranks = ranks
+        self.links = links
+        self.ports = ports
         calendars = Array(repeating: PortCalendar(), count: 2 * ranks + 2 * links.groups.count)
     }
 

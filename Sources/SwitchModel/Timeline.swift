@@ -50,7 +50,10 @@ public struct RankWork: Sendable, Equatable {
     public var staleness: UInt64?
 
     public init(rank: Int, isCoding: Bool = false, start: Double, end: Double) {
-        (self.rank, self.isCoding, self.start, self.end) = (rank, isCoding, start, end)
+        self.rank = rank
+        self.isCoding = isCoding
+        self.start = start
+        self.end = end
     }
 }
 
@@ -68,7 +71,11 @@ public struct RankStage: Sendable, Equatable {
     public let end: Double
 
     public init(rank: Int, _ kind: Kind, name: String, start: Double, end: Double) {
-        (self.rank, self.kind, self.name, self.start, self.end) = (rank, kind, name, start, end)
+        self.rank = rank
+        self.kind = kind
+        self.name = name
+        self.start = start
+        self.end = end
     }
 }
 

@@ -136,7 +136,10 @@ public struct Candidate: Sendable, CustomStringConvertible {
     }
 
     private init(_ other: Candidate, with algorithm: Algorithm) {
-        (relaxation, self.algorithm, collective, codec) = (other.relaxation, algorithm, other.collective, other.codec)
+        relaxation = other.relaxation
+        self.algorithm = algorithm
+        collective = other.collective
+        codec = other.codec
     }
 
     /// The steps between two exchanges, if they are more than the 16 of any candidate of `all`.
@@ -170,7 +173,9 @@ public struct Candidate: Sendable, CustomStringConvertible {
     /// The options about the messages between workers.
     public var exchangeOptions: ExchangeOptions {
         var options = ExchangeOptions()
-        (options.collective, options.codec, options.sendsZeros) = (collective, codec, collective != nil)
+        options.collective = collective
+        options.codec = codec
+        options.sendsZeros = collective != nil
         return options
     }
 }

@@ -124,7 +124,9 @@ public struct IterationCost: Sendable, Encodable, Equatable {
     ) -> TrainingOptions {
         var options = TrainingOptions(algorithm)
         (options.clock, options.exchange) = (clock, exchange)
-        (options.batchSize, options.order, options.epochs) = (1, .sequential, 1)
+        options.batchSize = 1
+        options.order = .sequential
+        options.epochs = 1
         options.stepSize = StepSize(1)
         return options
     }

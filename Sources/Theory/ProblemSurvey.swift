@@ -340,7 +340,9 @@ extension ProblemSurvey {
         var stream = RandomStream(seed: seed, for: .theory, rank: 3)
         var gradient = [Float](repeating: 0, count: x.count)
         var rest = gradient
-        var (ratios, losses, feedback): ([Double], [Double], [Double]) = ([], [], [])
+        var ratios: [Double] = []
+        var losses: [Double] = []
+        var feedback: [Double] = []
         for step in 0..<draws {
             let rows = (0..<batchSize).map { _ in Int(stream.next(upperBound: UInt64(problem.rowCount))) }
             source.write(rows, at: x, into: &gradient)

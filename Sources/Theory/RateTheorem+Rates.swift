@@ -43,7 +43,9 @@ extension RateTheorem {
     private func inverseStep(
         _ c: TheoremConstants, _ iterations: Double, _ reading: Reading
     ) -> [(cause: RateCause, value: Double)] {
-        let (l, t, n) = (c.lipschitz, iterations, Double(c.workers))
+        let l = c.lipschitz
+        let t = iterations
+        let n = Double(c.workers)
         let isPrinted = reading == .asPrinted
         switch self {
         case .gradientDescent: return [(.start, l)]
@@ -96,7 +98,9 @@ extension RateTheorem {
     public func bound(_ c: TheoremConstants, iterations: Double) -> RateBound {
         let inverse = inverseStep(c, iterations, .corrected)
         let step = 1 / inverse.reduce(0) { $0 + $1.value }
-        let (l, n, gammaL) = (c.lipschitz, Double(c.workers), step * c.lipschitz)
+        let l = c.lipschitz
+        let n = Double(c.workers)
+        let gammaL = step * c.lipschitz
         var terms = inverse.map { (cause: $0.cause, value: c.gap * $0.value / iterations) }
         func scale(_ factor: Double) { for i in terms.indices { terms[i].value *= factor } }
         func add(_ value: Double, to cause: RateCause) {

@@ -17,7 +17,9 @@ package struct StepSizeSearch: Sendable {
 
     /// `below` and `above` count the neighbours of the best rung that must be tried before the search ends.
     package init(rungs: ClosedRange<Int>, below: Int, above: Int) {
-        (self.rungs, self.below, self.above) = (rungs, below, above)
+        self.rungs = rungs
+        self.below = below
+        self.above = above
     }
 
     /// The rungs that are needed now, the higher ones first; empty at the end. `best` is nil if no trial was usable.

@@ -64,7 +64,11 @@ public struct TargetRuns {
         _ problem: any MinibatchProblem, team: WorkerTeam, workers: Int, batchSize: Int, epochs: Int, seed: UInt64,
         targetLoss: Double? = nil, progress: (TrainingProgress) -> Void = { _ in }
     ) throws {
-        (self.problem, self.team, self.batchSize, self.epochs, self.seed) = (problem, team, batchSize, epochs, seed)
+        self.problem = problem
+        self.team = team
+        self.batchSize = batchSize
+        self.epochs = epochs
+        self.seed = seed
         let automatic = try StepSize(nil).resolved(
             automatic: problem.automaticStepSize, for: problem.summary.train.name)
         stepSize = automatic.start!
@@ -215,7 +219,10 @@ public struct TargetRuns {
         evaluationsPerEpoch: Int? = nil, stop: StopRequest = StopRequest(), _ progress: (TrainingProgress) -> Void
     ) throws -> RunRecord {
         var options = TrainingOptions(candidate.algorithm)
-        (options.batchSize, options.epochs, options.seed, options.order) = (batchSize, epochs, seed, .shuffled)
+        options.batchSize = batchSize
+        options.epochs = epochs
+        options.seed = seed
+        options.order = .shuffled
         (options.stepSize, options.clock) = (StepSize(stepSize), clock)
         options.exchange = candidate.exchangeOptions
         options.exchange.collective = collective

@@ -32,7 +32,11 @@ extension Timeline {
     ) {
         let ring = isRing ? RingSteps(of: self) : nil
         let lanes = TimelineLanes(of: self).lanes.filter { !$0.segments.isEmpty }
-        let (left, right, top, height, drawing) = (120.0, 30.0, 70.0, 20.0, 1000.0)
+        let left = 120.0
+        let right = 30.0
+        let top = 70.0
+        let height = 20.0
+        let drawing = 1000.0
         let bottom = top + Double(lanes.count) * height
         let axis = TimelineAxis(from: begin, to: end, marks: 12)
         func x(_ seconds: Double) -> Double { left + (end > begin ? (seconds - begin) / (end - begin) * drawing : 0) }
@@ -95,7 +99,9 @@ extension Timeline {
             // Stages without duration are drawn last, as marks on top of their neighbours.
             for segment in lane.segments.filter({ $0.start < $0.end }) + lane.segments.filter({ $0.start == $0.end }) {
                 var (start, width) = (x(segment.start), x(segment.end) - x(segment.start))
-                var (style, tooltip, label) = (segment.kind.rawValue, "", String?.none)
+                var style = segment.kind.rawValue
+                var tooltip = ""
+                var label = String?.none
                 if lane.place == .stages {
                     let stage = stages[segment.index]
                     if stage.start == stage.end { (start, width) = (stage.kind == .fetch ? start : start - 4, 4) }

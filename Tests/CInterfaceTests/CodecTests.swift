@@ -13,7 +13,9 @@ import Testing
 
         /// Nil after an error. The buffer has `missing` bytes less than the bound.
         func encode(_ values: [Float], _ shape: [Int64], step: UInt64 = 0, missing: Int = 0) -> [UInt8]? {
-            var (bound, length, count) = (0, 0, Int32(shape.count))
+            var bound = 0
+            var length = 0
+            var count = Int32(shape.count)
             guard relaxed_encoded_bound(handle, shape, count, &bound) == 0 else { return nil }
             var bytes = [UInt8](repeating: 0xAA, count: bound + 1)
             let result = relaxed_encode(handle, values, shape, count, 1, step, 1, &bytes, bound - missing, &length)
@@ -44,7 +46,9 @@ import Testing
 
     @Test func `empty arrays need no pointers`() throws {
         let codec = try Codec("top-k", hasFeedback: true)
-        var (bytes, length, count) = ([UInt8](repeating: 0, count: 500), 0, Int32(9))
+        var bytes = [UInt8](repeating: 0, count: 500)
+        var length = 0
+        var count = Int32(9)
         #expect(relaxed_encode(codec.handle, nil, [0], 1, 0, 0, 1, &bytes, 500, &length) == 0)
         #expect(relaxed_decode(codec.handle, bytes, length, nil, 0) == 0)
         #expect(relaxed_codec_residual(codec.handle, nil, 0) == 0)
@@ -86,7 +90,9 @@ import Testing
 
     @Test func `unusable arguments are refused`() throws {
         let (codec, invalid) = (try Codec("sign"), RELAXED_INVALID.code)
-        var (handle, size, values) = (relaxed_codec(1), 0, Self.values(100))
+        var handle = relaxed_codec(1)
+        var size = 0
+        var values = Self.values(100)
         #expect(relaxed_codec_open("sing", 0, &handle) == invalid && handle == 0 && lastError.contains("sign"))
         #expect(relaxed_codec_open(nil, 0, &handle) == invalid && relaxed_codec_close(0) == RELAXED_BAD_HANDLE.code)
         for shape in [[-1], [.max, .max], [0, .max], [1 << 33], Array(repeating: 1, count: 65)] as [[Int64]] {

@@ -218,8 +218,13 @@ import Training
 
     @Test func `wrong replies and arguments are refused, and the run continues`() throws {
         let client = try Client(Self.virtual)
-        let (job, invalid, loss) = (client.job, RELAXED_INVALID.code, try #require(client.next()))
-        var (request, hold, length, floats) = (relaxed_request(), UInt64(1), 0, [Float](repeating: 0, count: 5))
+        let job = client.job
+        let invalid = RELAXED_INVALID.code
+        let loss = try #require(client.next())
+        var request = relaxed_request()
+        var hold = UInt64(1)
+        var length = 0
+        var floats = [Float](repeating: 0, count: 5)
         #expect(relaxed_next_request(job, Int32(RELAXED_ANY_RANK), 0, &request) == RELAXED_TIMEOUT.code)
         #expect(relaxed_hold(job, loss.id, &hold) == 0 && hold == 0)
         let results = [

@@ -38,7 +38,9 @@ func regressionRows(_ count: Int) -> String {
 func tableRows(_ count: Int) -> String {
     var text = "width,height,kind,price,class\n"
     for i in 0..<count {
-        let (width, height, kind) = (Double(i * 37 % 101) / 10, Double(i * 53 % 97) / 20, ["a", "b", "c"][i * 7 % 3])
+        let width = Double(i * 37 % 101) / 10
+        let height = Double(i * 53 % 97) / 20
+        let kind = ["a", "b", "c"][i * 7 % 3]
         let price = 100 + 20 * width - 30 * height + (kind == "b" ? 25 : 0)
         text += "\(width),\(height),\(kind),\(price),\(price > 130 ? "dear" : "cheap")\n"
     }

@@ -129,7 +129,9 @@ import Testing
     func `a NaN is reported with its index, even if elements before it overflow the residual`(isFused: Bool) throws {
         let feedback = try ErrorFeedback(QuantizeCodec(count: 60, bits: 1), isFused: isFused)
         var gradient = [Float](repeating: 1e38, count: 60)
-        (gradient[0], gradient[1], gradient[59]) = (-3e38, 3e38, .nan)
+        gradient[0] = -3e38
+        gradient[1] = 3e38
+        gradient[59] = .nan
         let error = #expect(throws: CodecError.self) { try feedback.encoded(gradient, stepSize: 1, step: 0) }
         guard case .notFinite(index: 59, let value) = error, value.isNaN else {
             Issue.record("\(String(describing: error))")

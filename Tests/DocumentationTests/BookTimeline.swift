@@ -10,7 +10,9 @@ struct BookTimeline: Sendable, CustomTestStringConvertible {
         let receivers: [Int: Int]
 
         init(_ start: Double, _ end: Double, _ receivers: [Int: Int]) {
-            (self.start, self.end, self.receivers) = (start, end, receivers)
+            self.start = start
+            self.end = end
+            self.receivers = receivers
         }
     }
 

@@ -73,7 +73,9 @@ struct GeneratedTable {
     private let markdown: String
 
     init(article: String, name: String, header: [String], rows: [[String]]) {
-        (self.article, self.name, markdown) = (article, name, Self.table(header, rows))
+        self.article = article
+        self.name = name
+        markdown = Self.table(header, rows)
     }
 
     private var begin: String { "<!-- table \(name): made of facts, see Tests/DocumentationTests -->" }

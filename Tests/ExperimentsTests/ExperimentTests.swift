@@ -73,7 +73,9 @@ import Training
                 })
         }
         let (path, stop) = (scratch["runs.json"], StopRequest())
-        let (whole, first, second) = try (experiment("dsgd", "asgd"), experiment("dsgd"), experiment("dsgd", "asgd"))
+        let whole = try experiment("dsgd", "asgd")
+        let first = try experiment("dsgd")
+        let second = try experiment("dsgd", "asgd")
         try whole.run()
         #expect(try first.resume(from: path) == 0)
         first.mostAtOnce = 1

@@ -40,7 +40,11 @@ import Testing
         "warmUpEpochs": { $0.stepRule.warmUpEpochs = 1 }, "warmUpSteps": { $0.stepRule.warmUpSteps = 1 },
         "optimizer": { $0.stepRule.optimizer = try OptimizerConfiguration(parsing: "adamw") },
         "steps": { $0.steps = 5 }, "stepsPerEvaluation": { $0.stepsPerEvaluation = 5 },
-        "epochsOfStepSize": { ($0.steps, $0.epochsOfStepSize, $0.stepSize.decay) = (5, 5, 0.5) },
+        "epochsOfStepSize": {
+            $0.steps = 5
+            $0.epochsOfStepSize = 5
+            $0.stepSize.decay = 0.5
+        },
         "kind": { $0.clock.kind = .native }, "computeSeconds": { $0.clock.computeSeconds = 1 },
         "straggler": { $0.clock.straggler = .constant(rank: 0, factor: 2) },
         "codecTime": { $0.clock.codecTime = .measured }, "fetchSeconds": { $0.clock.fetchSeconds = 1 },

@@ -16,7 +16,9 @@ import Training
         }
         let problem = LinearProblem(objective: LinearObjective(), train: try SparseDataset(rows: rows))
         var options = TrainingOptions(Algorithm(Hogwild.self))
-        (options.epochs, options.batchSize, options.stepSize) = (1, 1, StepSize(1, decay: 0.3))
+        options.epochs = 1
+        options.batchSize = 1
+        options.stepSize = StepSize(1, decay: 0.3)
         var request = RunRequest(problem: problem, workers: 1, options: options)
         request.placement = .none
         let setup = StepLadder.Setup(

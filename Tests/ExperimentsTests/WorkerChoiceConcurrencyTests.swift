@@ -32,7 +32,9 @@ import Training
         return try Experiment(
             stepSizes.map { stepSize in
                 var options = TrainingOptions(try Algorithm(parsing: "hogwild"))
-                (options.epochs, options.targetLoss, options.stepSize) = (100_000, 0.6, StepSize(stepSize))
+                options.epochs = 100_000
+                options.targetLoss = 0.6
+                options.stepSize = StepSize(stepSize)
                 var request = RunRequest(problem: problem, workers: 2, options: options, seeds: seeds)
                 (request.placement, request.coresToChooseFrom) = (.none, 2)
                 request.trialTiming = { clock.speed(workers: $0, layout: $1) }

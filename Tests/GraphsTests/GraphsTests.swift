@@ -231,7 +231,9 @@ import Testing
         #expect(abs(try Spectrum(Mixing(lonely)).effectiveNeighbours! - 1) < 1e-9)
         // The variance of the random walk as a sum: Var = sum_t g^t |W^(t+1) row|^2.
         let matrix = try Mixing(graph("ring", 9)).matrix()
-        var (power, variance, weight) = (matrix, 0.0, 1.0)
+        var power = matrix
+        var variance = 0.0
+        var weight = 1.0
         for _ in 0..<6_000 {
             variance += weight * power.rows[0].reduce(0) { $0 + $1 * $1 }
             power = matrix * power

@@ -73,7 +73,9 @@ import Testing
     /// its standard error.
     @Test func `both roundings are unbiased, and carried parts keep every model within a unit of the exact sum`() throws
     {
-        let (updates, models, scale) = (400, 300, Float(0.052 / 8))
+        let updates = 400
+        let models = 300
+        let scale = Float(0.052 / 8)
         var sums = [[Double]](repeating: [Double](repeating: 0, count: 19), count: 2)
         var squares = sums
         for seed in 0..<UInt64(models) {

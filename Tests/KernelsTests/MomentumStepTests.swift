@@ -14,7 +14,9 @@ import Testing
         init(_ count: Int) {
             var stream = RandomStream(seed: UInt64(count) + 1)
             func vector() -> [Float] { (0...count).map { _ in 2 * stream.nextUnitFloat() - 1 } }
-            (x, velocity, gradient) = (vector(), vector(), vector())
+            x = vector()
+            velocity = vector()
+            gradient = vector()
         }
 
         mutating func update(
@@ -33,7 +35,9 @@ import Testing
     @Test(arguments: counts, [0, 0.1] as [Float]) func `steps agree with their formulas in double precision`(
         count: Int, decay: Float
     ) {
-        let (share, momentum, gamma): (Float, Float, Float) = (0.25, 0.9, 0.3)
+        let share: Float = 0.25
+        let momentum: Float = 0.9
+        let gamma: Float = 0.3
         for method in Method.allCases {
             var state = State(count)
             let before = state
@@ -66,7 +70,9 @@ import Testing
     @Test(arguments: counts) func `without momentum the heavy ball and Nesterov take the plain step, to the bit`(
         count: Int
     ) {
-        var (plain, ball, nesterov) = (State(count), State(count), State(count))
+        var plain = State(count)
+        var ball = State(count)
+        var nesterov = State(count)
         plain.update { x, _, g in descend(x, along: g, scale: 0.5, decay: 0.01, stepSize: 0.2, count: count) }
         ball.update { x, v, g in
             descendHeavyBall(
@@ -84,7 +90,9 @@ import Testing
         count: Int
     ) {
         // Weight decay shrinks x by a relative 1e-9 per step. With momentum, this soon grows to 1e-8.
-        let (gamma, decay, momentum): (Float, Float, Float) = (0.1, 1e-8, 0.9)
+        let gamma: Float = 0.1
+        let decay: Float = 1e-8
+        let momentum: Float = 0.9
         let steps = 20_000
         let gradient = [Float](repeating: 0, count: count)
         for method in Method.allCases {

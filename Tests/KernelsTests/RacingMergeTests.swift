@@ -25,10 +25,15 @@ import Testing
         let curvatures = try PageBuffer<UInt16>(count: count)
         let flags = try PageBuffer<UInt32>(count: MergeTurns.wordCount(floats: count))
         let total = floats.pointer
-        let (own, base, direction) = (total + count, total + 2 * count, total + 3 * count)
+        let own = total + count
+        let base = total + 2 * count
+        let direction = total + 3 * count
         for i in 0..<features * width {
             let (j, k) = i.quotientAndRemainder(dividingBy: width)
-            (total[i], base[i], own[i], direction[i]) = (2, 1, 1 + change[k][j], u[j])
+            total[i] = 2
+            base[i] = 1
+            own[i] = 1 + change[k][j]
+            direction[i] = u[j]
             curvatures.pointer[i] = MergeShares.stored(curvature: Float(1 + j))
         }
         let shares = MergeShares(

@@ -53,7 +53,9 @@ import Testing
         shape: Double
     ) {
         // Computes digamma and trigamma. It uses their recurrence up to 12, and the asymptotic series from there on.
-        var (mean, variance, x) = (0.0, 0.0, shape)
+        var mean = 0.0
+        var variance = 0.0
+        var x = shape
         while x < 12 {
             mean -= 1 / x
             variance += 1 / (x * x)

@@ -79,11 +79,12 @@ import Testing
         count: Int
     ) {
         var stream = RandomStream(seed: 3)
-        let (x, u, v) = (
-            (0..<count).map { _ in stream.nextUnitFloat() }, (0..<count).map { _ in stream.nextUnitFloat() },
-            (0..<count).map { _ in stream.nextUnitFloat() }
-        )
-        let (own, a, b) = (Float(1) / 3, Float(2) / 3, Float(0.1))
+        let x = (0..<count).map { _ in stream.nextUnitFloat() }
+        let u = (0..<count).map { _ in stream.nextUnitFloat() }
+        let v = (0..<count).map { _ in stream.nextUnitFloat() }
+        let own = Float(1) / 3
+        let a = Float(2) / 3
+        let b = Float(0.1)
         /// Runs `fill` on memory with one more float at its end, which must stay unchanged.
         func filled(_ fill: (UnsafeMutablePointer<Float>) -> Void) -> [Float] {
             var target = [Float](repeating: 7, count: count + 1)

@@ -100,7 +100,9 @@ import Testing
     /// Draws from a law by its cumulative probabilities.
     private func draws(_ text: String, count: Int, using random: inout SplitMix) throws -> [Int: Int] {
         let law = try #require(DelayDistribution(parsing: text))
-        var (counts, tau, sum) = ([Int: Int](), 0, law.probability(of: 0))
+        var counts = [Int: Int]()
+        var tau = 0
+        var sum = law.probability(of: 0)
         for share in (0..<count).map({ _ in Double.random(in: 0..<1, using: &random) }).sorted() {
             while sum < share { (tau, sum) = (tau + 1, sum + law.probability(of: tau + 1)) }
             counts[tau, default: 0] += 1

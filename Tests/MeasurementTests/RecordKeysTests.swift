@@ -66,7 +66,9 @@ import Testing
 
     @Test func `properties that released programs read as figures are still found by name`() throws {
         var record = try JSONDecoder().decode(RunRecord.self, from: json)
-        (record.rounds, record.varied, record.exchange!.modelledSeconds) = (7, ["period": "2"], 1.5)
+        record.rounds = 7
+        record.varied = ["period": "2"]
+        record.exchange!.modelledSeconds = 1.5
         #expect(record.figures["rounds"] == 7 && record.figures["varied"] == ["period": "2"])
         #expect(record.exchange?.figures["modelledSeconds"] == 1.5)
         #expect(!record.allFigures.contains { $0.name == "rounds" })

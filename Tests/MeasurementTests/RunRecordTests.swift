@@ -16,7 +16,9 @@ func propertiesWithoutValue(_ value: Any) -> [String] {
         var point = TrainingPoint(
             epoch: 1.5, updates: 3, seconds: 0.25, loss: 0.5, accuracy: 0.75, auc: 0.875, r2: 0.125, trainLoss: 0.375,
             objective: 0.625, gradientNormSquared: 2, consensusDistance: 4)
-        (point.bytesSent, point.rmse, point.figures) = (1_000, 8, ["perplexity": 16])
+        point.bytesSent = 1_000
+        point.rmse = 8
+        point.figures = ["perplexity": 16]
         (point.sampledRows, point.pricedBytesSent) = (32, 64)
         #expect(propertiesWithoutValue(point) == [])
         let json = try JSONEncoder().encode(point)

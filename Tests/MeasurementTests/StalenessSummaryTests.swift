@@ -82,10 +82,14 @@ import Testing
         server.server = 2
         summary.perServer = [server]
         (summary.reads, summary.tornReads) = (11, 2)
-        (summary.concurrencyMean, summary.concurrencyMax, summary.meanSecondsUnderWay) = (1.25, 6, 0.125)
+        summary.concurrencyMean = 1.25
+        summary.concurrencyMax = 6
+        summary.meanSecondsUnderWay = 0.125
         summary.overTime = [.init(updates: 8, count: 4, mean: 2.5), .init(updates: 9, count: 0, mean: nil)]
         summary.lockWaits = [.init(atLeastSeconds: 0.5, count: 9, meanStaleness: 3.5)]
-        (summary.shareReadToWrite, summary.shareTogether, summary.clock) = (0.5, 0.75, "monotonic clock")
+        summary.shareReadToWrite = 0.5
+        summary.shareTogether = 0.75
+        summary.clock = "monotonic clock"
         (summary.lostUpdateRate, summary.lostUpdateSamples) = (0.25, 13)
         summary.measurementCost = MeasurementCost(secondsWith: [4, 2, 8], secondsWithout: [3, 3, 4])
         // `RecordKeysTests` makes sure that no property is left out.

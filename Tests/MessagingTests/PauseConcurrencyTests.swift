@@ -141,7 +141,9 @@ import Testing
         let running = PaddedCounter()
         let run = try PausableRun(fabric) { communicator -> (early: Int, backwards: Int) in
             let window = communicator.window(.parameters, on: 0)
-            var (early, backwards, last) = (0, 0, 0.0)
+            var early = 0
+            var backwards = 0
+            var last = 0.0
             for round in 1...rounds {
                 if communicator.rank == 0 {
                     try window.push(byteCount: 4) { $0[0] += 1 }

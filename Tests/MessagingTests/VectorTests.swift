@@ -30,10 +30,9 @@ import Testing
     }
 
     @Test(arguments: [0, 1, 6, 12, 13]) func `a mix gives the same result from any first element`(first: Int) throws {
-        let (x, u, v) = try (
-            make((0..<13).map { Float($0) / 3 }), make((0..<13).map { 1 / Float($0 + 1) }),
-            make((0..<13).map { Float($0 * $0) })
-        )
+        let x = try make((0..<13).map { Float($0) / 3 })
+        let u = try make((0..<13).map { 1 / Float($0 + 1) })
+        let v = try make((0..<13).map { Float($0 * $0) })
         let mixed = try Vector(count: 13)
         let third: Float = 1 / 3
         u.withSpan { u in

@@ -13,7 +13,9 @@ import Testing
     @Test(arguments: clocks) func `a pull sees only whole updates, and none is lost`(clock: FabricClock)
         throws
     {
-        let (workers, each, count) = (5, 30, 300)
+        let workers = 5
+        let each = 30
+        let count = 300
         let fabric = try Fabric(count: workers + 1, clock: clock)
         let x = try fabric.openWindow(.parameters, on: workers, count: count)
         let torn = try fabric.run { communicator -> Int in

@@ -42,7 +42,9 @@ import Testing
         let tail = ["gradient norm^2: 3.50", "consensus: 0.00500"]
         let classifier = ["test loss: 0.32000", "train loss: 0.18000", "accuracy: 0.76000", "AUC: 0.86000"]
         #expect(found() == head + classifier + tail)
-        (point.accuracy, point.auc, point.rmse) = (nil, nil, 0.8)
+        point.accuracy = nil
+        point.auc = nil
+        point.rmse = 0.8
         #expect(found() == head + ["test RMSE: 0.80000", "train RMSE: 0.60000", "R2: 0.26000"] + tail)
     }
 

@@ -20,7 +20,9 @@ import Testing
     @Test func `each algorithm has one line for each way in which its runs ended`() throws {
         var runs = try knownSeeds() + knownSeeds()
         for index in 3..<6 { runs[index].settings.algorithm = "ssp" }
-        (runs[3].status, runs[4].status, runs[5].status) = (.diverged, .completed, .diverged)
+        runs[3].status = .diverged
+        runs[4].status = .completed
+        runs[5].status = .diverged
         #expect(TrainingTables.remarks(on: runs) == "asgd: stopped early\nssp, seeds 77, 86: diverged\n")
     }
 }

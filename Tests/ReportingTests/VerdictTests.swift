@@ -9,16 +9,20 @@ import Testing
     private let known: RunRecord
 
     init() throws {
-        known = try knownRun { ($0.secondsToTarget, $0.updatesToTarget, $0.status) = (nil, nil, .completed) }
+        known = try knownRun {
+            $0.secondsToTarget = nil
+            $0.updatesToTarget = nil
+            $0.status = .completed
+        }
     }
 
     private func verdict(_ losses: [[Double]], seconds: [[Double?]]? = nil) throws -> RunVerdict {
         let all = losses.indices.map { place in
             let runs = losses[place].indices.map { seed in
                 var run = known
-                (run.settings.seed, run.points[2].loss, run.secondsToTarget) = (
-                    UInt64(seed), losses[place][seed], seconds?[place][seed]
-                )
+                run.settings.seed = UInt64(seed)
+                run.points[2].loss = losses[place][seed]
+                run.secondsToTarget = seconds?[place][seed]
                 return run
             }
             return (label: ["a", "b"][place], summary: RunSummary(ofAll: runs))

@@ -84,7 +84,9 @@ private final class LocalLink: ProcessLink {
     private var header: LinkTransfer?
 
     init(_ network: Network, process: Int, count: Int) {
-        (self.network, self.process, self.count) = (network, process, count)
+        self.network = network
+        self.process = process
+        self.count = count
         random = SplitMix(seed: UInt64(process))
     }
 

@@ -128,7 +128,9 @@ struct SharedSwitchTests {
         var (switched, arrived) = (Switch(ranks: 31, cost: cost), [Int: Double]())
         return (0..<1_500).map { index in
             // Rank 6 gets most messages, so that its port has more gaps than it remembers.
-            let (at, from, megabytes) = (Double(index) / 100, draw(31), Double(draw(9)) / 7)
+            let at = Double(index) / 100
+            let from = draw(31)
+            let megabytes = Double(draw(9)) / 7
             let to = from != 6 && draw(3) > 0 ? 6 : (from + 1 + draw(30)) % 31
             let found = switched.reserve(at: at, from: from, to: to, megabytes: megabytes)
             #expect(found.start >= at && found.end >= arrived[31 * from + to, default: 0] - 1e-9)

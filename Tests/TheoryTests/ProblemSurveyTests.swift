@@ -28,7 +28,10 @@ import Training
     }
 
     @Test func `on a quadratic every constant is within three standard errors, for twenty seeds`() throws {
-        let (d, sigma, gap, batch) = (8, 3.0, 0.5, 2)
+        let d = 8
+        let sigma = 3.0
+        let gap = 0.5
+        let batch = 2
         let codec = try CodecConfiguration(parsing: "random-k:fraction=0.25")
         for seed in 1...20 as ClosedRange<UInt64> {
             // There are too many rows to examine each of them.
@@ -59,7 +62,9 @@ import Training
         let problem = LinearProblem(objective: LinearObjective(), train: try SparseDataset(rows: rows))
         func spread(_ partitioning: Partitioning?) throws -> (survey: Double, run: Double?) {
             var options = TrainingOptions(try Algorithm(parsing: "dsgd"))
-            (options.batchSize, options.epochs, options.partitioning) = (1, 1, partitioning)
+            options.batchSize = 1
+            options.epochs = 1
+            options.partitioning = partitioning
             options.stepSize = StepSize(0.01)
             let survey = try ProblemSurvey(problem, team: Self.team())
             let found = try survey.forecast(options, workers: 4).problem.places[0].spreadVariance

@@ -25,7 +25,9 @@ import Training
             ("sgd", 3, 1, 1, 1_280, 0.125), ("gd", 3, 1, 256, 5, 32),
         ] as [(String, Double, Int, Double, Double, Double?)] {
             var options = TrainingOptions(try Algorithm(parsing: name))
-            (options.epochs, options.batchSize, options.clock.computeSeconds) = (5, 4, 0.5)
+            options.epochs = 5
+            options.batchSize = 4
+            options.clock.computeSeconds = 0.5
             let found = try survey.forecast(options, workers: 8)
             #expect(abs(found.constants.noise / noise - 1) < 1e-4, "\(name)")
             #expect(found.constants.workers == workers, "\(name)")

@@ -75,7 +75,9 @@ import Testing
             try Estimate(runs(experiment, .serialReference, [iterations], workers: workers).map { $0[0] }).mean
         }
         let alone = try mean(1_024, 1)
-        let (four, sixteen, many) = (try mean(256, 4), try mean(64, 16), try mean(4, 256))
+        let four = try mean(256, 4)
+        let sixteen = try mean(64, 16)
+        let many = try mean(4, 256)
         #expect(abs(four / alone - 1) < 0.15)
         #expect(abs(sixteen / alone - 1) < 0.3)
         #expect(many / alone > 2)

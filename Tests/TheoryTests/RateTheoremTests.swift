@@ -11,7 +11,12 @@ import Training
     /// L = 2, f(x_1) - f* = 3, sigma = 5, N = 4, sigma' = 7, varsigma = 11, rho = 1/2, tau = 6.
     static let constants: TheoremConstants = {
         var c = TheoremConstants(lipschitz: 2, gap: 3)
-        (c.noise, c.workers, c.codecNoise, c.spread, c.rho, c.delay) = (5, 4, 7, 11, 0.5, 6)
+        c.noise = 5
+        c.workers = 4
+        c.codecNoise = 7
+        c.spread = 11
+        c.rho = 0.5
+        c.delay = 6
         return c
     }()
 
@@ -86,7 +91,12 @@ import Training
 
     @Test(arguments: bounds) func `the terms of a bound have the constants of the theorem's proof`(bound: Bound) {
         var c = TheoremConstants(lipschitz: 2, gap: 3)
-        (c.noise, c.workers, c.codecNoise, c.spread, c.rho, c.delay) = (4, 4, 2, 16, 1.0 / 3, 3)
+        c.noise = 4
+        c.workers = 4
+        c.codecNoise = 2
+        c.spread = 16
+        c.rho = 1.0 / 3
+        c.delay = 3
         let found = bound.theorem.bound(c, iterations: bound.iterations)
         #expect(found.terms.map(\.cause) == bound.terms.map(\.cause))
         for (term, expected) in zip(found.terms, bound.terms) {
@@ -122,7 +132,10 @@ import Training
         let found = problem.theorem(batchSize: 16, workers: 4, codec: "sign", rho: 0.5, delay: 6)
         var expected = TheoremConstants(lipschitz: 3, gap: 5)
         // The noise of a minibatch is sqrt(144 / 16) = 3.
-        (expected.noise, expected.workers, expected.codecNoise, expected.spread) = (3, 4, 5, 8)
+        expected.noise = 3
+        expected.workers = 4
+        expected.codecNoise = 5
+        expected.spread = 8
         (expected.rho, expected.delay) = (0.5, 6)
         #expect(found == expected)
         #expect(problem.theorem(batchSize: 1, codec: "sign", withFeedback: true).codecNoise == 10)
@@ -193,7 +206,10 @@ import Training
     @Test(arguments: plain) func `the mean squared gradient norm is below the bound with its constants`(
         name: String
     ) throws {
-        let (workers, iterations, sigma, noise) = (4, 128, 2.0, 1.5)
+        let workers = 4
+        let iterations = 128
+        let sigma = 2.0
+        let noise = 1.5
         var constants = TheoremConstants(lipschitz: 1, gap: 1)
         let algorithm = try Algorithm(parsing: name)
         let isServer = algorithm.facts.evaluates == .window
@@ -214,7 +230,9 @@ import Training
     @Test func `dsgd stays below its bound where workers differ in minimum and curvature`() throws {
         let problem = UnlikeWorkers(workers: 4, spread: 1, gap: 1)
         var constants = TheoremConstants(lipschitz: problem.lipschitz, gap: problem.gap)
-        (constants.workers, constants.spread, constants.rho) = (4, 1, 1.0 / 3)
+        constants.workers = 4
+        constants.spread = 1
+        constants.rho = 1.0 / 3
         let experiment = TheoremExperiment(Algorithm(DSGD.self), workers: 4, constants: constants)
         try check(experiment, iterations: 128) { _ in problem }
     }

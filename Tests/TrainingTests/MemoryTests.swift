@@ -103,7 +103,9 @@ import Testing
     ]) func `algorithms allocate their vectors before the run, which counts them`(name: String) throws {
         let problem = ObservedProblem(TargetProblem(rows: 9, width: 9_000))
         var options = TrainingOptions(try Algorithm(parsing: name))
-        (options.epochs, options.batchSize, options.order) = (1, 1, .sequential)
+        options.epochs = 1
+        options.batchSize = 1
+        options.order = .sequential
         let training = try trainingRun(problem, workers: 9, options)
         let largest = Locked(0)
         for observer in problem.observers {

@@ -65,7 +65,7 @@ struct LinearRun {
     let options: TrainingOptions
 
     /// The state that workers on shared parameters have in common.
-    var engine: InPlaceWorkers { (run.runner as! InPlaceRunner).trainer as! InPlaceWorkers }
+    var engine: RowStepTrainer { (run.runner as! InPlaceRunner).trainer as! RowStepTrainer }
 
     func train() throws -> LinearResult {
         let result = try run.run()

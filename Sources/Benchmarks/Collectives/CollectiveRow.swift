@@ -49,7 +49,9 @@ package struct CollectiveRow: Sendable {
 
     /// `rounds` is not empty. Its first round has the check.
     package init(_ rounds: [CollectiveRound], of sweep: CollectiveSweep, bytes: Int, predictedSeconds: Double?) {
-        (algorithm, workers, groups) = (sweep.collective, sweep.workers, sweep.hierarchy?.groups.count)
+        algorithm = sweep.collective
+        workers = sweep.workers
+        groups = sweep.hierarchy?.groups.count
         (self.bytes, self.predictedSeconds) = (bytes, predictedSeconds)
         let times = rounds.flatMap(\.seconds)
         (iterations, seconds) = (times.count, Samples(times))

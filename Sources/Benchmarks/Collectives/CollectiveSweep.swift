@@ -38,8 +38,12 @@ package struct CollectiveSweep: Sendable {
         collective: SweptCollective, workers: Int, clock: FabricClock, computeSeconds: Double, straggler: Straggler,
         sizes: [Int], warmups: Int, keptEvents: Int
     ) {
-        (self.collective, self.workers, self.clock) = (collective, workers, clock)
-        (self.computeSeconds, self.straggler, self.sizes) = (computeSeconds, straggler, sizes)
+        self.collective = collective
+        self.workers = workers
+        self.clock = clock
+        self.computeSeconds = computeSeconds
+        self.straggler = straggler
+        self.sizes = sizes
         (self.warmups, self.keptEvents) = (warmups, keptEvents)
     }
 
@@ -65,7 +69,9 @@ package struct CollectiveSweep: Sendable {
 
         /// Rows need the codec's figures only from rank 0, so they do not travel.
         init(from message: inout ControlMessage) {
-            (starts, ends, copySeconds) = (message.takeAll(), message.takeAll(), message.takeAll())
+            starts = message.takeAll()
+            ends = message.takeAll()
+            copySeconds = message.takeAll()
             check.wrong = message.take()
         }
 

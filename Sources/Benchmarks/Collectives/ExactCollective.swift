@@ -18,7 +18,9 @@ import SwitchModel
     private let neighbours: [FloatVector]
 
     init(_ sweep: CollectiveSweep, _ communicator: Communicator, vector: FloatVector, neighbours: [FloatVector]) {
-        (collective, workers, hierarchy) = (sweep.collective, sweep.workers, sweep.hierarchy)
+        collective = sweep.collective
+        workers = sweep.workers
+        hierarchy = sweep.hierarchy
         self.communicator = communicator
         unsafe self.vector = vector
         unsafe self.neighbours = neighbours

@@ -14,7 +14,9 @@ struct ImplementationAdvice: AdviceText, JSONRecord {
 
     init(_ sizes: Implementation.Sizes, workers: Int, over network: NetworkCost, computeSeconds: Double) {
         costs = ImplementationCosts(sizes, workers: workers, over: network)
-        (self.workers, self.network, self.computeSeconds) = (workers, network, computeSeconds)
+        self.workers = workers
+        self.network = network
+        self.computeSeconds = computeSeconds
     }
 
     var lines: [ImplementationCosts.Line] { costs.lines }

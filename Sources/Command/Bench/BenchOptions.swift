@@ -12,7 +12,9 @@ extension GivenOptions {
     /// The sizes from `-b` (default: `smallest`) to `-e` (default: `largest`), rounded down to multiples of `unit`
     /// bytes. Sizes below `least` become `least`.
     func sizes(unit: Int, least: Int = 0, smallest: String = "4", largest: String) throws(InputError) -> [Int] {
-        let (b, e, f) = (self.b ?? smallest, self.e ?? largest, self.f ?? 4)
+        let b = self.b ?? smallest
+        let e = self.e ?? largest
+        let f = self.f ?? 4
         let first = try Self.bytes(b, option: "\(Options.sweep.b)")
         let last = try Self.bytes(e, option: "\(Options.sweep.e)")
         guard first <= last else {

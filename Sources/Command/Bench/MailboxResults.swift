@@ -27,7 +27,9 @@ struct MailboxRow: PlacedBenchRow {
     var compared: Placement?
 
     init(_ mailbox: MailboxContest, bytes: Int, _ rounds: [MailboxRound], isChecked: Bool) {
-        (self.mailbox, self.bytes, messages) = (mailbox, bytes, rounds[0].messages)
+        self.mailbox = mailbox
+        self.bytes = bytes
+        messages = rounds[0].messages
         seconds = Samples(rounds.flatMap(\.seconds))
         roundSeconds = rounds.map { Samples($0.seconds).p50Seconds }
         wrong = isChecked ? rounds.reduce(0) { $0 + $1.wrong } : nil

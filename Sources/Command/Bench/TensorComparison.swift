@@ -25,7 +25,9 @@ struct TensorComparison {
         if let size = [sweep.b.facts, sweep.e.facts, sweep.f.facts].first(where: plan.given.has), file.vector == nil {
             throw InputError(at: "\(size)", "cannot be used with \(file.name), whose tensors have their own sizes")
         }
-        (self.plan, self.file, self.path) = (plan, file, path)
+        self.plan = plan
+        self.file = file
+        self.path = path
         (tensors, skipped) = try file.floats(matching: plan.given.tensors)
         let largest = tensors.max { $0.count < $1.count }!
         self.largest = largest.count

@@ -35,7 +35,9 @@ struct VectorComparison {
                 at: "\(Options.sweep.e)", found: "vectors of up to \(given.e ?? "0") bytes",
                 expected: "at least 4 (one float)")
         }
-        (self.plan, self.input, self.sizes) = (plan, input, sizes.filter { $0 > 0 })
+        self.plan = plan
+        self.input = input
+        self.sizes = sizes.filter { $0 > 0 }
         try plan.check(self.sizes.map { [$0 / 4] })
     }
 

@@ -35,14 +35,20 @@ struct CatalogueEntry: JSONRecord {
     var rule: String?
 
     init(_ facts: AlgorithmFacts) {
-        (name, summary, section, settings) = (facts.name, facts.summary, facts.section, facts.settings)
+        name = facts.name
+        summary = facts.summary
+        section = facts.section
+        settings = facts.settings
         rule = facts.rule
         options = facts.listedSettings.map(\.description).sorted()
         example = "relaxed train \(Options.run.algorithm) \(facts.name)"
     }
 
     init(_ facts: CodecFacts) {
-        (name, summary, section, settings) = (facts.name, facts.summary, facts.section, facts.settings)
+        name = facts.name
+        summary = facts.summary
+        section = facts.section
+        settings = facts.settings
         example = "relaxed bench codecs \(Options.exchange.codec) \(facts.examples.first ?? facts.name)"
     }
 

@@ -36,7 +36,11 @@ struct EncodedExample: JSONRecord {
             var target = decoded.mutableSpan
             try unsafe codec.decode(message.span.bytes, into: &target)
         } catch { throw InputError(at: "\(place):", "\(error)") }
-        (self.codec, self.seed, self.values, self.message, self.decoded) = (codec.name, seed, values, message, decoded)
+        self.codec = codec.name
+        self.seed = seed
+        self.values = values
+        self.message = message
+        self.decoded = decoded
         buckets = KnobBucket.all(in: message, of: codec)
     }
 

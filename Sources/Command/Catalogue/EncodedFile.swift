@@ -31,7 +31,9 @@ struct EncodedFile: JSONRecord {
         var faults: [(tensor: String, error: InputError)] = []
         for (index, tensor) in tensors.enumerated() {
             line.update(Self.progress(index, of: tensors))
-            let (name, type, shape) = (tensor.name, tensor.type.description, tensor.shape)
+            let name = tensor.name
+            let type = tensor.type.description
+            let shape = tensor.shape
             let file = try checkpoint.file(of: tensor)
             if tensor.isEncodable {
                 var values = unsafe MutableSpan(_unsafeStart: buffer.pointer, count: tensor.count)

@@ -33,7 +33,9 @@ struct GenerateSparseCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
-        let (rows, features, nonzeros) = (given.rows ?? 20_000, given.features ?? 47_236, given.nonzeros ?? 73)
+        let rows = given.rows ?? 20_000
+        let features = given.features ?? 47_236
+        let nonzeros = given.nonzeros ?? 73
         guard nonzeros <= max(1, features / 2) else {
             throw InputError(
                 at: "\(Options.tools.nonzeros)", found: "\(nonzeros)",
@@ -63,7 +65,9 @@ struct GenerateRatingsCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     func run() throws {
-        let (users, items, ratings) = (given.users ?? 2_000, given.items ?? 500, given.ratings ?? 100_000)
+        let users = given.users ?? 2_000
+        let items = given.items ?? 500
+        let ratings = given.ratings ?? 100_000
         let (factors, noise) = (given.factors ?? 4, given.noise ?? 0.3)
         let tools = Options.tools
         var estimate = MemoryEstimate()

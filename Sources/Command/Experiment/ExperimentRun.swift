@@ -33,7 +33,9 @@ final class ExperimentRun {
         _ grid: OptionGrid, _ variants: [CheckedVariant], _ planned: ExperimentPlan, environment: RunEnvironment,
         file: @escaping ([[RunRecord]]) -> RunRecords
     ) throws {
-        let (given, plan, series) = (grid.given, variants[0], planned.series)
+        let given = grid.given
+        let plan = variants[0]
+        let series = planned.series
         let seeds = plan.request.seeds.count
         let experiment = Experiment(
             series.map { loaded, runs in runs.map(variants[loaded.number].withTypedOptions) }, on: planned.machine,
@@ -65,8 +67,13 @@ final class ExperimentRun {
         stop = console.stopRequest()
         line = ProgressLine(isQuiet: plan.output.isQuiet || host != nil)
         host?.begin(runs)
-        (self.experiment, self.series, self.grid, output) = (experiment, series, grid, plan.output)
-        (self.environment, self.file, self.kept) = (environment, file, kept)
+        self.experiment = experiment
+        self.series = series
+        self.grid = grid
+        output = plan.output
+        self.environment = environment
+        self.file = file
+        self.kept = kept
         say((grid.compared?.notes ?? []).map { Note($0) } + planned.notes)
     }
 

@@ -149,7 +149,9 @@ struct OptionGrid {
             points.flatMap { point in axis.0.values.map { point + [$0] } }
         }
         for point in points {
-            var (texts, options, algorithms) = (shared, typed, listed.map(\.algorithm))
+            var texts = shared
+            var options = typed
+            var algorithms = listed.map(\.algorithm)
             texts[Options.run.outerOptimizer.facts.name] = nil
             for ((_, target), value) in zip(axes, point) {
                 switch target {

@@ -59,7 +59,9 @@ package final class Host: Console {
     /// `words` begin with the verb.
     package init(_ words: [String], problem: HostedProblem?, parts: HostedParts? = nil, follower: RequestQueue? = nil) {
         self.follower = follower
-        (commandLine, self.problem, ownParts) = (["relaxed"] + words, problem, parts)
+        commandLine = ["relaxed"] + words
+        self.problem = problem
+        ownParts = parts
     }
 
     /// Whether the results include a run that was cancelled. Hosts that know nothing of parts expect only finished runs.

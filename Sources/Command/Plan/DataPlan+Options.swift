@@ -16,10 +16,20 @@ extension DataPlan {
     init(_ given: GivenOptions, path: String?, mayChoose: Bool = false) throws(InputError) {
         self.init(path: path)
         func list(_ text: String?) -> [String]? { text?.split(separator: ",").map(String.init) }
-        (test, seed, l2, factors) = (given.test, given.seed ?? 1, given.l2, given.factors)
-        (label, testLabel, array, testArray) = (given.label, given.testLabel, given.array, given.testArray)
-        (ignored, categories, missing) = (list(given.ignore), list(given.category), list(given.missing))
-        (ratingColumns, countsFromZero, isSparse) = (list(given.columns), given.zeroBased != nil, given.sparse != nil)
+        test = given.test
+        seed = given.seed ?? 1
+        l2 = given.l2
+        factors = given.factors
+        label = given.label
+        testLabel = given.testLabel
+        array = given.array
+        testArray = given.testArray
+        ignored = list(given.ignore)
+        categories = list(given.category)
+        missing = list(given.missing)
+        ratingColumns = list(given.columns)
+        countsFromZero = given.zeroBased != nil
+        isSparse = given.sparse != nil
         cache = given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource)
         intercept = given.noIntercept != nil ? false : given.intercept != nil ? true : nil
         scalesAsNeeded =
@@ -82,7 +92,9 @@ extension DataPlan {
             throw InputError(at: "\(Options.clock.clock) mpi", "needs files, because only process 0 has standard input")
         }
         guard hasOwnFile else { return }
-        let (run, data, files) = (Options.run, Options.data, Options.files)
+        let run = Options.run
+        let data = Options.data
+        let files = Options.files
         let others = [
             data.holdOut.facts, data.cacheFile.facts, run.partition.facts, Options.model.factors.facts,
             files.gradientOut.facts, files.recordOrder.facts,

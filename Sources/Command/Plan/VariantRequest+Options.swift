@@ -17,13 +17,17 @@ extension VariantRequest {
 
     /// Sets all that the options say about the runs. Throws for values that cannot be read or combined.
     mutating func fill(from given: GivenOptions, _ output: OutputPlan) throws(InputError) {
-        (problem, parts, stop) = (console.host?.problem, console.parts, console.host?.stop)
+        problem = console.host?.problem
+        parts = console.parts
+        stop = console.host?.stop
         if given.earlyStop != nil && problem == nil && !data.hasTestRows {
             throw InputError(at: .earlyStop, "needs test rows: \(Options.data.test) or \(Options.data.holdOut)")
         }
         (step, tuning) = (try Self.step(given), given.tune.map { ($0.trials, $0.byHeldOutRows) })
         common = try Self.options(given, isQuiet: output.isQuiet, keptEvents: output.keptEvents)
-        (batchSize, epochs, order) = (given.batchSize, given.epochs, given.order.flatMap(RowOrder.init))
+        batchSize = given.batchSize
+        epochs = given.epochs
+        order = given.order.flatMap(RowOrder.init)
         namesOptimizer = given.optimizer != nil || given.momentum != nil
         (modelIn, replay) = (given.modelIn, given.replay)
         try fillWorkers(from: given)
@@ -49,7 +53,9 @@ extension VariantRequest {
             given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil
             || given.measureCost != nil
         hasStragglers = given.straggler ?? "none" != "none"
-        (placement, clock, processes) = (try given.placementPolicy(), given.clockKind, given.processes)
+        placement = try given.placementPolicy()
+        clock = given.clockKind
+        processes = given.processes
         if processes != nil { placeOwnRanks = given.place(ranks:) }
         ranksOfNetwork = try given.ranksOfNetwork()
         addClock = { (options, workers, parameters) throws(InputError) in

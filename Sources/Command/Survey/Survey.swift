@@ -62,7 +62,9 @@ struct Survey {
                     + ["--workers", "\(most)"] + limit(seconds)
             },
         ]
-        (self.budget, self.stop, team) = (budget, stop, try WorkerTeam(placement: placement))
+        self.budget = budget
+        self.stop = stop
+        team = try WorkerTeam(placement: placement)
         record = SurveyRecord(SurveyFacts(machine, workers: most, budgetSeconds: budget))
         record.warnings = machine.notices + notices
     }

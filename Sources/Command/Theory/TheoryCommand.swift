@@ -59,7 +59,9 @@ struct TheoryCommand: VerbCommand {
 
         var forecasts = try algorithms.map { algorithm throws(InputError) in
             var options = TrainingOptions(algorithm)
-            (options.epochs, options.batchSize, options.seed) = (epochs, batchSize, seed)
+            options.epochs = epochs
+            options.batchSize = batchSize
+            options.seed = seed
             options.order = .shuffled
             options.partition = plan.partition
             options.exchange = try given.exchangeOptions().applying(to: algorithm, among: algorithms)

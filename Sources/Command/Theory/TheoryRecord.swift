@@ -70,7 +70,9 @@ struct TheoryRecord: JSONRecord {
         private let operationsPerRow: Double
 
         init(_ forecast: RateForecast, _ operationsPerRow: Double, accuracy: Double, byMeanDelay: Bool = false) {
-            (self.forecast, self.operationsPerRow, self.byMeanDelay) = (forecast, operationsPerRow, byMeanDelay)
+            self.forecast = forecast
+            self.operationsPerRow = operationsPerRow
+            self.byMeanDelay = byMeanDelay
             let (needed, dominant) = accuracy > 0 ? forecast.reaching(accuracy) : (.infinity, forecast.bound.dominant)
             (iterationsToAccuracy, dominantTerm) = (needed, dominant.rawValue)
         }

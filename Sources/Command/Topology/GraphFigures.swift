@@ -23,7 +23,10 @@ struct GraphFigures: JSONRecord {
     init(
         _ name: String, _ mixing: Mixing, over cost: NetworkCost, megabytes: Double, hasMatrices: Bool
     ) throws(InputError) {
-        (self.name, self.mixing, self.cost, self.megabytes) = (name, mixing, cost, megabytes)
+        self.name = name
+        self.mixing = mixing
+        self.cost = cost
+        self.megabytes = megabytes
         self.hasMatrices = hasMatrices
         spectrum = try Spectrum(mixing)
         let rounds = (0..<mixing.period).map { round in

@@ -33,9 +33,9 @@ struct TopologyCommand: VerbCommand {
     func run() throws {
         let cost = try given.networkCost()
         let rule = given.weights.flatMap(MixingRule.init) ?? .standard
-        let (workers, seed, megabytes) = (
-            try given.workerCount(in: 1...Self.mostWorkers) ?? 8, given.seed ?? 1, given.megabytes ?? 1
-        )
+        let workers = try given.workerCount(in: 1...Self.mostWorkers) ?? 8
+        let seed = given.seed ?? 1
+        let megabytes = given.megabytes ?? 1
         let output = try OutputPlan(given, inputs: graph.map { SettingValue(parsing: $0).paths } ?? [])
         let environment = console.environment(seed: seed)
         if let graph {

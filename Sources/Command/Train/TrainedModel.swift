@@ -19,7 +19,9 @@ struct TrainedModel {
     private var record: RunRecord { result.record }
 
     init(_ result: TrainingResult, rows: any TrainingRows, team: WorkerTeam) {
-        (self.result, self.rows, self.team) = (result, rows, team)
+        self.result = result
+        self.rows = rows
+        self.team = team
     }
 
     /// Writes the requested files. If one cannot be written, the others still are. Returns the errors.

@@ -42,7 +42,10 @@ final class TrainingDisplay {
 
     /// Prints nothing if `running` is nil.
     init(_ running: RunningOutput?, _ grid: OptionGrid, _ series: [[PreparedRun]], isDetailed: Bool) {
-        (self.running, self.isDetailed, swept, given) = (running, isDetailed, grid.swept, grid.given)
+        self.running = running
+        self.isDetailed = isDetailed
+        swept = grid.swept
+        given = grid.given
         (runs, seeds) = (series.map { $0[0] }, series[0].count)
         algorithms = runs.map(\.label)
         let isPlain = grid.isPlain && given.tune == nil

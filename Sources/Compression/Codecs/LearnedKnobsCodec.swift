@@ -82,7 +82,9 @@ final class LearnedKnobsCodec: Codec {
                 filled += bits
                 while filled >= 8 || j == range.upperBound - 1 && filled > 0 {
                     bytes.storeBytes(of: UInt8(truncatingIfNeeded: word), toByteOffset: offset, as: UInt8.self)
-                    (word, filled, offset) = (word >> 8, filled - 8, offset + 1)
+                    word = word >> 8
+                    filled = filled - 8
+                    offset = offset + 1
                 }
             }
         }
@@ -91,7 +93,9 @@ final class LearnedKnobsCodec: Codec {
 
     /// Fits `knobs` to the ascending floats of a bucket.
     private func learn(from x: Span<Float>) {
-        let (low, high, last) = (Double(x[0]), Double(x[x.count - 1]), knobs.count - 1)
+        let low = Double(x[0])
+        let high = Double(x[x.count - 1])
+        let last = knobs.count - 1
         for k in 0..<last { knobs[k] = Float(low + (high - low) * Double(k) / Double(last)) }
         knobs[last] = x[x.count - 1]
         for _ in 0..<Self.sweeps {
@@ -120,7 +124,9 @@ final class LearnedKnobsCodec: Codec {
             let border = k + 1 < knobs.count ? (Double(knobs[k]) + Double(knobs[k + 1])) / 2 : .infinity
             var (sum, members) = (0.0, 0)
             while next < x.count, Double(x[next]) < border {
-                (sum, members, next) = (sum + Double(x[next]), members + 1, next + 1)
+                sum = sum + Double(x[next])
+                members = members + 1
+                next = next + 1
             }
             if members > 0 { knobs[k] = Float(sum / Double(members)) }
         }

@@ -41,7 +41,9 @@ final class LowRankLayers: SummedCodec {
                     q: next(rounds[1], after: last?.q)))
         }
         let last = tensors[tensors.count - 1]
-        (name, count, hasMemory) = ("low-rank by layer", folded.count, folded.hasMemory)
+        name = "low-rank by layer"
+        count = folded.count
+        hasMemory = folded.hasMemory
         (maximumEncodedBytes, roundCounts) = (last.bytes.upperBound, [last.p.upperBound, last.q.upperBound])
         pair = try PageBuffer(count: parts.compactMap(\.factors?.roundFloats).max() ?? 0)
     }

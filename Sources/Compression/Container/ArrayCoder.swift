@@ -20,7 +20,11 @@ package final class ArrayCoder {
     }
 
     /// Forgets all earlier arrays.
-    package func reset() { (encoder, feedback, decoder) = (nil, nil, nil) }
+    package func reset() {
+        encoder = nil
+        feedback = nil
+        decoder = nil
+    }
 
     // MARK: Encoding
 

@@ -182,7 +182,9 @@ private struct Fields {
     }
 
     mutating func entry(in bytes: RawSpan) throws(InputError) -> TensorContainer.Entry {
-        let (name, type, codec) = (try text(in: bytes), try text(in: bytes), try text(in: bytes))
+        let name = try text(in: bytes)
+        let type = try text(in: bytes)
+        let codec = try text(in: bytes)
         let extents = try skip(integer(in: bytes).multiplied(by: 8), in: bytes)
         let shape = stride(from: extents.lowerBound, to: extents.upperBound, by: 8).map {
             Int(clamping: bytes.littleEndian(at: $0, as: UInt64.self))

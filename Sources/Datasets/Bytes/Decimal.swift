@@ -147,7 +147,9 @@ package enum Decimal {
         if exponent > 0 || exponent < -27 { return nil }
         // Divide by a power of five, to at least 63 bits. The last bit is set if there is a remainder, so the conversion to Double is the only
         // rounding.
-        var (five, square, rest) = (UInt64(1), UInt64(5), -exponent)
+        var five = UInt64(1)
+        var square = UInt64(5)
+        var rest = -exponent
         while rest > 0 {
             if rest & 1 == 1 { five &*= square }
             square &*= square
@@ -167,7 +169,9 @@ package enum Decimal {
         let limit = Int128(1) << 70
         // `whole` has the digits so far without their trailing zeros, `zeros` is the number of these zeros, and
         // `places` is the number of digits after the decimal mark.
-        var (whole, zeros, places) = (Int128(0), 0, 0)
+        var whole = Int128(0)
+        var zeros = 0
+        var places = 0
         var exponent = 0
         var isPlain = true
         let isSigned = unsafe text[0] == UInt8(ascii: "-") || text[0] == UInt8(ascii: "+")

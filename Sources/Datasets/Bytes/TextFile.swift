@@ -82,7 +82,9 @@ package struct TextFile: ~Copyable {
 
     /// The bytes of a large regular file and a zero byte, read by all cores. Nil if the file is small or a read fails.
     private func readInBlocks() -> [UInt8]? {
-        let (size, length, descriptor) = (Int(status.st_size), 2 << 20, descriptor)
+        let size = Int(status.st_size)
+        let length = 2 << 20
+        let descriptor = descriptor
         guard size > length else { return nil }
         let hasFailed = Locked(false)
         let bytes: [UInt8] = unsafe Blocks.array(of: size + 1, length: length) { block, bytes in

@@ -52,7 +52,9 @@ struct WrittenNumber {
         if isInBrackets && isSigned { return nil }
         if unsafe isNegative && unit != .none && rest.isEmpty && !(65...90).contains(text[0] & 0xDF) {
             // The accounting format of spreadsheets writes 0 as `$ -`. `CAD-` is more likely a category.
-            (self.value, self.unit, self.remainder) = (0, unit, 0)
+            self.value = 0
+            self.unit = unit
+            self.remainder = 0
             return
         }
         var plain = Plain(repeating: 0)
@@ -163,7 +165,10 @@ struct WrittenNumber {
     ) -> Bool {
         // `0,125` has no thousands separator.
         let beginsWithZero = unsafe text.first == 48
-        var (mark, groups, length, digits) = (0, 0, 0, 0)
+        var mark = 0
+        var groups = 0
+        var length = 0
+        var digits = 0
         // Whether groups between the first and the last have two digits each, as in India, or three.
         var (hasPairs, hasTriples) = (false, false)
         while true {

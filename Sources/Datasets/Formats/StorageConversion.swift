@@ -58,7 +58,9 @@ extension DenseDataset {
         let offsets = try PageBuffer<Int>(count: rowCount + 1)
         let indices = try PageBuffer<UInt32>(count: count, hugePages: true)
         let numbers = try PageBuffer<Float>(count: count, hugePages: true)
-        let (ends, columns, target) = unsafe (offsets.pointer + 1, indices.pointer, numbers.pointer)
+        let ends = unsafe offsets.pointer + 1
+        let columns = unsafe indices.pointer
+        let target = unsafe numbers.pointer
         Blocks.forEach(of: rowCount, length: length) { rows in
             var next = starts[rows.lowerBound / length]
             for row in rows {

@@ -13,9 +13,9 @@ extension NonzeroPages {
         let rows = rowOffsets.count - 1
         let length = max(1, Blocks.usualLength / 8 / (1 + indices.count / max(1, rows)))
         // Each block sorts its own rows.
-        nonisolated(unsafe) let (offsets, features, numbers) = unsafe (
-            rowOffsets.pointer, indices.pointer, values.pointer
-        )
+        nonisolated(unsafe) let offsets = unsafe rowOffsets.pointer
+        nonisolated(unsafe) let features = unsafe indices.pointer
+        nonisolated(unsafe) let numbers = unsafe values.pointer
         // Relaxed: the end of the loop orders the stores before the load.
         let hasRepeats = Atomic(false)
         team.forEachBlock(of: rows, length: length) { block in

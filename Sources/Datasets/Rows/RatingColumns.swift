@@ -80,7 +80,9 @@ struct RatingColumns {
                 found: "the similar columns \(ambiguous.map { fields[$0] }.joined(separator: " and "))",
                 expected: remedy)
         }
-        var (user, item, rating) = (user, item, rating)
+        var user = user
+        var item = item
+        var rating = rating
         // If one column is missing and one is left over, take that one.
         if others.count == 1 {
             if user == nil && item != nil && (rating != nil || !needsRatings) {

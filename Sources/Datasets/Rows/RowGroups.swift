@@ -19,7 +19,9 @@ package struct RowGroups: Sendable {
     package var count: Int { values.count }
 
     init(column: String, values: [String?], ofRow: [UInt32]) {
-        (self.column, self.values, self.ofRow) = (column, values, ofRow)
+        self.column = column
+        self.values = values
+        self.ofRow = ofRow
     }
 
     /// Groups numbers, of which NaN is missing. Throws if more than `limit` are distinct.

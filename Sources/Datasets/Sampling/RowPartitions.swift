@@ -94,7 +94,9 @@ public final class RowPartitions: Sendable {
             rows[next[Int(group)]] = UInt32(row)
             next[Int(group)] += 1
         }
-        (self.rows, self.weighsByRows, values) = (rows, weighsByRows, groups.values)
+        self.rows = rows
+        self.weighsByRows = weighsByRows
+        values = groups.values
     }
 
     /// Like the public initializer, and `dirichlet` may leave the sizes unequal.

@@ -13,7 +13,9 @@ extension SparseDataset {
     }
 
     private func moved(to order: RowPermutation, team: WorkerTeam) throws(InputError) -> SparseDataset {
-        let (count, current, length) = (rowCount, permutation, order.groupLength)
+        let count = rowCount
+        let current = permutation
+        let length = order.groupLength
         // Adjacent rows move in groups. This holds the current position of each group's first row.
         let sources = try PageBuffer<UInt32>(count: (count + length - 1) / length)
         let offsets = try PageBuffer<Int>(count: count + 1)
@@ -45,7 +47,9 @@ extension SparseDataset {
             var next = starts[own.lowerBound / blockGroups]
             for group in own {
                 unsafe Self.prefetch(from, firstRows, group, before: own.upperBound)
-                let (source, place, rows) = unsafe (Int(firstRows[group]), group * length, members(of: group))
+                let source = unsafe Int(firstRows[group])
+                let place = group * length
+                let rows = members(of: group)
                 let begin = unsafe from.rowOffsets[source]
                 let count = unsafe from.rowOffsets[source + rows] - begin
                 for i in 0..<rows {

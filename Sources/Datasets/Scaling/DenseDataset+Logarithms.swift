@@ -27,7 +27,9 @@ extension DenseDataset {
 
     func takingLogarithms(of chosen: [Int]) throws(InputError) -> DenseDataset {
         if chosen.isEmpty { return self }
-        let (values, width, chosen) = (values, storedWidth, Set(chosen))
+        let values = values
+        let width = storedWidth
+        let chosen = Set(chosen)
         let places = packing == nil ? chosen : Set(measurements.filter { chosen.contains($0.column) }.map(\.place))
         let scales = (0..<width).map { TableEncoding.Scale(isLogarithmic: places.contains($0)) }
         let changed = try PageBuffer<Double>(count: values.count)

@@ -75,6 +75,8 @@ struct FeatureMoments {
 
     private mutating func add(_ value: Double) {
         let distance = value - origin
-        (count, sum, squares) = (count + 1, sum + distance, squares + distance * distance)
+        count = count + 1
+        sum = sum + distance
+        squares = squares + distance * distance
     }
 }

@@ -51,7 +51,9 @@ struct NonzeroTiles {
     /// The results of `body` for all tiles: band by band, and within a band by ascending features.
     func map<Result>(_ body: (Tile) -> Result) -> [Result] {
         defer { withExtendedLifetime(data) {} }
-        let (rows, count, ranges) = unsafe (data.rows, data.rowCount, bounds.count - 1)
+        let rows = unsafe data.rows
+        let count = data.rowCount
+        let ranges = bounds.count - 1
         return Blocks.map(of: bands * ranges, length: 1) { number in
             let (band, range) = number.lowerBound.quotientAndRemainder(dividingBy: ranges)
             return unsafe body(

@@ -174,7 +174,9 @@ public struct Standardisation: Codable, Sendable, Equatable {
         _ source: UnsafePointer<Value>, rows: Range<Int>, into target: UnsafeMutablePointer<Float>
     ) {
         let width = scales.count
-        let (fills, offsets, scales) = (fills.span, offsets.span, scales.span)
+        let fills = fills.span
+        let offsets = offsets.span
+        let scales = scales.span
         for row in rows {
             let (source, target) = unsafe (source + row * width, target + row * width)
             for c in 0..<width {

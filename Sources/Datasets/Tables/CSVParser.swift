@@ -31,7 +31,9 @@ internal import Glibc
         into target: CSVTarget, firstRow: Int, textColumns: inout [Bool], remainders: inout [LabelRemainder],
         unlabelled: inout [Range<Int>]
     ) throws(CSVFault) -> Int {
-        let (separator, point, missingNumbers) = unsafe (syntax.separator, syntax.barePoint, syntax.missingNumbers)
+        let separator = unsafe syntax.separator
+        let point = unsafe syntax.barePoint
+        let missingNumbers = unsafe syntax.missingNumbers
         let powers = unsafe Decimal.powers
         let slots = unsafe target.slots
         let last = slots.count - 1

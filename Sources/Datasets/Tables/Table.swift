@@ -101,7 +101,9 @@ internal import Platform
         let ranges = chunks.map(\.text)
         let found = Blocks.elements(of: ranges.count, length: 1) { chunk in
             let range = ranges[chunk]
-            var (found, start, isQuoted) = ([Range<Int>](), range.lowerBound, false)
+            var found = [Range<Int>]()
+            var start = range.lowerBound
+            var isQuoted = false
             for k in range.lowerBound...range.upperBound {
                 let byte = unsafe k < range.upperBound ? text[k] : 10
                 if byte == UInt8(ascii: "\"") { isQuoted.toggle() }

@@ -142,7 +142,9 @@ internal import Platform
         }
         guard lines.allSatisfy({ $0.range.lowerBound < dataStart || ends($0.range) }) else { return false }
         // A column with many gaps may have its first value far below the first lines.
-        var (start, separators, isQuoted) = (dataStart, 0, false)
+        var start = dataStart
+        var separators = 0
+        var isQuoted = false
         let end = end().end
         for k in stride(from: dataStart, through: end, by: 1) {
             let byte = unsafe k < end ? text[k] : 10

@@ -32,7 +32,9 @@ package final class Checkpoint {
                 index, folder: folderName(path))
         } else {
             let file = try TensorFile(bytes, path: path)
-            (open, tensors, otherMembers) = ((path, file), file.tensors, file.otherMembers)
+            open = (path, file)
+            tensors = file.tensors
+            otherMembers = file.otherMembers
             layout.shards[0].metadata = file.metadata
         }
     }

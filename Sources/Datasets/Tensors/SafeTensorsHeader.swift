@@ -70,7 +70,9 @@ package struct SafeTensorsHeader: Sendable {
         var layout: [(StoredTensor, Int)] = []
         var position = 0
         for (key, entry) in inOrder {
-            let (place, type, offsets) = ("\(name), tensor \(key)", TensorType(entry.dtype), entry.dataOffsets)
+            let place = "\(name), tensor \(key)"
+            let type = TensorType(entry.dtype)
+            let offsets = entry.dataOffsets
             guard offsets.count == 2, offsets[0] == position, offsets[1] >= position, offsets[1] <= dataBytes else {
                 throw InputError(
                     at: place, found: "the offsets \(offsets)",

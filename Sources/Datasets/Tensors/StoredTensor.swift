@@ -13,7 +13,10 @@ package struct StoredTensor: Sendable, Equatable {
     package var count: Int { shape.reduce(1, *) }
 
     package init(name: String, shape: [Int], type: TensorType, byteCount: Int) {
-        (self.name, self.shape, self.type, self.byteCount) = (name, shape, type, byteCount)
+        self.name = name
+        self.shape = shape
+        self.type = type
+        self.byteCount = byteCount
     }
 
     /// The product of a shape; nil if an extent is negative, or if the size in bytes overflows.

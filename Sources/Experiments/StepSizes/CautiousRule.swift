@@ -35,7 +35,9 @@ struct CautiousRule: PilotRule {
 
     /// The rung for the run, the lowest loss that has gained the margin, and the loss that would gain it again.
     static func climb(_ ladder: StepLadder, hasAllRows: Bool) throws -> (rung: Int, loss: Double, lossToBeat: Double) {
-        var (best, least, previous) = (0, Double.infinity, Double.infinity)
+        var best = 0
+        var least = Double.infinity
+        var previous = Double.infinity
         var lossToBeat = Double.greatestFiniteMagnitude
         try StepSizeSearch(rungs: 0...StepLadder.upwards.upperBound, below: 0, above: 1).run { rung in
             guard let loss = try ladder.loss(at: rung) else { return (.tooLarge, false) }
@@ -43,7 +45,9 @@ struct CautiousRule: PilotRule {
             defer { previous = loss }
             // A model that has hardly begun to learn cannot gain the margin in one doubling, so the search continues.
             guard loss < lossToBeat else { return (.usable, loss < previous && loss > (1 - 3 * margin) * constant) }
-            (best, least, lossToBeat) = (rung, loss, loss - margin * constant)
+            best = rung
+            least = loss
+            lossToBeat = loss - margin * constant
             return (.usable, true)
         }
         // The run makes more updates than the trials, and the held-out rows may have been easy by chance.

@@ -49,7 +49,9 @@ package struct Pilot {
         if dividesRows { request.options.batchSize = min(Int(Int32.max), options.batchSize * run.workers) }
         request.pilotsMomentum = run.pilotsMomentum
         if isAlone { request.options.partition = nil }
-        (request.placement, request.team, request.problemIdentity) = (.none, .unpinned(workers: 1), RunIdentity())
+        request.placement = .none
+        request.team = .unpinned(workers: 1)
+        request.problemIdentity = RunIdentity()
         return request
     }
 

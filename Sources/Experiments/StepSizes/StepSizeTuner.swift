@@ -42,7 +42,9 @@ struct StepSizeTuner {
 
     /// Starts near `stepSize`. A `budget` is the number of trials, all with the first seed.
     init(schedules: [StepSize], near stepSize: Double, seeds: [UInt64], budget: Int?) {
-        (self.schedules, self.seeds, self.budget) = (schedules, seeds, budget)
+        self.schedules = schedules
+        self.seeds = seeds
+        self.budget = budget
         start = 2 * min(126, max(-126, Int(log2(stepSize).rounded())))
     }
 

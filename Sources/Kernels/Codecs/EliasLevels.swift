@@ -134,7 +134,9 @@ public enum EliasLevels {
             let raised = min(Double(count), budget / (best.cost - cost))
             bits += raised * Double(best.length - length)
             budget -= raised * (best.cost - cost)
-            (power, cost, length) = (best.power, best.cost, best.length)
+            power = best.power
+            cost = best.cost
+            length = best.length
         }
         return Int(bits)
     }

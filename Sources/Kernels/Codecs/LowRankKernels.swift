@@ -51,8 +51,14 @@ public func multiply(
             let second = min(k + 1, rank - 1)
             let a = unsafe UnsafeRawPointer(vectors + k * columns)
             let b = unsafe UnsafeRawPointer(vectors + second * columns)
-            var (a0, a1, a2, a3) = (SIMD8<Float>(), SIMD8<Float>(), SIMD8<Float>(), SIMD8<Float>())
-            var (b0, b1, b2, b3) = (SIMD8<Float>(), SIMD8<Float>(), SIMD8<Float>(), SIMD8<Float>())
+            var a0 = SIMD8<Float>()
+            var a1 = SIMD8<Float>()
+            var a2 = SIMD8<Float>()
+            var a3 = SIMD8<Float>()
+            var b0 = SIMD8<Float>()
+            var b1 = SIMD8<Float>()
+            var b2 = SIMD8<Float>()
+            var b3 = SIMD8<Float>()
             var j = 0
             while j &+ 8 <= columns {
                 let (u, v) = unsafe (load8(a, j), load8(b, j))
@@ -160,7 +166,10 @@ public func expandFactors(
         let row = unsafe UnsafeMutableRawPointer(target + i * columns)
         var j = 0
         while j &+ 32 <= width {
-            var (s0, s1, s2, s3) = (SIMD8<Float>(), SIMD8<Float>(), SIMD8<Float>(), SIMD8<Float>())
+            var s0 = SIMD8<Float>()
+            var s1 = SIMD8<Float>()
+            var s2 = SIMD8<Float>()
+            var s3 = SIMD8<Float>()
             for k in 0..<rank {
                 let p = unsafe SIMD8(repeating: left[k &* rows &+ i])
                 let q = unsafe UnsafeRawPointer(right + (k &* columns &+ j))

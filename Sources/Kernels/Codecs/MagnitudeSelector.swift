@@ -210,7 +210,9 @@ public import Platform
 
     /// The k-th largest magnitude.
     private func cut(at k: Int, of x: UnsafePointer<Float>, count: Int) -> Cut {
-        var (low, high, above) = (UInt32(0), UInt32(1) << 31, 0)
+        var low = UInt32(0)
+        var high = UInt32(1) << 31
+        var above = 0
         while high - low > 1 { above = max(above, unsafe narrow(&low, &high, around: k, x, count)) }
         return Cut(magnitude: low, ties: k - above)
     }

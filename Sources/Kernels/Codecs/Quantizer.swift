@@ -194,7 +194,9 @@ public import Platform
         var range = high - low
         var (scale, step, factor): (Float, Float, Float)
         if let plain = plainKnobs(range: range, levels: levels, top: top) {
-            (scale, step, factor) = (1, plain.step, plain.factor)
+            scale = 1
+            step = plain.step
+            factor = plain.factor
         } else {
             if range > 1 {
                 scale = 0x1p-8

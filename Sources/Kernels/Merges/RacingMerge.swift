@@ -36,15 +36,22 @@ internal import CPlatformShims
         from own: UnsafeMutablePointer<Float>, since base: UnsafeMutablePointer<Float>, count: Int, width: Int,
         direction: UnsafePointer<Float>, curvature: Float, scratch: UnsafeMutablePointer<Float>
     ) {
-        unsafe (self.own, self.base, self.direction) = (own, base, direction)
-        (self.count, self.width, self.curvature) = (count, width, curvature)
+        unsafe self.own = own
+        unsafe self.base = base
+        unsafe self.direction = direction
+        self.count = count
+        self.width = width
+        self.curvature = curvature
         stripe = min(count, 8 * width)
         unsafe (along, leaked) = (scratch, scratch + 8 * width)
     }
 
     /// Adds the damped changes to `total`. The copy and its base then have the values of `total`.
     package func merge(into total: ParameterPointer, shares: MergeShares, turns: MergeTurns? = nil) {
-        let (own, base, direction, along) = unsafe (own, base, direction, along)
+        let own = unsafe own
+        let base = unsafe base
+        let direction = unsafe direction
+        let along = unsafe along
         let (count, stripe) = (count, stripe)
         unsafe project(into: along) { i, _ in unsafe eight(own, i) - eight(base, i) }
         // Computes what the damping removes, so that a change without damping is added exactly.
@@ -91,7 +98,9 @@ internal import CPlatformShims
     /// Writes the product of u with `vector`, for each output, to all lanes of that output.
     @inline(__always)
     private func project(into lanes: UnsafeMutablePointer<Float>, _ vector: (_ i: Int, _ lane: Int) -> SIMD8<Float>) {
-        let (direction, count, stripe) = unsafe (direction, count, stripe)
+        let direction = unsafe direction
+        let count = count
+        let stripe = stripe
         for lane in stride(from: 0, to: stripe, by: 8) {
             var (sum, i) = (SIMD8<Float>(), lane)
             while i < count {

@@ -111,9 +111,9 @@ public func mergeChanges(
     into total: UnsafeMutablePointer<Float>, from own: UnsafeMutablePointer<Float>,
     since base: UnsafeMutablePointer<Float>, count: Int, shares: MergeShares
 ) {
-    let (t, w, b) = (
-        UnsafeMutableRawPointer(total), UnsafeMutableRawPointer(own), UnsafeMutableRawPointer(base)
-    )
+    let t = UnsafeMutableRawPointer(total)
+    let w = UnsafeMutableRawPointer(own)
+    let b = UnsafeMutableRawPointer(base)
     var i = 0
     while i &+ 16 <= count {
         // Another core has written the common copy last. Prefetching it for writing saves a second transfer of each
@@ -125,7 +125,9 @@ public func mergeChanges(
     }
     while i < count {
         let x = unsafe shares.merged(total[i], own[i], base[i], i)
-        unsafe (total[i], own[i], base[i]) = (x, x, x)
+        unsafe total[i] = x
+        unsafe own[i] = x
+        unsafe base[i] = x
         i &+= 1
     }
 }

@@ -22,7 +22,10 @@ public func portableAESRound(_ state: SIMD2<UInt64>, _ key: SIMD2<UInt64>) -> SI
             s[row] = substitution[Int(bytes[4 * ((column + row) % 4) + row])]
         }
         for row in 0..<4 {
-            let (a, b, c, d) = (s[row], s[(row + 1) % 4], s[(row + 2) % 4], s[(row + 3) % 4])
+            let a = s[row]
+            let b = s[(row + 1) % 4]
+            let c = s[(row + 2) % 4]
+            let d = s[(row + 3) % 4]
             result[4 * column + row] = doubled(a) ^ doubled(b) ^ b ^ c ^ d
         }
     }

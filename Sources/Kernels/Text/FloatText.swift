@@ -109,7 +109,9 @@ package enum FloatText {
         let chosen = nearest + (multiple - nearest) * (0.5 - Double(signOf: excess, magnitudeOf: 0.5))
         // Each of these is negative in its rare case. Below a power of two, the gap is smaller.
         let margins = (abs(excess) - 1e-6).bitPattern | (0.5 - 1e-6 - abs(scaled - nearest)).bitPattern
-        let (subnormal, large, powerOfTwo) = (bits &- (1 << 23), (150 << 23) &- 1 &- bits, (bits & 0x7F_FFFF) &- 1)
+        let subnormal = bits &- (1 << 23)
+        let large = (150 << 23) &- 1 &- bits
+        let powerOfTwo = (bits & 0x7F_FFFF) &- 1
         let isRare = (UInt32(truncatingIfNeeded: margins &>> 32) | subnormal | large | powerOfTwo) & (0 &- bits) & rare
         // The low bits of 2^52 + n are n.
         return UInt32(truncatingIfNeeded: (chosen + 0x1p52).bitPattern) | isRare

@@ -28,7 +28,10 @@ private var lanes: Int { @inline(__always) get { 8 } }
 
 /// The dot products of one row of A with four columns of B, lane by lane.
 private struct DotSums {
-    var (s0, s1, s2, s3) = (Eight(), Eight(), Eight(), Eight())
+    var s0 = Eight()
+    var s1 = Eight()
+    var s2 = Eight()
+    var s3 = Eight()
 
     /// Adds the first `count` totals to `c`.
     @inline(__always) func add(to c: UnsafeMutablePointer<Float>, count: Int) {
@@ -44,8 +47,12 @@ private struct DotSums {
 ) {
     // With fewer than 4 columns, the last one is computed repeatedly.
     let last = columns &- 1
-    let (b1, b2, b3) = unsafe (b + lesser(1, last) &* k, b + lesser(2, last) &* k, b + last &* k)
-    var (u, v, w) = (DotSums(), DotSums(), DotSums())
+    let b1 = unsafe b + lesser(1, last) &* k
+    let b2 = unsafe b + lesser(2, last) &* k
+    let b3 = unsafe b + last &* k
+    var u = DotSums()
+    var v = DotSums()
+    var w = DotSums()
     @inline(__always) func add(at p: Int, isMasked: Bool) {
         @inline(__always) func values(_ row: UnsafePointer<Float>) -> Eight {
             unsafe isMasked ? masked(eight(row + p), fresh) : eight(row + p)
@@ -53,11 +60,19 @@ private struct DotSums {
         let x = unsafe values(a)
         let (y, z) = unsafe rows > 1 ? (values(a + aStride), values(a + 2 &* aStride)) : (x, x)
         let (c0, c1) = unsafe (values(b), values(b1))
-        (u.s0, v.s0, w.s0) = (relaxed_fma8(x, c0, u.s0), relaxed_fma8(y, c0, v.s0), relaxed_fma8(z, c0, w.s0))
-        (u.s1, v.s1, w.s1) = (relaxed_fma8(x, c1, u.s1), relaxed_fma8(y, c1, v.s1), relaxed_fma8(z, c1, w.s1))
+        u.s0 = relaxed_fma8(x, c0, u.s0)
+        v.s0 = relaxed_fma8(y, c0, v.s0)
+        w.s0 = relaxed_fma8(z, c0, w.s0)
+        u.s1 = relaxed_fma8(x, c1, u.s1)
+        v.s1 = relaxed_fma8(y, c1, v.s1)
+        w.s1 = relaxed_fma8(z, c1, w.s1)
         let (c2, c3) = unsafe (values(b2), values(b3))
-        (u.s2, v.s2, w.s2) = (relaxed_fma8(x, c2, u.s2), relaxed_fma8(y, c2, v.s2), relaxed_fma8(z, c2, w.s2))
-        (u.s3, v.s3, w.s3) = (relaxed_fma8(x, c3, u.s3), relaxed_fma8(y, c3, v.s3), relaxed_fma8(z, c3, w.s3))
+        u.s2 = relaxed_fma8(x, c2, u.s2)
+        v.s2 = relaxed_fma8(y, c2, v.s2)
+        w.s2 = relaxed_fma8(z, c2, w.s2)
+        u.s3 = relaxed_fma8(x, c3, u.s3)
+        v.s3 = relaxed_fma8(y, c3, v.s3)
+        w.s3 = relaxed_fma8(z, c3, w.s3)
     }
     var p = 0
     while p &+ lanes <= k {
@@ -92,9 +107,17 @@ private struct PairedSums {
     fresh: SIMD8<UInt32>, into c: UnsafeMutablePointer<Float>, stride: Int
 ) {
     let last = columns &- 1
-    let (b1, b2, b3) = unsafe (b + lesser(1, last) &* k, b + lesser(2, last) &* k, b + last &* k)
-    var (s0, s1, s2, s3) = (PairedSums(), PairedSums(), PairedSums(), PairedSums())
-    var (s4, s5, s6, s7) = (s0, s1, s2, s3)
+    let b1 = unsafe b + lesser(1, last) &* k
+    let b2 = unsafe b + lesser(2, last) &* k
+    let b3 = unsafe b + last &* k
+    var s0 = PairedSums()
+    var s1 = PairedSums()
+    var s2 = PairedSums()
+    var s3 = PairedSums()
+    var s4 = PairedSums()
+    var s5 = PairedSums()
+    var s6 = PairedSums()
+    var s7 = PairedSums()
     @inline(__always) func add(at p: Int, isMasked: Bool) {
         @inline(__always) func values(_ row: UnsafePointer<Float>) -> Eight {
             unsafe isMasked ? masked(eight(row + p), fresh) : eight(row + p)
@@ -151,7 +174,9 @@ public func wideDotProducts(
         while j < n {
             var i = first
             @inline(__always) func advance(by rows: Int) {
-                let (a, b, c) = unsafe (a + i &* aStride, b + j &* k, c + (i &* n &+ j))
+                let a = unsafe a + i &* aStride
+                let b = unsafe b + j &* k
+                let c = unsafe c + (i &* n &+ j)
                 let columns = lesser(4, n &- j)
                 if rows == 8 {
                     unsafe pairedTile(a, aStride, b, columns: columns, k: k, fresh: fresh, into: c, stride: n)

@@ -110,7 +110,10 @@ private struct FourRows {
             var i = start
             while i < start &+ distance {
                 let (first, third) = unsafe (y + i, y + (i &+ 2 &* distance))
-                let (a, b, c, d) = unsafe (load(first), load(first + distance), load(third), load(third + distance))
+                let a = unsafe load(first)
+                let b = unsafe load(first + distance)
+                let c = unsafe load(third)
+                let d = unsafe load(third + distance)
                 unsafe storeFloats((a + b) + (c + d), to: first)
                 unsafe storeFloats((a - b) + (c - d), to: first + distance)
                 unsafe storeFloats((a + b) - (c + d), to: third)

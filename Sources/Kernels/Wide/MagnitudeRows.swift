@@ -8,12 +8,21 @@ internal import CPlatformShims
 public func wideCountMagnitudes(
     _ x: UnsafePointer<Float>, count: Int, thresholds: UnsafePointer<UInt32>, into counts: UnsafeMutablePointer<Int>
 ) {
-    let (t0, t1, t2, t3) = unsafe (
-        below(thresholds[0]), below(thresholds[1]), below(thresholds[2]), below(thresholds[3])
-    )
-    let (t4, t5, t6) = unsafe (below(thresholds[4]), below(thresholds[5]), below(thresholds[6]))
+    let t0 = unsafe below(thresholds[0])
+    let t1 = unsafe below(thresholds[1])
+    let t2 = unsafe below(thresholds[2])
+    let t3 = unsafe below(thresholds[3])
+    let t4 = unsafe below(thresholds[4])
+    let t5 = unsafe below(thresholds[5])
+    let t6 = unsafe below(thresholds[6])
     // A comparison gives -1 where it holds.
-    var (c0, c1, c2, c3, c4, c5, c6) = (Words(), Words(), Words(), Words(), Words(), Words(), Words())
+    var c0 = Words()
+    var c1 = Words()
+    var c2 = Words()
+    var c3 = Words()
+    var c4 = Words()
+    var c5 = Words()
+    var c6 = Words()
     var i = 0
     while i &+ 16 <= count {
         let m = unsafe magnitudes(x + i)

@@ -40,8 +40,15 @@ private struct PanelSums {
     rows: Int, _ a: UnsafePointer<Float>, _ steps: (row: Int, column: Int), _ b: UnsafePointer<Float>, depth: Int,
     into c: UnsafeMutablePointer<Float>, stride: Int, adding: Bool
 ) {
-    var (s0, s1, s2, s3, s4, s5) = (PanelSums(), PanelSums(), PanelSums(), PanelSums(), PanelSums(), PanelSums())
-    var (a, b, left) = unsafe (a, b, depth)
+    var s0 = PanelSums()
+    var s1 = PanelSums()
+    var s2 = PanelSums()
+    var s3 = PanelSums()
+    var s4 = PanelSums()
+    var s5 = PanelSums()
+    var a = unsafe a
+    var b = unsafe b
+    var left = depth
     repeat {
         let values = unsafe (register(b), register(b + lanes))
         unsafe s0.add(a[0], times: values)

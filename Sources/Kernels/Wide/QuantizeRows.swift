@@ -58,7 +58,9 @@ internal import CPlatformShims
 ) -> (low: Float, high: Float) {
     let factor = Floats(repeating: scale)
     var low0 = unsafe Floats(repeating: x[0].addingProduct(residual[0], scale))
-    var (low1, high0, high1) = (low0, low0, low0)
+    var low1 = low0
+    var high0 = low0
+    var high1 = low0
     var i = 0
     while i &+ 32 <= count {
         let a = unsafe relaxed_fma16(load(residual + i), factor, load(x + i))

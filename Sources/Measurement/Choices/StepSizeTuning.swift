@@ -29,7 +29,9 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
             let kept = record.status == .diverged ? nil : record.points[record.keptPoint]
             let last = kept.flatMap(value).map { values.suffix(endsByChance ? values.count / 3 : 0).reduce($0, max) }
             testLoss = record.test == nil || byHeldOutRows ? nil : kept?.loss
-            (self.stepSize, self.schedule, objective) = (stepSize, schedule, last?.isFinite == true ? last : nil)
+            self.stepSize = stepSize
+            self.schedule = schedule
+            objective = last?.isFinite == true ? last : nil
             blewUp = objective != nil && values.contains { $0 - values[0] > abs(values[0]) } ? true : nil
             let lastMiss = all.lastIndex { !isTarget($0) } ?? -1
             secondsToTarget = objective == nil ? nil : all.dropFirst(lastMiss + 1).first?.seconds
@@ -52,7 +54,10 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
     package var lossName: String { byHeldOutRows == true ? "held-out loss" : "training loss" }
 
     package init(_ trials: [Trial], best: Trial, seed: UInt64) {
-        (self.trials, stepSize, schedule, self.seed) = (trials, best.stepSize, best.schedule, seed)
+        self.trials = trials
+        stepSize = best.stepSize
+        schedule = best.schedule
+        self.seed = seed
     }
 
     /// Why the choice may be a poor one; nil if nothing is known against it.

@@ -62,7 +62,9 @@ struct DelayEstimator {
     /// The standard errors of the logarithms of mean and shape, for an estimate from `samples` independent updates.
     /// The sandwich formula also holds if the law is only close to the truth. Nil if the divergence has no minimum there.
     func relativeErrors(of law: DelayDistribution, samples: Double) -> Point? {
-        let (family, hasShape, h) = (law.family, law.family == .negativeBinomial, 0.003)
+        let family = law.family
+        let hasShape = law.family == .negativeBinomial
+        let h = 0.003
         let centre = Point(law.mean, law.parameters.dropFirst().first ?? 1)
         func moved(_ a: Double, _ b: Double) -> Point { centre * Point(exp(a * h), hasShape ? exp(b * h) : 1) }
         func value(_ a: Double, _ b: Double) -> Double { divergence(family, moved(a, b)) / (h * h) }
@@ -106,10 +108,14 @@ struct DelayEstimator {
 
     /// The parameters that give the mean and the variance of the lowest `share` of the delays.
     private func start(_ family: Family, ofLowest share: Double) -> Point {
-        var (left, sum, squares) = (share, 0.0, 0.0)
+        var left = share
+        var sum = 0.0
+        var squares = 0.0
         for cell in cells where left > 0 {
             let (weight, tau) = (min(left, cell.share) / share, Double(cell.middle))
-            (left, sum, squares) = (left - cell.share, sum + weight * tau, squares + weight * tau * tau)
+            left = left - cell.share
+            sum = sum + weight * tau
+            squares = squares + weight * tau * tau
         }
         let excess = squares - sum * sum - sum
         // The search cannot leave a mean of 0, or a second parameter so large that it has no effect.

@@ -82,7 +82,9 @@ struct UpdateLogReader {
     /// Takes the order of the columns from `fields` if they name all three.
     private mutating func takeHeader(_ fields: [LogLine.Field]) -> Bool {
         guard let found = Self.places(in: fields) else { return false }
-        (places, header, hasHeader) = (found, fields.map(LogLine.text), true)
+        places = found
+        header = fields.map(LogLine.text)
+        hasHeader = true
         return true
     }
 

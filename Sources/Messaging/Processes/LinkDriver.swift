@@ -53,7 +53,10 @@ final class LinkDriver: @unchecked Sendable {
     ///
     /// `stall` is for a `StallWatch`. For the coordinator, every packet is progress, because it waits for whole epochs.
     @inline(__always) func wait(on bell: Doorbell, stall: () -> String?, until isDone: (Dispatcher) -> Bool) {
-        var (pace, ticket, nap, hasRung) = (PollPace(), 0, Self.naps.inRun, true)
+        var pace = PollPace()
+        var ticket = 0
+        var nap = Self.naps.inRun
+        var hasRung = true
         var (watch, rounds) = (StallWatch?.none, 0)
         while true {
             let seen = bell.rings
@@ -108,7 +111,9 @@ final class LinkDriver: @unchecked Sendable {
 
     /// Polls whenever the link needs it and no other thread does. Closes the link once all processes have said goodbye.
     func serve() {
-        var (pace, isNeeded, nap) = (PollPace(), true, Self.naps.betweenRuns)
+        var pace = PollPace()
+        var isNeeded = true
+        var nap = Self.naps.betweenRuns
         var seen = serviceBell.rings
         while true {
             let known = tickets.load(ordering: .relaxed)

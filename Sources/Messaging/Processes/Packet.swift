@@ -9,7 +9,7 @@ struct PacketHeader: BitwiseCopyable {
         case control
         /// The last packet of a process. The payload is its error, if `detail` is 1.
         case goodbye
-        /// A message from rank `from` to rank `to`, on the lane `number`: see `RankMail`. `version` is its stamp.
+        /// A message from rank `from` to rank `to`, on the lane `number`: see `Inbox`. `version` is its stamp.
         case letter
         /// Rank `from` has read letters of rank `to` with the weight `detail`.
         case credit

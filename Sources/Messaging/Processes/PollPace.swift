@@ -12,7 +12,9 @@ struct PollPace {
     private static let busyPollNanoseconds: UInt64 = 15_000
 
     private var isIdle = false
-    private var (start, lastMove, lastRest): (UInt64, UInt64, UInt64) = (0, 0, 0)
+    private var start: UInt64 = 0
+    private var lastMove: UInt64 = 0
+    private var lastRest: UInt64 = 0
 
     mutating func noteWork() { isIdle = false }
 
@@ -20,7 +22,11 @@ struct PollPace {
     /// share of the idle time so far.
     mutating func rest(on bell: Doorbell, after seen: UInt32, isTransferring: Bool, longestNap: UInt64) {
         let now = monotonicNanoseconds()
-        if !isIdle { (isIdle, start, lastMove) = (true, now, now) }
+        if !isIdle {
+            isIdle = true
+            start = now
+            lastMove = now
+        }
         if now - start < Self.spinningNanoseconds {
             lastRest = now
             return

@@ -22,7 +22,9 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     /// Nil unless the fabric spans processes and has lanes. `now` counts from the communicator's time `origin`.
     package init?(_ communicator: Communicator, origin: Double) {
         guard let transport = communicator.processes, transport.post.hasTasks else { return nil }
-        (self.communicator, self.transport, self.origin) = (communicator, transport, origin)
+        self.communicator = communicator
+        self.transport = transport
+        self.origin = origin
     }
 
     package var now: Double { communicator.now - origin }

@@ -131,7 +131,7 @@ extension ProcessTransport {
     func expect(_ memory: UnsafeMutableRawBufferPointer, from peer: Int) {
         // In a pause, the coordinator may read this memory.
         guard memory.count > Wire.inlineBytes, !isLocal(peer), !followsPauses else { return }
-        nextLanding = unsafe Landing(memory, on: Lane(.collectives, task: task), from: peer)
+        nextLanding = unsafe PostedReceive(memory, on: Lane(.collectives, task: task), from: peer)
     }
 
     private func peekInChannel(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
@@ -155,7 +155,9 @@ extension ProcessTransport {
     func receive(_ purpose: Lane.Purpose, from peers: some Collection<Int>, until deadline: Double? = nil)
         throws(FabricError) -> Packet?
     {
-        let (lane, signals, landing) = (Lane(purpose, task: task), context.signals, nextLanding.take())
+        let lane = Lane(purpose, task: task)
+        let signals = context.signals
+        let landing = nextLanding.take()
         let start = task == 0 ? activity.eventTime : 0
         if let landing { driver.withLock { _ in mail.landings.append(landing) } }
         if deadline != nil { driver.catchUp() }

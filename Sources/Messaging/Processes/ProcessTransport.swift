@@ -11,7 +11,7 @@ final class ProcessTransport: Transport {
     let activity: RankActivity
     let native: NativeTransport
     let driver: LinkDriver
-    let mail: RankMail
+    let mail: Inbox
     /// 0 for the rank's program: see `ProcessRank`.
     let task: Int
     /// The letters that the link still reads in this rank's memory. Any thread changes this, under the driver's lock.
@@ -24,7 +24,7 @@ final class ProcessTransport: Transport {
     var envelope = Packet.reusable()
     /// A released letter, until it becomes `Wire.spare`.
     var spare: Packet? = .reusable()
-    var nextLanding: Landing?
+    var nextLanding: PostedReceive?
     /// The index at which `firstToArrive` last began to look.
     var firstPeer = 0
     /// The rank that each unanswered request has gone to.
@@ -41,7 +41,10 @@ final class ProcessTransport: Transport {
 
     init(fabric: Fabric, rank: Int, post: RankPost, task: Int) {
         context = RankContext(fabric: fabric, rank: rank)
-        (self.post, self.task, driver, mail) = (post, task, post.layout.group.driver, post.mail(of: rank))
+        self.post = post
+        self.task = task
+        driver = post.layout.group.driver
+        mail = post.mail(of: rank)
         activity = fabric.activities[rank - post.ranks.lowerBound]
         native = NativeTransport(fabric: fabric, rank: rank)
     }
@@ -83,7 +86,9 @@ final class ProcessTransport: Transport {
     func sign(_ request: Packet) -> UInt32 {
         requests &+= 1
         var header = request.header
-        (header.from, header.number, header.endsBefore) = (Int32(rank), requests, endsBefore)
+        header.from = Int32(rank)
+        header.number = requests
+        header.endsBefore = endsBefore
         request.header = header
         return requests
     }

@@ -12,7 +12,7 @@ final class RankPost: Sendable {
     /// Whether the program is not known in advance. No sender waits for its receiver then, so no order of sends can
     /// deadlock here that works on the virtual clock.
     let hasTasks: Bool
-    private let mail: [RankMail]
+    private let mail: [Inbox]
     /// The latest pause that any rank of any process has begun, counted from 1. Relaxed: it publishes no other data.
     let latestPause = Atomic<UInt64>(0)
     /// See `Fabric.share`.
@@ -21,10 +21,10 @@ final class RankPost: Sendable {
     init(_ layout: RankLayout, count: Int, hasTasks: Bool) {
         (self.layout, self.hasTasks) = (layout, hasTasks)
         ranks = layout.ranks(among: count)
-        mail = ranks.map { _ in RankMail(credit: hasTasks ? nil : LetterCredit(ranks: count)) }
+        mail = ranks.map { _ in Inbox(credit: hasTasks ? nil : FlowControl(ranks: count)) }
     }
 
-    func mail(of rank: some BinaryInteger) -> RankMail { mail[Int(rank) - ranks.lowerBound] }
+    func mail(of rank: some BinaryInteger) -> Inbox { mail[Int(rank) - ranks.lowerBound] }
 
     fileprivate func wakeRanks() { for mail in mail { mail.bell.ring() } }
 
@@ -63,7 +63,10 @@ final class RunBridge {
     private var leftCount = 0
 
     init(_ fabric: Fabric, post: RankPost, run: UInt32, wire: Wire) {
-        (self.fabric, self.post, self.run, self.wire) = (fabric, post, run, wire)
+        self.fabric = fabric
+        self.post = post
+        self.run = run
+        self.wire = wire
         servesRequests = fabric.openedWindows.contains { post.ranks.contains($0.owner) }
         signals = fabric.failure.signals
         stop = post.stop.withLock { $0 }

@@ -34,7 +34,9 @@ extension WindowMemory {
                 bytes: UnsafeRawBufferPointer(request.payload), sender: Int(asked.from), kind: Int(asked.detail),
                 stamp: Int(asked.bound),
                 x: vector, serverState: serverState, t: version, tau: version - asked.version))
-        (answer.isUpdate, answer.detail, answer.bound) = (outcome.isUpdate, Int32(outcome.part), outcome.progress)
+        answer.isUpdate = outcome.isUpdate
+        answer.detail = Int32(outcome.part)
+        answer.bound = outcome.progress
         if outcome.isUpdate { note(updateBy: Int(asked.from)) }
         if outcome.closesWindow { close() }
     }

@@ -60,7 +60,9 @@ extension WindowMemory {
     func answer(_ request: Packet) -> Packet {
         let (asked, rank) = (request.header, Int(request.header.from))
         var header = asked.answer
-        (header.version, header.isClosed, header.endsBefore) = (version, isClosed, asked.endsBefore)
+        header.version = version
+        header.isClosed = isClosed
+        header.endsBefore = asked.endsBefore
         merge(&header.endsBefore)
         switch asked.kind {
         case .read: return copy(WindowParts(rawValue: asked.detail), for: rank, header)

@@ -32,7 +32,11 @@ internal import DequeModule
     private var outgoing: [Int: Deque<Pending>] = [:]
     private var incoming: [Int: Deque<Pending>] = [:]
 
-    init(_ link: any ProcessLink) { (self.link, process, count) = (link, link.process, link.count) }
+    init(_ link: any ProcessLink) {
+        self.link = link
+        process = link.process
+        count = link.count
+    }
 
     var isSending: Bool { !outgoing.isEmpty }
     var isTransferring: Bool { !outgoing.isEmpty || !incoming.isEmpty }

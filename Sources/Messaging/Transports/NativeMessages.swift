@@ -65,7 +65,7 @@ internal import Platform
         let channel = unsafe channel(to: peer)
         if unsafe !channel.canSend { try unsafe waitToSend(channel, to: peer) }
         // Copies the bytes into the free slot if they fit, and otherwise sends their address.
-        if unsafe bytes.count <= MessageChannel.inlineBytes {
+        if unsafe bytes.count <= Mailbox.inlineBytes {
             unsafe channel.sendInline(bytes, endsBefore: endsBefore)
             sleepers.wake(peer, from: .message(from: rank))
             return Communicator.Posted(peer: peer, number: nil)
@@ -80,7 +80,7 @@ internal import Platform
     }
 
     /// Sends the address of bytes through a channel that has a free slot.
-    func sendAddress(_ bytes: UnsafeRawBufferPointer, through channel: MessageChannel, to peer: Int) {
+    func sendAddress(_ bytes: UnsafeRawBufferPointer, through channel: Mailbox, to peer: Int) {
         unsafe channel.sendAddress(bytes, endsBefore: endsBefore)
         sleepers.wake(peer, from: .message(from: rank))
     }
@@ -164,25 +164,25 @@ internal import Platform
 
     // MARK: Waiting
 
-    @inline(__always) func channel(to peer: Int) -> MessageChannel { unsafe channels.channel(from: rank, to: peer) }
-    @inline(__always) private func channel(from peer: Int) -> MessageChannel {
+    @inline(__always) func channel(to peer: Int) -> Mailbox { unsafe channels.channel(from: rank, to: peer) }
+    @inline(__always) private func channel(from peer: Int) -> Mailbox {
         unsafe channels.channel(from: peer, to: rank)
     }
 
-    @inline(never) func waitToSend(_ channel: MessageChannel, to peer: Int) throws(FabricError) {
+    @inline(never) func waitToSend(_ channel: Mailbox, to peer: Int) throws(FabricError) {
         if unsafe channel.canSend { return }
         sleepers.wait(rank, for: .reading(by: peer)) { unsafe channel.canSend || signals.isLost(peer) }
         if unsafe !channel.canSend { throw lost(peer) }
     }
 
     @inline(never) private func waitUntilComplete(
-        _ channel: MessageChannel, _ number: UInt64, by peer: Int
+        _ channel: Mailbox, _ number: UInt64, by peer: Int
     ) throws(FabricError) {
         sleepers.wait(rank, for: .reading(by: peer)) { unsafe channel.isComplete(number) || signals.isLost(peer) }
         if unsafe !channel.isComplete(number) { throw lost(peer) }
     }
 
-    @inline(never) private func waitToReceive(_ channel: MessageChannel, from peer: Int) throws(FabricError) {
+    @inline(never) private func waitToReceive(_ channel: Mailbox, from peer: Int) throws(FabricError) {
         sleepers.wait(rank, for: .message(from: peer)) { unsafe channel.canReceive || signals.isLost(peer) }
         if unsafe !channel.canReceive { throw lost(peer) }
     }

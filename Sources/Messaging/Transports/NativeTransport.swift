@@ -65,7 +65,7 @@ internal import Synchronization
     ) throws(FabricError) {
         let channel = unsafe messages.channel(to: peer)
         try unsafe messages.waitToSend(channel, to: peer)
-        let key = PayloadKey(peer: peer, slot: unsafe channel.nextNumber % UInt64(MessageChannel.slotCount))
+        let key = PayloadKey(peer: peer, slot: unsafe channel.nextNumber % UInt64(Mailbox.slotCount))
         let payload: Payload
         do {
             payload = try payloads[key] ?? Payload(bytes: PageBuffer(count: 0))

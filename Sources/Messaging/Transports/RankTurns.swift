@@ -3,7 +3,7 @@ internal import Glibc
 internal import Platform
 internal import Synchronization
 
-/// Runs ranks one at a time. A rank that receives control sees all writes made before the handover. `LightRanks` runs
+/// Runs ranks one at a time. A rank that receives control sees all writes made before the handover. `FiberRanks` runs
 /// all ranks on one thread, `ThreadRanks` each on its own.
 protocol RankTurns: AnyObject, Sendable {
     /// The number of threads that the ranks need.
@@ -22,7 +22,7 @@ protocol RankTurns: AnyObject, Sendable {
 /// Ranks with stacks of their own. One thread runs one of them at a time.
 ///
 /// A stack is 256 KB of address space above a guard page, which faults when it is touched. Only touched pages take memory.
-@safe final class LightRanks: RankTurns, @unchecked Sendable {
+@safe final class FiberRanks: RankTurns, @unchecked Sendable {
     // Sendable: one thread runs all ranks.
 
     /// The size of a stack: a multiple of every page size that Linux has, which is at most 64 KB.
@@ -32,7 +32,7 @@ protocol RankTurns: AnyObject, Sendable {
     static var bytesPerRank: Int { stackBytes + guardBytes }
 
     private struct Start {
-        unowned(unsafe) let ranks: LightRanks
+        unowned(unsafe) let ranks: FiberRanks
         let rank: Int
     }
 
@@ -104,8 +104,8 @@ protocol RankTurns: AnyObject, Sendable {
     /// The first function on a rank's stack.
     private static let begin: @convention(c) (UnsafeMutableRawPointer?) -> Void = { argument in
         let start = unsafe argument!.assumingMemoryBound(to: Start.self)
-        let next = unsafe LightRanks.runBody(start)
-        unsafe LightRanks.leaveForGood(start, for: next)
+        let next = unsafe FiberRanks.runBody(start)
+        unsafe FiberRanks.leaveForGood(start, for: next)
     }
 
     /// Not inlined, so that it has released everything it holds before its rank leaves the stack forever.
@@ -115,9 +115,9 @@ protocol RankTurns: AnyObject, Sendable {
     }
 
     @inline(never) private static func leaveForGood(_ start: UnsafePointer<Start>, for next: Int) {
-        let (left, starts, stacks) = unsafe (
-            start.pointee.ranks.left, start.pointee.ranks.starts, start.pointee.ranks.stacks
-        )
+        let left = unsafe start.pointee.ranks.left
+        let starts = unsafe start.pointee.ranks.starts
+        let stacks = unsafe start.pointee.ranks.stacks
         let slot = unsafe left + start.pointee.rank
         unsafe jump(from: slot, to: next, left, starts, stacks)
         preconditionFailure("a rank continued after its end")

@@ -27,7 +27,9 @@ struct SendOrder {
         let (send, receive) = ports[message]
         let (a, b) = (firstFree(send), firstFree(receive))
         if users[SIMD2(send, b)] == nil { return place(message, in: b) }
-        var (path, port, round) = ([Int](), receive, a)
+        var path = [Int]()
+        var port = receive
+        var round = a
         while let next = users[SIMD2(port, round)] {
             path.append(next)
             (port, round) = (ports[next].send + ports[next].receive - port, a + b - round)

@@ -70,12 +70,14 @@ internal import SwitchModel
     {
         self.recorder = recorder
         let count = owners * (1 + lanes)
-        (self.owners, self.count, active) = (owners, count, count)
+        self.owners = owners
+        self.count = count
+        active = count
         ports = Switch(ranks: owners, cost: cost)
         overtakes = cost.hasCapacities
         self.failure = failure
         mail = VirtualMail(count: count)
-        turns = relaxed_is_sanitized() != 0 ? try ThreadRanks(count: count) : try LightRanks(count: count)
+        turns = relaxed_is_sanitized() != 0 ? try ThreadRanks(count: count) : try FiberRanks(count: count)
         runnable = ReadyQueue(ranks: count)
         unsafe states = .allocate(capacity: count)
         unsafe states.initialize(repeating: State(), count: count)
@@ -269,7 +271,7 @@ internal import SwitchModel
         }
         if unsafe states[peer].interrupter == rank && end < states[peer].seconds {
             unsafe states[peer].seconds = end
-            runnable.hasten(peer, to: end)
+            runnable.decreaseKey(peer, to: end)
         }
     }
 

@@ -21,7 +21,9 @@ public struct NamedSettings: Sendable {
     }
 
     package init(_ tree: SettingTree, at place: String) throws(InputError) {
-        (name, self.place, values) = (tree.name, place, [:])
+        name = tree.name
+        self.place = place
+        values = [:]
         for entry in tree.entries {
             guard let value = entry.value, values.updateValue(value, forKey: entry.key) == nil else {
                 throw InputError(

@@ -15,7 +15,9 @@ public struct Setting: Hashable, Sendable, CustomStringConvertible, ExpressibleB
 
     /// `text` with `spelling` in the place of each setting. Text in double quotes comes from the user and is unchanged.
     public static func respell(_ text: String, as spelling: (Setting) -> String) -> String {
-        var (result, rest, isQuoted) = ("", text.unicodeScalars[...], false)
+        var result = ""
+        var rest = text.unicodeScalars[...]
+        var isQuoted = false
         while let first = rest.first {
             let beginsWord = result.unicodeScalars.last.map { " (`".unicodeScalars.contains($0) } ?? true
             if !isQuoted, beginsWord, let setting = Setting(beginning: rest) {

@@ -163,7 +163,9 @@ extension ArraySlice<Unicode.Scalar> {
 
     /// The place after the bracket or quote that closes the one at `start`.
     private func end(ofGroupAt start: Int) -> Int? {
-        var (index, depth, isQuoted) = (start, 0, false)
+        var index = start
+        var depth = 0
+        var isQuoted = false
         while index < endIndex {
             switch self[index] {
             case "\\" where isQuoted: index += 1
@@ -180,7 +182,10 @@ extension ArraySlice<Unicode.Scalar> {
 
     /// The pieces between separators outside of groups; at least one. A plus sign before a digit belongs to a number.
     fileprivate func fields(at separators: [Unicode.Scalar]) -> [Letters] {
-        var (fields, start, index, hasGroups) = ([Letters](), startIndex, startIndex, true)
+        var fields = [Letters]()
+        var start = startIndex
+        var index = startIndex
+        var hasGroups = true
         while index < endIndex {
             let letter = self[index]
             if hasGroups, letter == "[" || letter == "\"",

@@ -21,7 +21,9 @@ package struct SettingTree: Sendable, Equatable {
     package let files = InputFiles.current ?? InputFiles()
 
     package init(_ name: String, _ entries: [Entry] = [], syntax: SettingSyntax = .plain) {
-        (self.name, self.entries, self.syntax) = (name, entries, syntax)
+        self.name = name
+        self.entries = entries
+        self.syntax = syntax
     }
 
     package static func == (a: Self, b: Self) -> Bool {
@@ -89,6 +91,8 @@ package struct SettingSyntax: Sendable {
     package let parts: [String: SettingSyntax]
 
     package init(plus: Plus = .isText, keys: [String: [String]] = [:], parts: [String: SettingSyntax] = [:]) {
-        (self.plus, self.keys, self.parts) = (plus, keys, parts)
+        self.plus = plus
+        self.keys = keys
+        self.parts = parts
     }
 }

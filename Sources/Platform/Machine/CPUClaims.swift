@@ -32,7 +32,9 @@ final class CPUClaims: Sendable, Equatable {
     ///
     /// A choice waits at most `patienceMilliseconds` for that of another process, which may have been stopped.
     init(path: String, owner: Int? = nil, patienceMilliseconds: Int = 200) {
-        (self.path, self.owner, self.patienceMilliseconds) = (path, owner, patienceMilliseconds)
+        self.path = path
+        self.owner = owner
+        self.patienceMilliseconds = patienceMilliseconds
     }
 
     deinit { state.withLock { $0.close() } }

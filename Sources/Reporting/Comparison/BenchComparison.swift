@@ -127,7 +127,10 @@ package struct BenchComparison: Sendable {
         let limit = (areExact.contains(false) ? noise.errorOfShift : RatioError())
             .limit(probability: Self.falseAlarms.shift)
         let shift = verdict(exp(noise.shift), noise: limit.ratio)
-        (self.rows, medianTimeRatio, shiftNoiseRatio, self.shift) = (rows, exp(noise.shift), limit.ratio, shift)
+        self.rows = rows
+        medianTimeRatio = exp(noise.shift)
+        shiftNoiseRatio = limit.ratio
+        self.shift = shift
 
         let verdicts = rows.map(\.verdict) + [shift]
         let doubtful = rows.filter { $0.verdict == .unclear && $0.timeRatio > 1 }.max { $0.timeRatio < $1.timeRatio }

@@ -13,7 +13,9 @@ struct StoredRatio: Decodable, Sendable {
     private enum CodingKeys: CodingKey { case timeRatio, timeRatioStandardError }
 
     init(_ row: BenchComparison.Row) {
-        (subject, timeRatio, standardError) = (row.subject, row.timeRatio, row.standardError)
+        subject = row.subject
+        timeRatio = row.timeRatio
+        standardError = row.standardError
     }
 
     init(from decoder: any Decoder) throws {

@@ -63,7 +63,9 @@ extension Figure.Axis {
             (least, most) = (tics.last { $0 <= low } ?? low, tics.first { $0 >= high } ?? high)
         } else if scale == .linear {
             let gap = Self.step(to: high - low, marks: 8)
-            (least, most, step) = (floor(low / gap + 1e-9) * gap, ceil(high / gap - 1e-9) * gap, gap)
+            least = floor(low / gap + 1e-9) * gap
+            most = ceil(high / gap - 1e-9) * gap
+            step = gap
         } else if scale == .logarithmic, low > 1e-100 {
             let gap = ceil(log10(high / low) / 8)
             (least, most) = (pow(10, floor(log10(low) / gap) * gap), pow(10, ceil(log10(high) / gap) * gap))

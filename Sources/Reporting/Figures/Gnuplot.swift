@@ -183,7 +183,9 @@ extension Figure {
 
     /// The commands that set up the frame, the axes and the key of a plot that is `width` pixels wide.
     func axisScript(_ colors: FigurePalette, width: Double) -> String {
-        let (points, units, labels) = (curves.flatMap(\.points), units, axisLabels)
+        let points = curves.flatMap(\.points)
+        let units = units
+        let labels = axisLabels
         let ink = "textcolor rgb '\(colors.ink)'"
         // With the default `pointintervalbox`, white discs hide short error bars. Below 0.01 the SVG is invalid.
         var script = """

@@ -69,7 +69,9 @@ public struct GraphDrawing: Sendable {
 
     /// A standalone SVG document with a circle or a grid of ranks for each round. Edges with larger weights are thicker, and one-way edges have an arrow.
     public func svg(title: String) -> String {
-        let (size, radius, top) = (320.0, 125.0, 50.0)
+        let size = 320.0
+        let radius = 125.0
+        let top = 50.0
         let columns = min(4, max(1, rounds.count))
         let rows = (rounds.count + columns - 1) / max(1, columns)
         var svg = HTML.drawing(

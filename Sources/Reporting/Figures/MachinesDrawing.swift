@@ -22,7 +22,9 @@ extension Timeline {
         }
         let servers = ranks - workers
         let width = max(560, 170 * max(workers, servers) + 20)
-        let (top, link, box) = (servers > 0 ? 150 : 45, 65, 40)
+        let top = servers > 0 ? 150 : 45
+        let link = 65
+        let box = 40
         func machine(_ text: String, x: Int, y: Int, width: Int, style: String) -> String {
             """
             <rect class="\(style)" x="\(x - width / 2)" y="\(y)" width="\(width)" height="\(box)" rx="6"/>\

@@ -151,7 +151,9 @@ struct RunGroup {
     }
 
     private init(algorithm: String, name: SeriesName, places: [Int], runs: [RunRecord]) {
-        (self.algorithm, self.name, self.places) = (algorithm, name, places)
+        self.algorithm = algorithm
+        self.name = name
+        self.places = places
         summary = RunSummary(ofAll: runs)
     }
 

@@ -131,10 +131,16 @@ struct Series: Hashable {
     /// Nil for a record without an identity.
     init?(_ run: RunRecord, _ settings: RunSettings) {
         guard let identity = run.identity, identity.isCanonical else { return nil }
-        (self.identity, workers, machine) = (identity.series, run.settings.workers, settings.machine)
+        self.identity = identity.series
+        workers = run.settings.workers
+        machine = settings.machine
     }
 
-    init(_ identity: RunIdentity, workers: Int) { (self.identity, self.workers, machine) = (identity, workers, []) }
+    init(_ identity: RunIdentity, workers: Int) {
+        self.identity = identity
+        self.workers = workers
+        machine = []
+    }
 }
 
 extension RunRecord {

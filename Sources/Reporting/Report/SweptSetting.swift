@@ -32,7 +32,9 @@ struct SweptSetting {
             let detail = isUnit ? " (\(after.dropFirst()))" : (before + after).isEmpty ? "" : " \(before)x\(after)"
             label = Self.labels[name + (before + after == "" ? "" : " " + before + after)] ?? name + detail
         } else {
-            (numbers, self.values, label) = (nil, values, name)
+            numbers = nil
+            self.values = values
+            label = name
         }
         indices = Dictionary(uniqueKeysWithValues: zip(self.values, self.values.indices))
     }

@@ -14,7 +14,9 @@ package struct SurveyFacts: Codable, Sendable {
         let seconds: Double
 
         package init(name: String, command: String, seconds: Double) {
-            (self.name, self.command, self.seconds) = (name, command, seconds)
+            self.name = name
+            self.command = command
+            self.seconds = seconds
         }
     }
 
@@ -34,7 +36,9 @@ package struct SurveyFacts: Codable, Sendable {
     var parts: [Part] = []
 
     package init(_ machine: Topology, workers: Int, budgetSeconds: Double) {
-        (self.workers, nodes, self.budgetSeconds) = (workers, max(1, machine.nodes.count), budgetSeconds)
+        self.workers = workers
+        nodes = max(1, machine.nodes.count)
+        self.budgetSeconds = budgetSeconds
     }
 
     /// Nil if the machine was idle.

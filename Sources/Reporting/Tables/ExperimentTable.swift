@@ -15,7 +15,10 @@ package struct ExperimentTable {
 
         /// There must be at least one run.
         package init(_ label: String, swept: [String: String], isTuned: Bool, runs: [RunRecord]) {
-            (self.label, self.swept, self.isTuned, summary) = (label, swept, isTuned, RunSummary(ofAll: runs))
+            self.label = label
+            self.swept = swept
+            self.isTuned = isTuned
+            summary = RunSummary(ofAll: runs)
         }
 
         var runs: [RunRecord] { summary.runs }
@@ -36,7 +39,9 @@ package struct ExperimentTable {
     /// `swept` has the names of the axes. With `showsExchange`, the table has the cost of an iteration instead of the
     /// rate of updates. There must be at least one row.
     package init(_ rows: [Row], swept: [String], showsExchange: Bool) {
-        (self.rows, self.swept, self.showsExchange) = (rows, swept, showsExchange)
+        self.rows = rows
+        self.swept = swept
+        self.showsExchange = showsExchange
         shared = SharedSettings(of: rows.map(\.label))
     }
 

@@ -10,7 +10,9 @@ private struct RunKey: Encodable {
     let varied: [String: String]?
 
     init(_ record: RunRecord) {
-        (algorithm, workers, seed) = (record.settings.algorithm, record.settings.workers, record.settings.seed)
+        algorithm = record.settings.algorithm
+        workers = record.settings.workers
+        seed = record.settings.seed
         varied = record.varied
     }
 }

@@ -50,7 +50,7 @@ extension TrainingRun {
         let plan = try RunPlan.checked(problem, workers: workers, options)
         let made = try options.algorithm.make(for: plan)
         var forecast = StepForecast()
-        guard case .byMessages(let algorithm) = plan.meeting(of: made) else { return forecast }
+        guard case .byMessages(let algorithm) = plan.executionMode(of: made) else { return forecast }
         forecast.gradients = plan.steps(of: algorithm).gradients
         forecast.servers = max(0, algorithm.ranks(workers: plan.workers) - plan.workers)
         forecast.largestStaleness = algorithm.largestStaleness

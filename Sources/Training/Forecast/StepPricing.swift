@@ -43,7 +43,9 @@ struct StepPricing {
 
     /// The seconds that a rank computes between two exchanges.
     private var computation: @Sendable (_ rank: Int, _ iteration: Int) -> Double {
-        let (period, straggler, seconds) = (shape.period, straggler, busySeconds)
+        let period = shape.period
+        let straggler = straggler
+        let seconds = busySeconds
         return { rank, iteration in
             guard straggler.isDrawn else { return straggler.factor(rank: rank, step: 0) * seconds * Double(period) }
             return (0..<period).reduce(0) {

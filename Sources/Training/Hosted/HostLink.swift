@@ -24,7 +24,9 @@ final class HostLink: Sendable {
         /// need `own` askers.
         func ask(_ call: HostCall, as own: RequestQueue.Asker? = nil) -> HostAnswer? {
             var call = CallFields(call)
-            (call.part, call.instance, call.oldestInstance) = (link.part, number, link.instances.withLock { $0.oldest })
+            call.part = link.part
+            call.instance = number
+            call.oldestInstance = link.instances.withLock { $0.oldest }
             return link.queue.ask(call, serial: link.problem?.serial ?? 0, as: own ?? asker)
         }
     }
@@ -35,7 +37,9 @@ final class HostLink: Sendable {
     private let instances = Locked((living: Set<UInt64>(), oldest: UInt64(0), next: UInt64(0)))
 
     init(part: Int, queue: RequestQueue, problem: HostedProblem?) {
-        (self.part, self.queue, self.problem) = (part, queue, problem)
+        self.part = part
+        self.queue = queue
+        self.problem = problem
     }
 
     func makeInstance() -> Instance {

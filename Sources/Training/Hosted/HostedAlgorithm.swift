@@ -9,7 +9,7 @@ internal import Platform
 ///
 /// The settings `topology`, `period` and `participants` mean what they do in the built-in algorithms, if the host
 /// declares them. All settings reach the host as text.
-struct HostedAlgorithm: RoundLeader, StepDescribing, CountingAlgorithm {
+struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     /// One algorithm of a host.
     struct Program: Sendable {
         let facts: AlgorithmFacts
@@ -21,7 +21,9 @@ struct HostedAlgorithm: RoundLeader, StepDescribing, CountingAlgorithm {
         private let defaults: [SettingTree.Entry]
 
         init(_ part: HostedPart, _ link: HostLink, home: HostedHome, defaults: [SettingTree.Entry]) {
-            (self.link, self.home, self.defaults) = (link, home, defaults)
+            self.link = link
+            self.home = home
+            self.defaults = defaults
             (fingerprint, hasValues) = (part.fingerprint, part.settings != nil)
             let hasRounds = home.hasServer || defaults.contains { $0.key == "period" }
             facts = AlgorithmFacts(
@@ -66,7 +68,9 @@ struct HostedAlgorithm: RoundLeader, StepDescribing, CountingAlgorithm {
         let algorithm = run.options.algorithm
         guard let program = algorithm.hosted else { preconditionFailure("\(algorithm) has no host") }
         try run.requireClockOfHosts()
-        (plan, home, host) = (run, program.home, program.link.makeInstance())
+        plan = run
+        home = program.home
+        host = program.link.makeInstance()
         let values = algorithm.values
         self.settings = values.map { "\($0.key)=\($0.value)" + (program.hasValues ? "\0" : "\n") }.joined()
         for key in values.keys { _ = settings.take(key) }
@@ -135,7 +139,7 @@ struct HostedAlgorithm: RoundLeader, StepDescribing, CountingAlgorithm {
     }
 
     func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let seat: any HostedSeat =
+        let seat: any HostedRankBackend =
             VirtualRank(communicator).map { VirtualSeat(algorithm: self, worker: worker, rank: $0) }
             ?? ProcessSeat(self, worker, communicator)
         let rank = HostedRank(self, worker, seat)

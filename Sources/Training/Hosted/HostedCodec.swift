@@ -25,8 +25,12 @@ final class HostedCodec: LayeredCodec {
         takesShapes: Bool
     ) {
         shapes = takesShapes ? [[count]] : nil
-        (self.name, self.count, host) = (name, count, link.makeInstance())
-        (self.isUnbiased, self.hasMemory, self.unitError) = (isUnbiased, hasMemory, unitError)
+        self.name = name
+        self.count = count
+        host = link.makeInstance()
+        self.isUnbiased = isUnbiased
+        self.hasMemory = hasMemory
+        self.unitError = unitError
     }
 
     /// Room for an index and a value for every element, and for a header.

@@ -35,7 +35,11 @@ final class HostedExchange {
     private var rank: Int { communicator.rank }
 
     init(_ algorithm: HostedAlgorithm, _ link: any RankLink, _ shared: Rank, task: Int = 0, step: UInt64 = 0) {
-        (self.algorithm, self.link, self.shared, self.task, self.step) = (algorithm, link, shared, task, step)
+        self.algorithm = algorithm
+        self.link = link
+        self.shared = shared
+        self.task = task
+        self.step = step
     }
 
     func ask(_ call: HostCall) -> HostAnswer? { algorithm.host.ask(call, as: asker) }

@@ -28,7 +28,9 @@ final class PushedGradients: HostedProgress, @unchecked Sendable {
     private var steps: UInt64 = 0
 
     init(_ count: WorkCount, workers: Int, quota: Int?) {
-        (self.count, self.quota, pushed) = (count, quota, Array(repeating: 0, count: workers))
+        self.count = count
+        self.quota = quota
+        pushed = Array(repeating: 0, count: workers)
     }
 
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64 { steps }
@@ -79,7 +81,9 @@ final class SteppedGradients: HostedProgress, @unchecked Sendable {
     /// With `countsSteps`, the run's length is given in the algorithm's own steps. With `waitsForAll`, an evaluation sees
     /// all workers at the same step.
     init(_ count: WorkCount, workers: Int, countsSteps: Bool, waitsForAll: Bool) {
-        (self.count, self.countsSteps, self.waitsForAll) = (count, countsSteps, waitsForAll)
+        self.count = count
+        self.countsSteps = countsSteps
+        self.waitsForAll = waitsForAll
         self.workers = Array(repeating: (0, 0, 0), count: workers)
     }
 

@@ -7,10 +7,12 @@ internal import Platform
 final class HostedRank {
     private let algorithm: HostedAlgorithm
     private let worker: RankWorker
-    private let seat: any HostedSeat
+    private let seat: any HostedRankBackend
     private let exchange: HostedExchange
     /// The steps that it has begun, the host's number of the latest, and the version of the window at the latest pull.
-    private var (begun, step, read) = (UInt64(0), UInt64(0), UInt64(0))
+    private var begun = UInt64(0)
+    private var step = UInt64(0)
+    private var read = UInt64(0)
     /// Its gradients so far, and those before its latest push.
     private var (gradients, pushed) = (0, 0)
 
@@ -19,8 +21,10 @@ final class HostedRank {
     /// Whether it only answers a server, and has no steps of its own.
     private var isClient: Bool { algorithm.home.hasLeader && !worker.isServer }
 
-    init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ seat: any HostedSeat) {
-        (self.algorithm, self.worker, self.seat) = (algorithm, worker, seat)
+    init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ seat: any HostedRankBackend) {
+        self.algorithm = algorithm
+        self.worker = worker
+        self.seat = seat
         exchange = HostedExchange(algorithm, seat.link, HostedExchange.Rank(algorithm, rank: worker.rank))
     }
 

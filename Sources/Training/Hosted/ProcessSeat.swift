@@ -4,7 +4,7 @@ internal import Messaging
 internal import Platform
 
 /// Counts of gradients travel with messages here, because the ranks share no memory.
-final class ProcessSeat: HostedSeat {
+final class ProcessSeat: HostedRankBackend {
     fileprivate enum Kind: Int { case gradient, own }
 
     private let algorithm: HostedAlgorithm
@@ -17,9 +17,9 @@ final class ProcessSeat: HostedSeat {
     var link: any RankLink { rank }
 
     init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ communicator: Communicator) {
-        (self.algorithm, self.worker, rank) = (
-            algorithm, worker, ProcessRank(communicator, origin: worker.run.beginSeconds)!
-        )
+        self.algorithm = algorithm
+        self.worker = worker
+        rank = ProcessRank(communicator, origin: worker.run.beginSeconds)!
         rank.readNotes(of: worker.server) { worker.recordStaleness(UInt64($0)) }
     }
 

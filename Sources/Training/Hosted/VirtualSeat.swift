@@ -2,7 +2,7 @@
 
 internal import Messaging
 
-final class VirtualSeat: HostedSeat {
+final class VirtualSeat: HostedRankBackend {
     private let algorithm: HostedAlgorithm
     private let worker: RankWorker
     private let rank: VirtualRank
@@ -10,7 +10,9 @@ final class VirtualSeat: HostedSeat {
     var link: any RankLink { rank }
 
     init(algorithm: HostedAlgorithm, worker: RankWorker, rank: VirtualRank) {
-        (self.algorithm, self.worker, self.rank) = (algorithm, worker, rank)
+        self.algorithm = algorithm
+        self.worker = worker
+        self.rank = rank
     }
 
     func run(_ program: () throws -> Void) throws {

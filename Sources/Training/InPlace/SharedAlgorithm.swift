@@ -76,7 +76,7 @@ protocol InPlaceAlgorithm: SharedAlgorithm {
 extension InPlaceAlgorithm {
     var spreadsPenalty: Bool { true }
 
-    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try InPlaceWorkers(self, run) }
+    func makeTrainer(for run: InPlaceSetup) throws(InputError) -> any SharedTrainer { try RowStepTrainer(self, run) }
 
     // The compiler specialises a loop only where the types of both the algorithm and the step are known. Inlining makes this function such a place
     // in each algorithm. Without specialisation, a loop takes 20 to 40 times as long.

@@ -42,7 +42,7 @@ final class SharedWorker: @unchecked Sendable {
     /// The log of its activities, and what makes it a straggler; nil if the run needs none.
     var log: ThreadLog?
     var slowdown: Slowdown?
-    /// Its step on the model or on its copy. `InPlaceWorkers` sets it.
+    /// Its step on the model or on its copy. `RowStepTrainer` sets it.
     var step: ProblemStep!
     /// Coordinate updates that were checked for lost updates, how many of them overwrote another worker's, and the sum of the overwritten values.
     var sampledCoordinates: UInt64 = 0

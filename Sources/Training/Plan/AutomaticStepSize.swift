@@ -18,7 +18,7 @@ struct StepFacts {
 }
 
 /// An algorithm whose steps differ from plain ones in a way that changes the step size `auto`.
-protocol StepDescribing {
+protocol AdjustsAutomaticStep {
     func stepFacts(workers: Int) throws(InputError) -> StepFacts
 }
 
@@ -36,7 +36,7 @@ extension RunPlan {
         of algorithm: (any TrainingAlgorithm)? = nil, staleness: Double? = nil
     ) throws(InputError) -> ResolvedStepSize {
         if options.stepSize.start != nil { return ResolvedStepSize(size: options.stepSize) }
-        let steps = try (algorithm as? any StepDescribing)?.stepFacts(workers: workers) ?? StepFacts()
+        let steps = try (algorithm as? any AdjustsAutomaticStep)?.stepFacts(workers: workers) ?? StepFacts()
         let (network, weight) = (try capabilities.networkCurvature?(), try largestWeightOfStep(of: algorithm))
         let decay = options.stepRule.optimizer.facts.decouplesWeightDecay ? 0 : options.stepRule.appliedWeightDecay
         /// A worker with many rows takes longer steps, and weight decay counts as part of the curvature.

@@ -27,7 +27,9 @@ struct EvaluationBudget {
     /// `startsAtZero` says that evaluating the initial model takes no multiplications.
     init(epochs: Int, rows: Int, heldOutRows: Int?, rowWork: Double, startsAtZero: Bool) {
         if Double(rows) * rowWork < Self.smallPass {
-            (epochsPerEvaluation, trainLoss, samplesTrainingRows) = (1, .ends, false)
+            epochsPerEvaluation = 1
+            trainLoss = .ends
+            samplesTrainingRows = false
             return
         }
         let epochRows = Double(rows)

@@ -50,7 +50,9 @@ extension RankPlan {
     /// If no evaluations were requested, these are only as many as a tenth of the training time allows: see
     /// `EvaluationBudget`.
     var ownModelEvaluations: (count: Int, figures: EvaluationFigures) {
-        let (options, rows, heldOut) = (run.options, run.problem.rowCount, run.problem.summary.test?.rows)
+        let options = run.options
+        let rows = run.problem.rowCount
+        let heldOut = run.problem.summary.test?.rows
         let affordable = options.epochs.multiplied(by: rows) / 5 / (heldOut ?? rows)
         return (options.limitsEvaluation ? max(2, affordable) : 64, heldOut == nil ? .training : .heldOut)
     }

@@ -26,7 +26,7 @@ final class RankPlan: Sendable {
     /// The processes among which the ranks are divided; nil for this process alone.
     let processes: RankLayout?
     /// Where the run's model lives.
-    let home: any ModelHome.Type
+    let home: any EvaluatedModelSource.Type
     /// The chunks of the model, one for each window of a server; empty without such windows.
     let chunks: [ModelChunk]
     let steps: StepCounts
@@ -44,7 +44,9 @@ final class RankPlan: Sendable {
     init(_ run: RunPlan, _ algorithm: any MessageAlgorithm, _ stepSize: StepSize) throws(InputError) {
         let (options, d) = (run.options, run.problem.parameterCount)
         let evaluates = options.algorithm.facts.evaluates
-        (self.run, self.algorithm, self.stepSize) = (run, algorithm, stepSize)
+        self.run = run
+        self.algorithm = algorithm
+        self.stepSize = stepSize
         gradientServer = algorithm as? any GradientServerAlgorithm
         counting = algorithm as? any CountingAlgorithm
         federation = (algorithm as? any FederatedAlgorithm)?.federation

@@ -74,9 +74,9 @@ struct ResolvedPlan {
         let shuffleSeconds = run.options.order != run.order ? Double(monotonicNanoseconds() - start) / 1e9 : nil
 
         let (algorithm, bytes) = try run.makeAlgorithm()
-        let meeting = run.meeting(of: algorithm)
-        try run.checkThreads(meeting)
-        if case .byMessages(let algorithm) = meeting {
+        let mode = run.executionMode(of: algorithm)
+        try run.checkThreads(mode)
+        if case .byMessages(let algorithm) = mode {
             try run.refuseComputeTrace(inSharedMemory: false)
             try run.checkOrder(of: algorithm)
         } else {
@@ -89,7 +89,7 @@ struct ResolvedPlan {
         if team != nil { (run, step.size) = try run.agreeing(on: step.size) }
         if shuffleSeconds != nil && asked.releasesRows { asked.releaseRows(except: []) }
         return ResolvedPlan(
-            run: run, step: step, workers: try Self.workers(of: run, meeting, step.size),
+            run: run, step: step, workers: try Self.workers(of: run, mode, step.size),
             shuffleSeconds: shuffleSeconds,
             algorithmBytes: bytes)
     }
@@ -103,8 +103,8 @@ struct ResolvedPlan {
         return try resolve(problem, workers: workers, options)
     }
 
-    private static func workers(of run: RunPlan, _ meeting: Meeting, _ step: StepSize) throws(InputError) -> Workers {
-        switch meeting {
+    private static func workers(of run: RunPlan, _ mode: ExecutionMode, _ step: StepSize) throws(InputError) -> Workers {
+        switch mode {
         case .inPlace(let algorithm, let problem): return .inPlace(algorithm, problem)
         case .byMessages(let algorithm):
             guard let order = run.options.replay, let server = algorithm as? any GradientServerAlgorithm else {
@@ -115,7 +115,9 @@ struct ResolvedPlan {
             var options = run.options
             options.clock = ClockOptions()
             options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
-            (options.clock.computeSeconds, options.maxSeconds, options.keptEvents) = (0, nil, 0)
+            options.clock.computeSeconds = 0
+            options.maxSeconds = nil
+            options.keptEvents = 0
             return .replay(try RankPlan(run.with(options), algorithm, step), order)
         }
     }

@@ -59,7 +59,7 @@ extension TrainingRun {
         if options.algorithm.type is any FederatedAlgorithm.Type, options.algorithm.facts.evaluates.countsUpdates {
             return "in \(options.algorithm.name) each upload counts the same, however many rows its client has"
         }
-        guard case .byMessages(let algorithm) = plan.meeting(of: try options.algorithm.make(for: plan)),
+        guard case .byMessages(let algorithm) = plan.executionMode(of: try options.algorithm.make(for: plan)),
             !algorithm.exchange.weighsModels
         else { return nil }
         // Adam divides a worker's own gradient by its size, and so removes the weight.

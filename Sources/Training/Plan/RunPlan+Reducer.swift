@@ -11,7 +11,9 @@ extension RunPlan {
     ///
     /// With `needsServers`, it has one server or a chunk on each worker, so that it can `reduceToServers`.
     func reducer(needsServers: Bool = false) throws(InputError) -> any Reducer {
-        let (facts, exchange, asked) = (options.algorithm.facts, options.exchange, reducerSettings)
+        let facts = options.algorithm.facts
+        let exchange = options.exchange
+        let asked = reducerSettings
         if asked.count > 1 { throw InputError(at: asked[0], "cannot be combined with \(asked[1])") }
         switch asked.first {
         case .codec?: return try chosen(exchange.codec!)

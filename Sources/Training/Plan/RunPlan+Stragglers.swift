@@ -25,7 +25,7 @@ extension RunPlan {
     }
 
     /// Throws if real threads cannot follow the straggler model, or if the algorithm has neither stragglers nor a timeline.
-    func checkThreads(_ meeting: Meeting) throws(InputError) {
+    func checkThreads(_ mode: ExecutionMode) throws(InputError) {
         guard options.clock.isStrict else { return }
         let straggler = options.clock.straggler
         if !options.clock.sendsMessages && straggler.mayShorten {
@@ -33,7 +33,7 @@ extension RunPlan {
                 at: .straggler, found: "\(straggler.text), which can shorten a computation",
                 expected: "factors of at least 1 (constant, factors, exponential), or \(Setting.clock) wall or virtual")
         }
-        guard case .inPlace(let algorithm, _) = meeting, !(algorithm is any LoggedAlgorithm) else { return }
+        guard case .inPlace(let algorithm, _) = mode, !(algorithm is any LoggedAlgorithm) else { return }
         guard let request = hasStragglers ? "stragglers" : options.keptEvents > 0 ? "timeline" : nil else { return }
         let clock = algorithm is any MessageAlgorithm ? "\(Setting.clock) wall or virtual, " : ""
         throw InputError(

@@ -97,7 +97,7 @@ extension RunPlan {
     /// The epochs that the rounds or steps of the options begin; without either, the epochs of the options.
     func epochsOfRounds() throws(InputError) -> Int {
         guard options.steps != nil || options.rounds != nil && options.algorithm.facts.takesRounds,
-            case .byMessages(let algorithm) = meeting(of: try makeAlgorithm().made)
+            case .byMessages(let algorithm) = executionMode(of: try makeAlgorithm().made)
         else { return options.epochs }
         let steps = steps(of: algorithm)
         let epochs = Double(steps.total) * steps.rows / rowsPerEpoch(of: algorithm)

@@ -49,7 +49,9 @@ protocol PendingGradients {
     }
 
     @inline(__always) func descend(_: Vector, _ stepSize: Float, _ slot: Int) {
-        let ((row, derivative), rows, x) = unsafe (slots.pointer[slot], step.rows, model)
+        let (row, derivative) = unsafe slots.pointer[slot]
+        let rows = unsafe step.rows
+        let x = unsafe model
         for k in unsafe rows.rowOffsets[row]..<rows.rowOffsets[row &+ 1] {
             unsafe x[Int(rows.indices[k])].addProduct(-stepSize, derivative * rows.values[k])
         }

@@ -28,9 +28,15 @@ struct LinearRows: Sendable {
         _ problem: any MinibatchProblem, sparse: SparseDataset? = nil, dense: DenseDataset? = nil, outputs: Int,
         loss: LossKind?
     ) {
-        (self.sparse, self.dense, self.outputs, self.loss) = (sparse, dense, outputs, loss)
+        self.sparse = sparse
+        self.dense = dense
+        self.outputs = outputs
+        self.loss = loss
         let summary = problem.summary
-        (count, features, hasIntercept, l2) = (problem.rowCount, summary.train.features, summary.intercept, summary.l2)
+        count = problem.rowCount
+        features = summary.train.features
+        hasIntercept = summary.intercept
+        l2 = summary.l2
         isDense = dense != nil
     }
 

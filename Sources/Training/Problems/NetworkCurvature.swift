@@ -18,7 +18,10 @@ struct NetworkCurvature {
 
     init(_ network: MultilayerPerceptron, _ rows: LinearRows) throws(InputError) {
         let units = Double(network.hidden.reduce(0, +))
-        var (outputs, sum, squares, largest) = (0.0, 0.0, 0.0, 0.0)
+        var outputs = 0.0
+        var sum = 0.0
+        var squares = 0.0
+        var largest = 0.0
         try rows.forEachRow { _, row in
             let length = row.normSquared
             // The squared norm of all hidden outputs. That of a tanh unit is at most 1.

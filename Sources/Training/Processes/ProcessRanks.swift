@@ -73,7 +73,7 @@ final class ProcessRanks: RankGroup {
 
     // MARK: Process 0
 
-    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
+    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason {
         var letter = ControlMessage(Command.advance)
         letter.add(order)
         try group.broadcast(letter)
@@ -162,7 +162,7 @@ final class ProcessRanks: RankGroup {
 
     /// Lets the ranks of this process continue, and returns once those of all processes stand still. Until then, other
     /// processes may still change the windows of this one.
-    private func advanceTogether(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
+    private func advanceTogether(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason {
         let before = (core: group.pollingSeconds, real: monotonicNanoseconds())
         let outcome: Outcome
         var failure: (any Error)?
@@ -266,7 +266,9 @@ extension ControlMessage {
     ) {
         var (train, gradient): (Evaluation?, [Double]) = (nil, [])
         for (var part, weight) in zip(parts, weights) where weight > 0 {
-            let (loss, accuracy, sampled): (Double?, Double?, Int?) = (part.take(), part.take(), part.take())
+            let loss: Double? = part.take()
+            let accuracy: Double? = part.take()
+            let sampled: Int? = part.take()
             if let loss {
                 var sum = train ?? Evaluation(loss: 0)
                 sum.loss += weight * loss

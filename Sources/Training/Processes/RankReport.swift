@@ -28,8 +28,12 @@ struct RankReport {
     }
 
     init(from letter: inout ControlMessage) {
-        (traffic, coding, seconds) = (letter.take(), letter.take(), letter.take())
-        (model, computeSeconds, events) = (letter.takeAll(), letter.takeAll(), letter.takeAll())
+        traffic = letter.take()
+        coding = letter.take()
+        seconds = letter.take()
+        model = letter.takeAll()
+        computeSeconds = letter.takeAll()
+        events = letter.takeAll()
     }
 
     func add(to letter: inout ControlMessage) {

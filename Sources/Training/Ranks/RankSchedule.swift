@@ -61,8 +61,13 @@ final class RankSchedule: Sendable {
     init(_ plan: RankPlan, segments: Int, computeSeconds: Double?, stop: StopRequest, workerRows: [Int]) {
         self.workerRows = workerRows
         let (algorithm, options) = (plan.algorithm, plan.run.options)
-        (self.segments, self.computeSeconds, self.stop) = (segments, computeSeconds, stop)
-        (run, stepSize, pauses, workers) = (plan.run, plan.stepSize, plan.pauses, plan.run.workers)
+        self.segments = segments
+        self.computeSeconds = computeSeconds
+        self.stop = stop
+        run = plan.run
+        stepSize = plan.stepSize
+        pauses = plan.pauses
+        workers = plan.run.workers
         (stepsPerEpoch, countsUpdates) = (plan.steps.perEpoch, plan.steps.areUpdates)
         (stopLatency, serverEnds) = (algorithm.stopLatency, algorithm.serverEnds)
         (epochs, secondsLimit) = (plan.steps.epochs, options.maxSeconds)

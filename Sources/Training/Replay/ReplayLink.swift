@@ -14,7 +14,9 @@ final class ReplayLink: ServerLink {
     private let pipelined: Int
     private let gradients: OutgoingGradients
     /// The numbers of minibatches that this worker has chosen, and of gradients that it has computed and applied.
-    private var (chosen, computed, applied) = (UInt64(0), 0, 0)
+    private var chosen = UInt64(0)
+    private var computed = 0
+    private var applied = 0
 
     init(
         _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ gradients: OutgoingGradients,

@@ -10,7 +10,9 @@ final class ReplayTimetable: Sendable {
     let places: [[Int]]
 
     init(_ order: RecordedOrder, for run: RunPlan) {
-        (updates, updateCount, ends) = (order.updates, order.updateCount, order.evaluations(of: run.options))
+        updates = order.updates
+        updateCount = order.updateCount
+        ends = order.evaluations(of: run.options)
         var places = [[Int]](repeating: [], count: run.workers)
         for (place, update) in order.updates.enumerated() { places[Int(update.worker)].append(place) }
         self.places = places

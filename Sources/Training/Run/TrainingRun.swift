@@ -212,7 +212,9 @@ public final class TrainingRun {
     }
 
     private func result(_ state: TrainingState, _ status: RunStatus, _ result: RunnerResult) -> TrainingResult {
-        let (options, summary, step) = (plan.run.options, plan.run.problem.summary, result.step ?? plan.step)
+        let options = plan.run.options
+        let summary = plan.run.problem.summary
+        let step = result.step ?? plan.step
         var settings = RunRecord.Settings(
             algorithm: options.algorithm.description, objective: summary.objective, l2: summary.l2,
             intercept: summary.intercept, workers: result.workers, placement: result.placement.policy,

@@ -188,10 +188,12 @@ struct TrainingState {
         if points[keptPoint].sampledRows != nil {
             let (old, whole) = (points[keptPoint], try timed(missing.union(.training), ofKept: true, evaluate))
             var new = point(whole)
-            (new.epoch, new.updates, new.seconds) = (old.epoch, old.updates, old.seconds)
-            (new.consensusDistance, new.bytesSent, new.pricedBytesSent) = (
-                old.consensusDistance, old.bytesSent, old.pricedBytesSent
-            )
+            new.epoch = old.epoch
+            new.updates = old.updates
+            new.seconds = old.seconds
+            new.consensusDistance = old.consensusDistance
+            new.bytesSent = old.bytesSent
+            new.pricedBytesSent = old.pricedBytesSent
             points[keptPoint] = new
             return
         }
@@ -227,7 +229,9 @@ struct TrainingState {
             objective: figures.train.map { $0.loss + figures.penalty },
             gradientNormSquared: figures.gradientNormSquared, consensusDistance: figures.consensusDistance)
         (point.bytesSent, point.sampledRows) = (figures.bytesSent, figures.train?.sampledRows)
-        (point.rmse, point.figures, point.pricedBytesSent) = (shown.rmse, shown.figures, figures.pricedBytesSent)
+        point.rmse = shown.rmse
+        point.figures = shown.figures
+        point.pricedBytesSent = figures.pricedBytesSent
         return point
     }
 }

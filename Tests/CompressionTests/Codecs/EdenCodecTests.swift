@@ -93,7 +93,10 @@ import Testing
         func integer(_ offset: Int, _ size: Int) -> UInt64 {
             bytes[offset..<offset + size].reversed().reduce(0) { $0 << 8 | UInt64($1) }
         }
-        let (bits, bucket, count, seed) = (Int(bytes[2]), 1 << Int(bytes[3]), Int(integer(4, 4)), integer(8, 8))
+        let bits = Int(bytes[2])
+        let bucket = 1 << Int(bytes[3])
+        let count = Int(integer(4, 4))
+        let seed = integer(8, 8)
         var (result, offset) = ([Double](), 16)
         while result.count < count {
             var size = bucket

@@ -210,7 +210,9 @@ private struct PlainQuantizer {
             for (i, code) in codes.enumerated() {
                 for bit in 0..<bits where code >> UInt32(bit) & 1 == 1 {
                     if i < inUnits {
-                        let (unitIndex, row, lane) = (i / unit, i % unit / 16, i % 16)
+                        let unitIndex = i / unit
+                        let row = i % unit / 16
+                        let lane = i % 16
                         let inLane = row * bits + bit
                         string[unitIndex * unit * bits + inLane / 32 * 512 + lane * 32 + inLane % 32] = true
                     } else {

@@ -13,7 +13,10 @@ import Testing
     private func table(_ ids: [String], categories: [String] = []) throws -> DenseDataset {
         let rows = ids.enumerated().map { "\($0 * $0),\($1),\($0 % 2)\n" }
         return try dense(scratch.file("data.csv", "x,who,y\n" + rows.joined())) {
-            ($0.label, $0.ignored, $0.groups, $0.categories) = ("y", ["who"], "who", categories)
+            $0.label = "y"
+            $0.ignored = ["who"]
+            $0.groups = "who"
+            $0.categories = categories
         }
     }
 
@@ -41,7 +44,9 @@ import Testing
         let data = try dense(
             scratch.file("data.csv", "x,who,y\n" + lines.joined()), workers: 2, chunkBytes: 1 + draw(200)
         ) {
-            ($0.label, $0.ignored, $0.groups) = ("y", ["who"], "2")
+            $0.label = "y"
+            $0.ignored = ["who"]
+            $0.groups = "2"
         }
         let groups = try #require(data.groups)
         #expect(groups.ofRow.map { groups.values[Int($0)] } == rows.filter(\.hasLabel).map(\.id))

@@ -242,7 +242,9 @@ import Testing
         let train = try read("town,label,n\nX,0,1\nY,1,2\n") { $0.label = "label" }.dataset
         #expect(train.fileColumns == ["town", "label", "n"])
         let test = try read("Y,1,5\nX,0,6\n") {
-            ($0.like, $0.likeColumns, $0.usualLabel) = (train.columns, train.fileColumns, train.labelName)
+            $0.like = train.columns
+            $0.likeColumns = train.fileColumns
+            $0.usualLabel = train.labelName
         }
         #expect(test.dataset.allValues == [[0, 1, 5], [1, 0, 6]] && test.dataset.allLabels == [1, 0])
         #expect(test.notes.contains { $0.contains("in the order") })

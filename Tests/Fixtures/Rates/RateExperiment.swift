@@ -58,7 +58,9 @@ public struct RateExperiment: Sendable {
     /// The step size gamma of the algorithm's theorem, as corrected, for L = 1.
     public func stepSize(_ algorithm: Algorithm, iterations: Int, workers: Int) -> Double {
         var constants = TheoremConstants(lipschitz: 1, gap: gap)
-        (constants.noise, constants.codecNoise, constants.workers) = (sigma, codecNoise, workers)
+        constants.noise = sigma
+        constants.codecNoise = codecNoise
+        constants.workers = workers
         return algorithm.facts.theorem!.stepSize(constants, iterations: Double(iterations))
     }
 

@@ -19,8 +19,12 @@ public struct MadeUpRatings {
     public var popularity: Double?
 
     public init(users: Int, items: Int, rank: Int, ratings: Int, noise: Double, popularity: Double? = nil) {
-        (self.users, self.items, self.rank) = (users, items, rank)
-        (self.ratings, self.noise, self.popularity) = (ratings, noise, popularity)
+        self.users = users
+        self.items = items
+        self.rank = rank
+        self.ratings = ratings
+        self.noise = noise
+        self.popularity = popularity
     }
 
     /// The training ratings, ordered by user as in files, and a test set with every fifth rating.

@@ -11,7 +11,7 @@ import Testing
     private static let isSanitized = dlsym(nil, "__tsan_init") != nil || dlsym(nil, "__asan_init") != nil
 
     /// Each rank sends its number around the ring `rounds` times. Returns the last number that this rank received.
-    private func goRound(_ communicator: Communicator, rounds: Int) throws -> Int {
+    private func runRingSteps(_ communicator: Communicator, rounds: Int) throws -> Int {
         let count = communicator.count
         var token = communicator.rank
         for _ in 0..<rounds {
@@ -33,7 +33,7 @@ import Testing
         let found = try fabric.run { communicator -> (Int, Double) in
             let thread = pthread_self()
             threads.withLock { _ = $0.insert(UInt(thread)) }
-            let token = try goRound(communicator, rounds: 3)
+            let token = try runRingSteps(communicator, rounds: 3)
             return (token, communicator.now)
         }
         #expect(threads.withLock { $0.count } == 1)
@@ -47,7 +47,7 @@ import Testing
             // More values than there are registers of either kind, all needed after the calls in which other ranks run.
             var whole = (0..<16).map { $0 + 100 * communicator.rank }
             var real = (0..<24).map { Double($0) + 0.5 * Double(communicator.rank) }
-            func depth(_ n: Int) throws -> Int { n == 0 ? try goRound(communicator, rounds: 2) : try 1 + depth(n - 1) }
+            func depth(_ n: Int) throws -> Int { n == 0 ? try runRingSteps(communicator, rounds: 2) : try 1 + depth(n - 1) }
             for step in 0..<4 {
                 let token = try depth(50 * step)
                 for i in whole.indices { whole[i] += token * i }
@@ -60,7 +60,7 @@ import Testing
             var whole = (0..<16).map { $0 + 100 * communicator.rank }
             var real = (0..<24).map { Double($0) + 0.5 * Double(communicator.rank) }
             for step in 0..<4 {
-                let token = try 50 * step + goRound(communicator, rounds: 2)
+                let token = try 50 * step + runRingSteps(communicator, rounds: 2)
                 for i in whole.indices { whole[i] += token * i }
                 for i in real.indices { real[i] = real[i] * 1.25 + Double(token) }
                 try communicator.barrier()
@@ -93,7 +93,7 @@ import Testing
             try Fabric(count: 1_000, clock: .virtual(Self.cost)).run { communicator in
                 defer { ended.withLock { $0 += 1 } }
                 if communicator.rank == 700 { throw Broken() }
-                _ = try goRound(communicator, rounds: 800)
+                _ = try runRingSteps(communicator, rounds: 800)
             }
         }
         #expect(ended.withLock { $0 } == 1_000)

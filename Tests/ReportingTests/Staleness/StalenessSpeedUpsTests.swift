@@ -11,7 +11,9 @@ import Testing
         _ change: (inout RunRecord) -> Void = { _ in }
     ) throws -> RunRecord {
         try knownRun { run in
-            (run.settings.workers, run.updatesPerSecond, run.keptPoint) = (workers, rate, 3)
+            run.settings.workers = workers
+            run.updatesPerSecond = rate
+            run.keptPoint = 3
             for (k, loss) in ([2] + losses).enumerated() {
                 (run.points[k].loss, run.points[k].seconds) = (loss, Double(k) * seconds)
             }
@@ -104,7 +106,9 @@ import Testing
     @Test func `a run is compared only with one worker of the same seed and settings`() throws {
         func run(_ workers: Int, rate: Double, batch: Int, seed: UInt64, last: Double = 1) throws -> RunRecord {
             try self.run(workers, rate: rate, seconds: 100 / rate, [1.5, 1.4, last]) {
-                ($0.settings.batchSize, $0.settings.seed, $0.varied) = (batch, seed, ["batch-size": "\(batch)"])
+                $0.settings.batchSize = batch
+                $0.settings.seed = seed
+                $0.varied = ["batch-size": "\(batch)"]
             }
         }
         var other = try run(2, rate: 5, batch: 1, seed: 1)

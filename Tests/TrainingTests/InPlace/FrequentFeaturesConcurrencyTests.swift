@@ -40,7 +40,9 @@ import Testing
 
     @Test(arguments: [1_000, (1 << 18) + 5])
     func `a team copies and checks every coordinate of a model`(count: Int) throws {
-        let (team, model, copy) = (try team(3), try SharedParameters(count: count), try SharedParameters(count: count))
+        let team = try team(3)
+        let model = try SharedParameters(count: count)
+        let copy = try SharedParameters(count: count)
         #expect(model.isFinite(team: team))
         for place in [0, count / 2, count - 1] {
             model[place] = .infinity

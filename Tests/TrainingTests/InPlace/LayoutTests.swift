@@ -113,7 +113,9 @@ import Testing
         }
         var (updates, unmerged) = (0, 0)
         while worker.tally.merges < 3 {
-            let (before, merges, rows) = (model.values, worker.tally.merges, worker.updatesUntilMerge)
+            let before = model.values
+            let merges = worker.tally.merges
+            let rows = worker.updatesUntilMerge
             // Between two merges, each coordinate moves by 1.
             worker.copy.values[0] += 1
             if unmerged == 0 { worker.copy.values[1] += 1 }

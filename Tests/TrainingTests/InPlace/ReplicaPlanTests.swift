@@ -65,7 +65,7 @@ import Testing
     private func checkRowsAndThreads(_ workers: [Placement.Worker]) {
         #expect(Set(workers.compactMap(\.cpu)).count == workers.count)
         let rows = 1_000_003
-        let places = InPlaceWorkers.places(ofRows: rows, .blocks, workers).pieces
+        let places = RowStepTrainer.places(ofRows: rows, .blocks, workers).pieces
         #expect(places.count <= 1_024 && places.reduce(0) { $0 + $1.range.count } == rows)
         for worker in workers {
             let partition = Partition(

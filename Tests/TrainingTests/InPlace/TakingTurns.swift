@@ -10,11 +10,13 @@ func takingTurns(
     _ problem: any InPlaceProblem, workers: Int, _ settings: String, epochs: Int = 2, batchSize: Int = 1,
     order: RowOrder = .shuffled,
     stepSize: StepSize = StepSize(nil, decay: 0.3)
-) throws -> (loss: Double, model: [Float], trainer: InPlaceWorkers) {
+) throws -> (loss: Double, model: [Float], trainer: RowStepTrainer) {
     var options = TrainingOptions(Algorithm(Hogwild.self, settings: settings))
-    (options.order, options.stepSize, options.batchSize) = (order, stepSize, batchSize)
+    options.order = order
+    options.stepSize = stepSize
+    options.batchSize = batchSize
     let runner = try trainingRun(problem, workers: workers, options).runner as! InPlaceRunner
-    let trainer = runner.trainer as! InPlaceWorkers
+    let trainer = runner.trainer as! RowStepTrainer
     for epoch in 0..<epochs {
         _ = try trainer.prepare(epoch: epoch, stepSize: runner.run.stepSize.during(epoch: epoch))
         let step = (trainer.ownStep?.size ?? runner.run.stepSize).during(epoch: epoch)

@@ -95,7 +95,9 @@ struct PlainLinearModel {
         _ change: (inout TrainingOptions) throws -> Void = { _ in }
     ) throws -> TrainingResult {
         var options = TrainingOptions(try Algorithm(parsing: algorithm))
-        (options.epochs, options.batchSize, options.order) = (2, batchSize, .shuffled)
+        options.epochs = 2
+        options.batchSize = batchSize
+        options.order = .shuffled
         options.stepSize = StepSize(0.1)
         if clock != "native" {
             let network = try NetworkCost(latencySeconds: 1e-5, secondsPerMegabyte: 1e-3)

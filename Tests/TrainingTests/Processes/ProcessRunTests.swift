@@ -36,7 +36,9 @@ import Testing
 
     static func options(_ algorithm: String) throws -> TrainingOptions {
         var options = TrainingOptions(try Algorithm.list(parsing: algorithm)[0])
-        (options.epochs, options.batchSize, options.stepSize) = (2, 16, StepSize(0.05))
+        options.epochs = 2
+        options.batchSize = 16
+        options.stepSize = StepSize(0.05)
         return options
     }
 
@@ -95,7 +97,9 @@ import Testing
             LinearProblem(objective: LinearObjective(loss: .squared), train: try regressionRows(2_048, features: 200))
         }
         var options = try Self.options("gradient-aggregation")
-        (options.order, options.batchSize, options.stepSize) = (order, 128, StepSize(0.005))
+        options.order = order
+        options.batchSize = 128
+        options.stepSize = StepSize(0.005)
         options.exchange.collective = "direct"
         let native = try TrainingRun(problem: wide(), workers: 4, options: options).run()
         options.isOnlyRun = true
@@ -118,11 +122,17 @@ import Testing
         }
         // A minibatch has all rows of its worker, once or twice. So each step is one of gradient descent.
         var options = try Self.options("gradient-aggregation")
-        (options.batchSize, options.order, options.epochs, options.gradientNorm) = (32, .sequential, 3, .every)
+        options.batchSize = 32
+        options.order = .sequential
+        options.epochs = 3
+        options.gradientNorm = .every
         options.files = files.map(\.recordSummary)
         let found = try Self.result(options, problem: { LinearProblem(objective: LinearObjective(), train: files[$0]) })
         let descent = try train(all) {
-            ($0.algorithm, $0.epochs, $0.stepSize, $0.gradientNorm) = (.gd, 3, StepSize(0.05), .every)
+            $0.algorithm = .gd
+            $0.epochs = 3
+            $0.stepSize = StepSize(0.05)
+            $0.gradientNorm = .every
         }
         #expect(found.record.train.rows == 96)
         #expect(found.record.points.count == descent.record.points.count)
@@ -161,7 +171,9 @@ import Testing
     ])
     func `models of unequal files are averaged by rows`(algorithm: String) throws {
         var options = try Self.options(algorithm)
-        (options.epochs, options.batchSize, options.stepSize) = (12, 2, StepSize(0.5))
+        options.epochs = 12
+        options.batchSize = 2
+        options.stepSize = StepSize(0.5)
         let files = try [Self.rows(90, target: 0), Self.rows(10, target: 10), Self.rows(2, target: 99)]
         options.files = files.map(\.summary.train)
         let found = try Self.result(options, problem: { files[$0] })

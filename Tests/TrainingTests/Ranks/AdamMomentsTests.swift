@@ -7,7 +7,9 @@ import Testing
 
 /// Adam, written plainly in double precision.
 struct PlainAdam {
-    var (beta1, beta2, epsilon) = (0.9, 0.999, 1e-8)
+    var beta1 = 0.9
+    var beta2 = 0.999
+    var epsilon = 1e-8
     var m: [Double]
     var v: [Double]
     private var t = 0.0

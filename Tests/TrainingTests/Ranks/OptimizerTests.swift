@@ -17,7 +17,9 @@ private struct PlainOptimizer {
     private var velocity: [Double]
 
     init(_ text: String, _ zeros: [Double]) {
-        (name, adam, velocity) = (String(text.prefix { $0 != ":" }), PlainAdam(zeros), zeros)
+        name = String(text.prefix { $0 != ":" })
+        adam = PlainAdam(zeros)
+        velocity = zeros
         if name == "adam" { adam.beta1 = 0.8 } else { adam.beta2 = 0.95 }
     }
 
@@ -165,7 +167,9 @@ private struct PlainOptimizer {
         func run(_ optimizer: String, steps: Int?, replay: RecordedOrder? = nil) throws -> TrainingResult {
             try model.run("asgd", workers: 3) {
                 $0.stepRule.optimizer = try OptimizerConfiguration(parsing: optimizer)
-                ($0.steps, $0.replay, $0.recordsOrder) = (steps, replay, replay == nil)
+                $0.steps = steps
+                $0.replay = replay
+                $0.recordsOrder = replay == nil
             }
         }
         let recorded = try run("adam", steps: 15)

@@ -44,7 +44,9 @@ import Testing
         let problem = try DenseProblem(network: network, train: denseRows(48))
         func result(_ layerwise: ExchangeOptions.Layerwise?) throws -> TrainingResult {
             try dataParallelRun(problem, Algorithm(parsing: name), workers: 4) {
-                ($0.exchange.layerwise, $0.clock, $0.stepSize) = (layerwise, clockOptions("virtual"), StepSize(0.01))
+                $0.exchange.layerwise = layerwise
+                $0.clock = clockOptions("virtual")
+                $0.stepSize = StepSize(0.01)
             }.run()
         }
         let plain = try result(nil)
@@ -77,7 +79,9 @@ import Testing
         func error(_ step: Double) throws -> Double {
             let plain = try model(name) { $0.stepSize = StepSize(step) }
             let coded = try model(name) {
-                ($0.stepSize, $0.exchange.codec, $0.exchange.collective) = (StepSize(step), coarse, "parameter-server")
+                $0.stepSize = StepSize(step)
+                $0.exchange.codec = coarse
+                $0.exchange.collective = "parameter-server"
             }
             return zip(plain, coded).map { Double(abs($0 - $1)) }.max()!
         }

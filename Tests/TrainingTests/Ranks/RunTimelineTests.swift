@@ -21,7 +21,9 @@ import Training
         // Two floats take a second, after a second of latency.
         options.clock.kind = .virtual(try NetworkCost(latencySeconds: 1, secondsPerMegabyte: 1e6 / 8))
         options.clock.computeSeconds = 3
-        (options.epochs, options.batchSize, options.keptEvents) = (1, 1, events)
+        options.epochs = 1
+        options.batchSize = 1
+        options.keptEvents = events
         return try TrainingRun(problem: problem, workers: workers, team: team, options: options).run().timeline
     }
 

@@ -9,7 +9,9 @@ import Testing
     @Test(arguments: [FabricClock.native, .virtual(try! NetworkCost(latencySeconds: 1, secondsPerMegabyte: 1))])
     func `a signal ends a large ring before a message could travel around it`(clock: FabricClock) throws {
         var options = TrainingOptions(Algorithm(DSGD.self))
-        (options.batchSize, options.epochs, options.clock.kind) = (1, 100, clock)
+        options.batchSize = 1
+        options.epochs = 100
+        options.clock.kind = clock
         options.clock.computeSeconds = clock.isModel ? 1 : nil
         let stop = StopRequest()
         let run = try TrainingRun(

@@ -96,7 +96,9 @@ import Testing
 
     @Test func `minibatch sgd with a penalty matches a reference in double precision`() throws {
         let data = try classificationRows(70)
-        let (gamma, lambda, batch) = (0.3, 0.05, 16)
+        let gamma = 0.3
+        let lambda = 0.05
+        let batch = 16
         let result = try train(data) {
             $0.algorithm = .minibatchSGD
             $0.order = .sequential

@@ -79,7 +79,9 @@ import Testing
         let problem = LinearProblem(objective: LinearObjective(), train: try classificationRows(400))
         for order in [RowOrder.blocks, .shuffleOnce] {
             var options = TrainingOptions(.asgd)
-            (options.order, options.epochs, options.recordsOrder) = (order, 2, true)
+            options.order = order
+            options.epochs = 2
+            options.recordsOrder = true
             let first = try trainingRun(problem, workers: 2, options).run()
             let recorded = try #require(first.order)
             var replay = TrainingOptions(.asgd)

@@ -80,7 +80,9 @@ import Testing
         let whole = try run(data, sampled: false).record
         let alone = try run(subset(data, chosen), sampled: false).record
         #expect(sampled.sampledRows == chosen.count && whole.sampledRows == nil)
-        let (a, b, all) = (sampled.points[0], alone.points[0], whole.points[0])
+        let a = sampled.points[0]
+        let b = alone.points[0]
+        let all = whole.points[0]
         #expect(abs(a.loss - b.loss) < 1e-9 && a.accuracy == b.accuracy && abs(a.auc! - b.auc!) < 1e-12)
         #expect(a.loss != all.loss && abs(a.loss - all.loss) < 0.05)
         #expect(sampled.points[1].loss < a.loss)

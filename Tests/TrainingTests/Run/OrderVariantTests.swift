@@ -106,7 +106,10 @@ import Testing
         func distance(epochs: Int) throws -> Double {
             try (1...3).reduce(0.0) { sum, seed in
                 let weights = try train(rows) {
-                    ($0.algorithm, $0.order, $0.epochs, $0.seed) = (.sgd, order, epochs, UInt64(seed))
+                    $0.algorithm = .sgd
+                    $0.order = order
+                    $0.epochs = epochs
+                    $0.seed = UInt64(seed)
                     ($0.objective, $0.evaluationsPerEpoch) = (LinearObjective(loss: .squared, intercept: false), 0)
                     $0.stepSize = StepSize(0.5, power: .inverse, growth: 0.002)
                 }.model.weights

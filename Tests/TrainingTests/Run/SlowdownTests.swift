@@ -41,7 +41,7 @@ import Testing
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         let run = try TrainingRun(problem: problem, workers: 2, team: team, options: options)
         let record = try run.run().record
-        if let trainer = (run.runner as? InPlaceRunner)?.trainer as? InPlaceWorkers {
+        if let trainer = (run.runner as? InPlaceRunner)?.trainer as? RowStepTrainer {
             #expect(trainer.workers.map(\.slowdown?.count) == [nil, trainer.workers[1].updates])
             #expect(trainer.workers[1].updates > 0)
         } else {

@@ -54,7 +54,9 @@ import Testing
                 $0.stepRule.warmUpEpochs = 0.5
             }
             let steps = try model.run(name, workers: workers, batchSize: 10, clock: "virtual") {
-                ($0.epochs, $0.steps, $0.stepRule.warmUpSteps) = (7, 80 / workers, 20 / workers)
+                $0.epochs = 7
+                $0.steps = 80 / workers
+                $0.stepRule.warmUpSteps = 20 / workers
             }
             #expect(epochs.parameters == steps.parameters && steps.record.settings.epochs == 2, "\(name)")
         }
@@ -62,7 +64,9 @@ import Testing
 
     @Test func `the updates of a server follow the warm-up and the linear decay of all workers`() throws {
         let log = try model.run("asgd", workers: 3, clock: "virtual") {
-            ($0.steps, $0.stepRule.warmUpSteps, $0.keepsUpdateLog) = (6, 2, true)
+            $0.steps = 6
+            $0.stepRule.warmUpSteps = 2
+            $0.keepsUpdateLog = true
             $0.stepSize = StepSize(0.12, annealing: .linear())
         }.updateLog.sorted { $0.writeVersion < $1.writeVersion }
         let expected: [Float] = [2, 4, 6, 8, 10, 12, 12, 11, 10, 9, 8, 7, 6, 5, 4, 3, 2, 1]

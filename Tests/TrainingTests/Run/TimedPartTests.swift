@@ -53,7 +53,9 @@ import Testing
         if algorithm.compresses { options.exchange.codec = try CodecConfiguration(parsing: "quantize:bits=8") }
         let training = try trainingRun(problem, workers: 2, options)
         var isTraining = false
-        var (segments, evaluations, misplaced) = (0, 0, 0)
+        var segments = 0
+        var evaluations = 0
+        var misplaced = 0
         training.timing = {
             isTraining = $0
             segments += $0 ? 1 : 0

@@ -98,7 +98,7 @@ import Testing
         let runner = try trainingRun(plain.problem, workers: 1, options).runner as! InPlaceRunner
         let stepSize = StepSize(0.1).during(epoch: 0)
         _ = try runner.trainer.prepare(epoch: 0, stepSize: stepSize)
-        let worker = (runner.trainer as! InPlaceWorkers).workers[0]
+        let worker = (runner.trainer as! RowStepTrainer).workers[0]
         var rows = worker.cursor(0..<worker.schedule.blockCount)
         runComparingGradients(
             worker, DisturbedStep(step: worker.step.rowStep, model: runner.run.model), &rows, stepSize, probe)

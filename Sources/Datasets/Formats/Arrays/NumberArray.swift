@@ -133,7 +133,9 @@ private struct Content {
 
     /// The row-major position of column `k` of a column-major array, which may have several dimensions.
     private func place(_ k: Int) -> Int {
-        var (rest, place, step) = (k, 0, columns)
+        var rest = k
+        var place = 0
+        var step = columns
         for extent in shape.dropFirst() {
             step /= extent
             place += rest % extent * step

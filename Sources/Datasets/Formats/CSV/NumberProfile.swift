@@ -5,7 +5,9 @@ internal import Platform
 
 /// What the numbers of a column are like. It does not depend on the order of the rows.
 struct NumberProfile {
-    private var (count, nonzeros, exponents) = (0, 0, 0)
+    private var count = 0
+    private var nonzeros = 0
+    private var exponents = 0
     private var (least, greatest) = (Double.infinity, -Double.infinity)
     private(set) var areWhole = true
     private var hasSmallCount = false
@@ -108,7 +110,9 @@ extension TableFields {
         _ empty: Result, _ add: @Sendable (inout Result, _ feature: Int, Double) -> Void,
         joining join: (inout Result, Result) -> Void
     ) -> [Result] {
-        let (width, rows, length) = (width, rowCount, 4_096)
+        let width = width
+        let rows = rowCount
+        let length = 4_096
         let features = (0..<width).filter { texts(ofFeature: $0) == nil }
         var total = Array(repeating: empty, count: width)
         var blocks = Array(repeating: total, count: (rows + length - 1) / length)

@@ -56,7 +56,9 @@ extension TableFields {
     /// Throws if nearly all different texts of a feature are numbers. A frequent word for gaps hides that from `FieldTally`.
     private func checkCodes(ofFeature k: Int) throws(InputError) {
         guard let column = texts(ofFeature: k), !column.areHexCodes else { return }
-        let (table, syntax, title) = (column.table, layout.syntax, name(ofFeature: k))
+        let table = column.table
+        let syntax = layout.syntax
+        let title = name(ofFeature: k)
         let words = Blocks.indices(of: table.count, length: Blocks.shortLength) {
             unsafe syntax.number(table.fields[$0]) == nil
         }

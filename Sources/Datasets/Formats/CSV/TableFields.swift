@@ -45,7 +45,11 @@ final class TableFields {
         }
         self.labels = try LabelPages(labels, remainders: classes == nil ? chunks.flatMap(\.remainders) : [])
         self.values = values
-        (self.name, self.layout, self.texts, self.groups, self.team) = (name, layout, texts, groups, team)
+        self.name = name
+        self.layout = layout
+        self.texts = texts
+        self.groups = groups
+        self.team = team
         (self.chunks, classNames) = (chunks.map(\.rows), classes)
     }
 

@@ -4,7 +4,9 @@ extension DataInput {
     /// A note if the first rows are `FIELD:INDEX:VALUE`, and their indices start anew in each field; nil otherwise.
     package var sharedIndexNote: String? {
         var fieldOfIndex: [UInt32: UInt32] = [:]
-        var (all, shared, fields) = (0, 0, 0)
+        var all = 0
+        var shared = 0
+        var fields = 0
         for line in decoder.head.split(separator: UInt8(ascii: "\n")) {
             for token in line.prefix(while: { $0 != UInt8(ascii: "#") }).split(whereSeparator: isSpace).dropFirst() {
                 let parts = token.split(separator: UInt8(ascii: ":")).map {

@@ -53,7 +53,9 @@ struct MatrixMarketHeader {
     /// Throws if the file has entries in both halves, because they would count twice.
     func otherHalf(of text: UnsafeBufferPointer<UInt8>) throws(InputError) -> (text: [UInt8], count: Int) {
         if symmetry == "general" { return ([], 0) }
-        var (lines, count, position): ([UInt8], Int, Int) = ([], 0, dataStart)
+        var lines: [UInt8] = []
+        var count: Int = 0
+        var position: Int = dataStart
         var isLower: Bool?
         while position < text.count {
             let start = position

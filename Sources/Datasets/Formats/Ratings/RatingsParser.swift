@@ -20,7 +20,9 @@ import Platform
     ) throws(CSVFault) -> Int {
         let roles = unsafe layout.roles
         let separators = unsafe Word.all(layout.syntax.separator)
-        let (separator, powers, point) = unsafe (layout.syntax.separator, Decimal.powers, layout.syntax.barePoint)
+        let separator = unsafe layout.syntax.separator
+        let powers = unsafe Decimal.powers
+        let point = unsafe layout.syntax.barePoint
         var cursor = unsafe CSVCursor(base: base, end: end, separator: separator, p: begin)
         var row = 0
         var (lastKey, lastUser): (UInt64, UInt32) = (0, 0)

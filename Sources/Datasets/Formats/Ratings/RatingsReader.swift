@@ -87,7 +87,9 @@ public struct RatingsReader: Sendable {
         let half = unsafe try header.otherHalf(of: text)
         let whole = half.count == 0 ? nil : unsafe try EditedText(text, appending: half.text)
         defer { withExtendedLifetime(whole) {} }
-        (known.linesAbove, known.hasNames, known.separator) = (header.lineCount, false, UInt8(ascii: " "))
+        known.linesAbove = header.lineCount
+        known.hasNames = false
+        known.separator = UInt8(ascii: " ")
         var result = unsafe try read(Table(whole?.text ?? text, name: name, options: known), name: name)
         try header.check(entries: result.dataset.rowCount + result.leftOut - half.count)
         if half.count > 0 { result.notes.append("the file lists one half of its matrix; the other half is added") }

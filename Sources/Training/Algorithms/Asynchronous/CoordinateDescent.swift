@@ -13,7 +13,7 @@ public import Platform
 /// An epoch has one step for each feature, and `--order` orders the features. With one worker and gamma <= 1, no step
 /// increases f. Many workers on correlated features need a smaller gamma, and `auto` has it.
 @_documentation(visibility: internal)
-public struct CoordinateDescent: SharedAlgorithm, StepDescribing {
+public struct CoordinateDescent: SharedAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "coordinate-descent", summary: "workers update one feature at a time, without a lock",
         section: "6.3; Liu et al. 2014", isRacing: true, batchSize: 1
@@ -74,7 +74,9 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
     private let scores: AtomicDoubles
 
     init(_ run: InPlaceSetup, _ rows: LinearRows) throws(InputError) {
-        let (options, data, isShared) = (run.plan.options, run.problem.summary.train, run.team.count > 1)
+        let options = run.plan.options
+        let data = run.problem.summary.train
+        let isShared = run.team.count > 1
         self.run = run
         self.rows = rows
         workers = try LockFreeWorkers(run)
@@ -137,7 +139,9 @@ private final class ColumnTrainer: SharedTrainer, @unchecked Sendable {
 
     /// Makes the step of one column. Returns whether its derivatives were finite.
     private func step(_ column: Int, _ stepSize: EpochStepSize, rank: Int) -> Bool {
-        let (reader, outputs, own) = (readers[rank], rows.outputs, starts[column]..<starts[column + 1])
+        let reader = readers[rank]
+        let outputs = rows.outputs
+        let own = starts[column]..<starts[column + 1]
         let l2 = column < rows.features ? rows.l2 : 0
         let seen = workers.updates
         // The slopes and the curvature are M times those of f.

@@ -9,7 +9,7 @@ public import Platform
 /// Only Q(z) is sent, and a model changes by exactly that, so neighbours know each other's models exactly. The codec's
 /// errors stay in the models, so it should be unbiased and lose little.
 @_documentation(visibility: internal)
-public struct DCDPSGD: StatefulAlgorithm, StepDescribing {
+public struct DCDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "dcd-psgd", summary: "dsgd that sends compressed changes of the models",
         section: "Tang et al. 2018a", settings: GraphSettings.facts,

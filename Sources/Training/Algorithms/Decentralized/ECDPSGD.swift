@@ -10,7 +10,7 @@ public import Platform
 /// The estimate x~ is x plus 2/t of the codec's error. Since z grows with t, this noise fades only if the codec's error
 /// does not grow with z. The codec should be unbiased.
 @_documentation(visibility: internal)
-public struct ECDPSGD: StatefulAlgorithm, StepDescribing {
+public struct ECDPSGD: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "ecd-psgd",
         summary: "dsgd that sends compressed extrapolations of the models",

@@ -52,7 +52,9 @@ public struct GradientTracking: StatefulAlgorithm {
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank)
         let d = worker.x.count
-        let (sent, mixed, last) = (state.sent, state.mixed, state.last)
+        let sent = state.sent
+        let mixed = state.mixed
+        let last = state.last
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             // y = W y + g - (previous g). y takes the place of g in `gradient`, and g becomes the previous gradient.

@@ -14,7 +14,7 @@ public import Platform
 /// to 1/2, the range of remainders here. Workers keep nothing from one step to the next. If neighbours are farther
 /// apart than theta, their estimates of each other are wrong by multiples of B.
 @_documentation(visibility: internal)
-public struct Moniqua: StatefulAlgorithm, StepDescribing {
+public struct Moniqua: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "moniqua", summary: "dsgd that sends quantized models modulo a number", section: "Lu, De Sa 2020",
         settings: GraphSettings.facts + [
@@ -72,7 +72,9 @@ public struct Moniqua: StatefulAlgorithm, StepDescribing {
         let neighbours = Neighbourhood(compressed.graph.mixing, rank: communicator.rank)
         let messages = compressed.messages(of: worker)
         let x = worker.x
-        let (phases, heard, change) = (state.phases, state.heard, state.change)
+        let phases = state.phases
+        let heard = state.heard
+        let change = state.change
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             phases.takePhases(of: x, period: period)

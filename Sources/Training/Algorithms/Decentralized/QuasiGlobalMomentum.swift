@@ -49,7 +49,9 @@ public struct QuasiGlobalMomentum: StatefulAlgorithm {
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let neighbours = Neighbourhood(graph.mixing, rank: communicator.rank, under: plan.options.faults)
-        let (velocity, before, mixed) = (state.velocity, state.before, state.mixed)
+        let velocity = state.velocity
+        let before = state.before
+        let mixed = state.mixed
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             before.copy(from: worker.x)

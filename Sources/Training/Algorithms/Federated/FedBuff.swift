@@ -83,7 +83,9 @@ public struct FedBuff: FederatedAlgorithm, ServerAlgorithm, StatefulAlgorithm {
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let server = communicator.window(.parameters, on: worker.server)
-        let (y, seat, buffered) = (state.y, worker.rank, server.serverState)
+        let y = state.y
+        let seat = worker.rank
+        let buffered = server.serverState
         // In shared memory an upload also downloads, in the same hold of the lock. This is the version that it got.
         var downloaded: UInt64?
         let readsAhead = plan.hasLockedWindows

@@ -11,7 +11,7 @@ public import Platform
 /// Both means are weighted by rows, so that the fixed point is the minimum over all rows. With a codec, a client changes
 /// c_n by what the server decodes, so c stays their mean.
 @_documentation(visibility: internal)
-public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, StepDescribing {
+public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts.federated(
         name: "scaffold", summary: "fedavg with a correction of each client's drift",
         section: "Karimireddy et al. 2020",
@@ -78,7 +78,9 @@ public struct Scaffold: FederatedAlgorithm, StatefulAlgorithm, StepDescribing {
     }
 
     private func serve(_ server: RankWorker, _ state: State, over communicator: Communicator) throws {
-        let (c, rows, all) = (state.control, server.schedule.workerRows, Float(federation.plan.rowCount))
+        let c = state.control
+        let rows = server.schedule.workerRows
+        let all = Float(federation.plan.rowCount)
         try rounds.serve(server, sending: [c], over: communicator) { client, change in
             guard let inspected = state.inspected else { return c.add(Float(rows[client]) / all, times: change) }
             inspected.controls[client].add(times: change)

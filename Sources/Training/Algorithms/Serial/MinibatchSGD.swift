@@ -9,7 +9,7 @@ public import Platform
 ///
 /// On dense rows, and with options such as momentum, it runs as a single rank with its own vectors. All batches then have B rows.
 @_documentation(visibility: internal)
-public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, StepDescribing {
+public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "minibatch-sgd", summary: "serial SGD along mean gradients of `\(Setting.batchSize)` rows",
         section: "1.2.3",

@@ -9,7 +9,7 @@ public import Platform
 ///
 /// With its default settings it equals `gradient-aggregation` with `--optimizer adam` and plain messages.
 @_documentation(visibility: internal)
-public struct Adam: StatefulAlgorithm, StepDescribing {
+public struct Adam: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "adam", summary: "data-parallel Adam: a step size for each parameter", section: "Kingma and Ba 2015",
         settings: AdamMoments.Settings.facts,
@@ -50,7 +50,9 @@ public struct Adam: StatefulAlgorithm, StepDescribing {
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        let (adam, x, share) = (state.adam, worker.x, reducer.share)
+        let adam = state.adam
+        let x = worker.x
+        let share = reducer.share
         let stages = IterationStages(plan, worker, communicator)
         while let step = try worker.nextStep() {
             try state.mean.computeAndReduce(worker, step, stages, over: communicator)

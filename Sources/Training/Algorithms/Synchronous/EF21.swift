@@ -11,7 +11,7 @@ public import Platform
 /// The changes vanish at the optimum, however much the workers' data differ, and so does the error of a biased codec.
 /// The noise of minibatches does not vanish, so g_n is a moving average of them (Fatkhullin et al. 2023).
 @_documentation(visibility: internal)
-public struct EF21: StatefulAlgorithm, StepDescribing {
+public struct EF21: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "ef21", summary: "workers send compressed changes of their gradients",
         section: "6.1; Richtárik et al. 2021",
@@ -55,7 +55,10 @@ public struct EF21: StatefulAlgorithm, StepDescribing {
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
         let average = state.average
-        let (g, momentum, own, mean) = (worker.gradient, state.momentum, state.own, state.mean)
+        let g = worker.gradient
+        let momentum = state.momentum
+        let own = state.own
+        let mean = state.mean
         while let step = try worker.nextStep() {
             try worker.computeGradient()
             momentum.scale(by: beta)

@@ -49,7 +49,9 @@ public struct GlobalReplica: StatefulAlgorithm {
     }
 
     public func run(_ worker: RankWorker, _ state: inout ReducingState, over communicator: Communicator) throws {
-        let (hasOneServer, serverShare, share) = (hasOneServer, serverShare, reducer.share)
+        let hasOneServer = hasOneServer
+        let serverShare = serverShare
+        let share = reducer.share
         let own = hasOneServer ? nil : worker.x.chunk(worker.rank, of: worker.workers)
         let stages = IterationStages(plan, worker, communicator)
         while let step = try worker.nextStep() {

@@ -13,7 +13,7 @@ internal import SwitchModel
 /// The step size grows linearly with the N B rows of a step (Goyal et al. 2017). Large batches also need `--warm-up`,
 /// and usually `--momentum`.
 @_documentation(visibility: internal)
-public struct LARS: StatefulAlgorithm, StepDescribing {
+public struct LARS: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "lars", summary: "large batches: each layer's step follows its norm",
         section: "6.6; You et al. 2017",
@@ -55,7 +55,9 @@ public struct LARS: StatefulAlgorithm, StepDescribing {
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        let (stages, rule, terms) = (IterationStages(plan, worker, communicator), plan.options.stepRule, reducer.terms)
+        let stages = IterationStages(plan, worker, communicator)
+        let rule = plan.options.stepRule
+        let terms = reducer.terms
         while let step = try worker.nextStep() {
             try state.mean.computeAndReduce(worker, step, stages, over: communicator)
             try stages.update {

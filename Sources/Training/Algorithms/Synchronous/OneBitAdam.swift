@@ -11,7 +11,7 @@ public import Platform
 ///
 /// Error feedback needs a step that is linear in what is sent. Adam's step is linear only once v is fixed.
 @_documentation(visibility: internal)
-public struct OneBitAdam: StatefulAlgorithm, StepDescribing {
+public struct OneBitAdam: StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "one-bit-adam", summary: "adam that sends signs of the momentum after a warm-up",
         section: "6.1; Tang et al. 2021",
@@ -63,7 +63,9 @@ public struct OneBitAdam: StatefulAlgorithm, StepDescribing {
     }
 
     public func run(_ worker: RankWorker, _ state: inout State, over communicator: Communicator) throws {
-        let (x, g, adam) = (worker.x, worker.gradient, state.adam)
+        let x = worker.x
+        let g = worker.gradient
+        let adam = state.adam
         let plain: AllReduceAlgorithm = compressed.collective == .multiServer ? .multiServer : .parameterServer
         let all = Double(worker.schedule.stepCount)
         let warmUp = UInt64(max(1, (warmUpShare * all).rounded()))
@@ -101,7 +103,9 @@ public struct OneBitAdam: StatefulAlgorithm, StepDescribing {
     }
 
     private func descend(_ x: Vector, along momentum: Vector, over divisors: Vector, _ stepSize: Float) {
-        let (target, m, root) = unsafe (x.floats, momentum.floats, divisors.floats)
+        let target = unsafe x.floats
+        let m = unsafe momentum.floats
+        let root = unsafe divisors.floats
         for j in 0..<x.count { unsafe target[j] -= stepSize * m[j] / root[j] }
     }
 

@@ -50,7 +50,9 @@ struct FeatureSample {
             source.append(row: i * rows / seen + i * i % (rows / seen), to: &entries)
             ends.append(entries.count)
         }
-        (self.source, self.entries, self.ends) = (source, entries, ends)
+        self.source = source
+        self.entries = entries
+        self.ends = ends
         sorted = Self.ascending(entries, below: source.tables.features)
         histogram = Self.histogram(of: sorted, rows: seen)
     }

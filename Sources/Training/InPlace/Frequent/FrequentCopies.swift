@@ -64,7 +64,9 @@ internal import Platform
         _ frequent: FrequentFeatures, of model: SharedParameters, workers: Int, period: FrequentPeriod,
         takesTurns: Bool, recordsDelay: Bool
     ) throws(InputError) {
-        (self.frequent, self.model, self.workers) = (frequent, model, workers)
+        self.frequent = frequent
+        self.model = model
+        self.workers = workers
         (self.period, self.recordsDelay) = (period, recordsDelay)
         tables = frequent.source.tables
         copyTables = FeatureTables(features: Self.aligned(frequent.features.count), widths: tables.widths)
@@ -133,7 +135,9 @@ internal import Platform
 
     func settle(team: WorkerTeam) -> Double {
         // The ranks get only pointers, because all of them would count references to the same objects.
-        nonisolated(unsafe) let (total, wide, whole) = unsafe (common.floats, wide.floats, model.floats)
+        nonisolated(unsafe) let total = unsafe common.floats
+        nonisolated(unsafe) let wide = unsafe wide.floats
+        nonisolated(unsafe) let whole = unsafe model.floats
         nonisolated(unsafe) let remainders = unsafe remainders.pointer
         let (workers, count) = (workers, common.count)
         let seconds = unsafe spans.withUnsafeBufferPointer { spans in

@@ -52,8 +52,12 @@ internal import Synchronization
     var delayedBy: [UInt64]? { nil }
 
     init(_ copies: FrequentCopies, _ worker: SharedWorker) {
-        (rank, workers, rowsPerUpdate) = (worker.rank, worker.workers, worker.batchSize)
-        (period, staleness, meter) = (copies.period, worker.staleness, worker.meter)
+        rank = worker.rank
+        workers = worker.workers
+        rowsPerUpdate = worker.batchSize
+        period = copies.period
+        staleness = worker.staleness
+        meter = worker.meter
         let (own, first) = (copies.copyTables, copies.firstFeature(of: worker.rank))
         let wide = unsafe copies.wide.floats
         let base = unsafe copies.bases.pointer + worker.rank * copies.common.count
@@ -70,7 +74,9 @@ internal import Synchronization
                     curvature: curvature(factor * weight), scratch: scratch)
             }
         }
-        unsafe (self.wide, self.base, common) = (wide, base, copies.common.pointer)
+        unsafe self.wide = wide
+        unsafe self.base = base
+        unsafe common = copies.common.pointer
         turns = unsafe copies.turns.count == 0 ? nil : MergeTurns(copies.turns.pointer)
         unsafe remainder = copies.remainders.pointer + worker.rank * copies.common.count
         unsafe curvatures = UnsafePointer(copies.curvatures.pointer)
@@ -89,7 +95,9 @@ internal import Synchronization
     }
 
     private func plan(_ stepSize: Double) {
-        (firstStep, rowStep, updatesUnmerged) = (max(firstStep, stepSize), stepSize, 0)
+        firstStep = max(firstStep, stepSize)
+        rowStep = stepSize
+        updatesUnmerged = 0
         let rows = min(period.rows(atShareOfFirstStep: stepSize / firstStep), period.mostRows(after: rowsMerged))
         updatesUntilMerge = max(1, rows / rowsPerUpdate)
         tally.rowsBetween = updatesUntilMerge * rowsPerUpdate

@@ -177,7 +177,9 @@ final class ReplicaCopy: @unchecked Sendable {
     private func copyModel(rank: Int) {
         let (model, count) = unsafe (copies[0].values.floats, copies[0].values.count)
         for copy in copies.dropFirst() where copy.plan.owner == rank {
-            let (values, base, marks) = unsafe (copy.values.floats, copy.base.pointer, copy.marks.pointer)
+            let values = unsafe copy.values.floats
+            let base = unsafe copy.base.pointer
+            let marks = unsafe copy.marks.pointer
             unsafe values.update(from: model, count: count)
             unsafe base.update(from: model, count: count)
             unsafe marks.update(repeating: 0, count: copy.marks.count)
@@ -346,7 +348,9 @@ final class ReplicaCopy: @unchecked Sendable {
     private func forgetVersions(of chunk: Int) {
         let perChunk = ReplicaCopy.chunkFloats / lineFloats
         for copy in copies {
-            let (versions, seen, stamps) = unsafe (copy.versions.pointer, copy.seen.pointer, copy.stamps.pointer)
+            let versions = unsafe copy.versions.pointer
+            let seen = unsafe copy.seen.pointer
+            let stamps = unsafe copy.stamps.pointer
             unsafe versions[chunk] = 0
             unsafe seen[chunk] = 0
             if copy.stamps.count > 0 { unsafe (stamps + chunk * perChunk).update(repeating: 0, count: perChunk) }

@@ -68,7 +68,9 @@ final class InspectedMean: ClientMean, @unchecked Sendable {
         } catch {
             throw InputError(at: error.place, found: error.found + " in a round", expected: error.expected)
         }
-        (attack, firstLiar, seed) = (exchange.attack, run.workers - liars, run.options.seed)
+        attack = exchange.attack
+        firstLiar = run.workers - liars
+        seed = run.options.seed
         vectors = try (0..<clients).map { _ throws(InputError) in try Vector(count: d) }
         (result, scratch) = try (Vector(count: d), Vector(count: d))
     }

@@ -106,7 +106,9 @@ struct LocalTraining: Sendable {
         _ y: Vector, of client: RankWorker, seat: Int, stepSize: Float, correct: (_ gradient: Vector) -> Void = { _ in }
     ) throws {
         let (space, rows) = (workspaces[seat % workspaces.count], client.rowCount)
-        let (g, count, stop) = (space.gradient, steps(of: rows), client.schedule.stop)
+        let g = space.gradient
+        let count = steps(of: rows)
+        let stop = client.schedule.stop
         let source = client.rank >= firstLiar ? space.poisoned ?? space.honest : space.honest
         try client.compute(steps: count) {
             Double(batchSize(ofStep: $0, rows)) / Double(plan.options.batchSize)

@@ -75,7 +75,9 @@ public final class Rounds: @unchecked Sendable {
         _ server: RankWorker, sending more: [Vector] = [], over communicator: Communicator,
         take: (_ client: Int, _ vector: Span<Float>) -> Void = { _, _ in }, finish: (_ round: UInt64) -> Void = { _ in }
     ) throws {
-        let (uplink, vectors, rows) = (federation.uplink, [server.x] + more, server.schedule.workerRows)
+        let uplink = federation.uplink
+        let vectors = [server.x] + more
+        let rows = server.schedule.workerRows
         if uplink.readsInPlace { lent = server.x }
         while let step = try server.nextStep() {
             let clients = draw.clients(inRound: step.t)

@@ -30,7 +30,10 @@ final class Uplink: @unchecked Sendable {
         let named = skipsZeros ? try run.codec(default: "nonzeros") : options.exchange.codec
         let codec = try named.flatMap(run.layered) ?? named
         let hasFeedback = try options.exchange.codec?.makeCodec(count: d).isUnbiased == false
-        (self.codec, self.hasFeedback, self.parts, elements) = (codec, hasFeedback, parts, d)
+        self.codec = codec
+        self.hasFeedback = hasFeedback
+        self.parts = parts
+        elements = d
         readsInPlace = run.ranksTakeTurns
         ranksPerProcess = options.clock.processes?.ranksPerProcess
         func end(_ number: Int, slots: Int) throws(InputError) -> CompressedUpload? {

@@ -78,7 +78,9 @@ final class AdamMoments: Optimizer {
         if range.isEmpty { return }
         let count = (steps[range.lowerBound] ?? 0) + 1
         steps[range.lowerBound] = count
-        let (beta1, beta2, epsilon) = (settings.beta1, settings.beta2, settings.epsilon)
+        let beta1 = settings.beta1
+        let beta2 = settings.beta2
+        let epsilon = settings.epsilon
         let (l2, kept): (Float, Float) = settings.decouplesWeightDecay ? (0, 1 - stepSize * decay) : (decay, 1)
         let (size, correction): (Float, Float) =
             settings.correctsBias

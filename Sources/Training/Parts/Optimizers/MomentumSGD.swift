@@ -29,7 +29,9 @@ final class MomentumSGD: Optimizer {
     private let lost: Vector?
 
     private init(momentum: Float, isNesterov: Bool, _ setup: OptimizerSetup) throws(InputError) {
-        (self.momentum, self.isNesterov, decay) = (momentum, isNesterov, setup.weightDecay)
+        self.momentum = momentum
+        self.isNesterov = isNesterov
+        decay = setup.weightDecay
         velocity = try Vector(count: momentum != 0 ? setup.count : 0)
         lost = setup.keepsRoundingErrors ? try Vector(count: setup.count) : nil
     }

@@ -52,7 +52,9 @@ public struct OptimizerFacts: Sendable {
         name: String, summary: String, settings: [SettingFacts] = [], stepSize: Double? = nil,
         decouplesWeightDecay: Bool = false
     ) {
-        (self.name, self.summary, self.settings) = (name, summary, settings)
+        self.name = name
+        self.summary = summary
+        self.settings = settings
         (self.stepSize, self.decouplesWeightDecay) = (stepSize, decouplesWeightDecay)
     }
 

@@ -17,7 +17,9 @@ struct OuterAverage: ModelAverage {
     init(_ mean: any ModelAverage, _ outer: OuterStep, dividesByStepSize: Bool, for worker: RankWorker)
         throws(InputError)
     {
-        (self.mean, size, self.dividesByStepSize) = (mean, outer.size, dividesByStepSize && !outer.isAdaptive)
+        self.mean = mean
+        size = outer.size
+        self.dividesByStepSize = dividesByStepSize && !outer.isAdaptive
         optimizer = try outer.makeOptimizer(for: 0..<worker.x.count)
         start = try worker.makeVector()
     }

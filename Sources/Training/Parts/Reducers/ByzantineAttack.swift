@@ -60,7 +60,9 @@ public struct ByzantineAttack: Sendable, Equatable, CustomStringConvertible {
             throw InputError(at: Setting.byzantine.description, unknown: words[1], expected: kinds.map(\.words.name))
         }
         if number != nil && kind.words.number == nil { throw Self.refusal(of: text, "\(words[1]) without a number") }
-        (self.liars, self.kind, description) = (liars, kind, text)
+        self.liars = liars
+        self.kind = kind
+        description = text
     }
 
     private static func refusal(of text: String, _ expected: String) -> InputError {

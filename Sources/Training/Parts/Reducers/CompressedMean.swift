@@ -26,8 +26,13 @@ struct CompressedMean: Reducer {
         for plan: RunPlan
     ) throws(InputError) {
         let layered = try plan.layered(codec)
-        (self.codec, usesLayers, elements) = (layered ?? codec, layered != nil, plan.problem.parameterCount)
-        (self.collective, self.gathers, self.hasFeedback, self.plan) = (collective, gathers, hasFeedback, plan)
+        self.codec = layered ?? codec
+        usesLayers = layered != nil
+        elements = plan.problem.parameterCount
+        self.collective = collective
+        self.gathers = gathers
+        self.hasFeedback = hasFeedback
+        self.plan = plan
         if collective == .natural { _ = try average(rank: 0) }
     }
 

@@ -19,7 +19,9 @@ struct PlainSum: Reducer, Reduction {
     var isExact: Bool { true }
 
     init(_ collective: Collective, for plan: RunPlan) {
-        (self.collective, elements, terms) = (collective, plan.problem.parameterCount, plan.workers)
+        self.collective = collective
+        elements = plan.problem.parameterCount
+        terms = plan.workers
     }
 
     var name: String { if case .flat(let algorithm) = collective { algorithm.rawValue } else { Hierarchy.name } }

@@ -5,7 +5,7 @@ internal import Platform
 
 /// An algorithm whose workers push gradients to a server, which applies them. With one server, the updates have a single
 /// order, which can be recorded and replayed.
-protocol GradientServerAlgorithm: ServerAlgorithm, StepDescribing, GradientComparing {
+protocol GradientServerAlgorithm: ServerAlgorithm, AdjustsAutomaticStep, GradientComparing {
     /// How the step size depends on the staleness. Default: not at all.
     var delayed: DelayedStep { get }
     /// How the model is split over servers. Default: not at all.

@@ -32,7 +32,13 @@ struct ModelServers: Sendable {
     let hasFairLock: Bool
 
     /// One server with atomic updates, and no pipelining.
-    init() { (servers, split, pipelined, pieces, hasFairLock) = (1, [1], 1, 1, true) }
+    init() {
+        servers = 1
+        split = [1]
+        pipelined = 1
+        pieces = 1
+        hasFairLock = true
+    }
 
     init(_ settings: inout NamedSettings) throws(InputError) {
         let place = settings.place

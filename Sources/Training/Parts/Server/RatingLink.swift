@@ -66,8 +66,12 @@ internal import Objectives
     }
 
     @inline(__always) private func readNext(from x: UnsafeMutablePointer<Float>) {
-        let (user, item, count) = (Int(next.user), Int(next.item), shape.factors)
-        let (users, items, copy) = unsafe (x + user &* count, x + (shape.itemFactors &+ item &* count), copy)
+        let user = Int(next.user)
+        let item = Int(next.item)
+        let count = shape.factors
+        let users = unsafe x + user &* count
+        let items = unsafe x + (shape.itemFactors &+ item &* count)
+        let copy = unsafe copy
         // Two calls of memmove would take a tenth of an update.
         var k = 0
         while k &+ 8 <= count {
@@ -84,7 +88,9 @@ internal import Objectives
     }
 
     @inline(__always) private func step(_ x: UnsafeMutablePointer<Float>, _ size: Float) {
-        let (user, item, count) = (Int(current.user), Int(current.item), shape.factors)
+        let user = Int(current.user)
+        let item = Int(current.item)
+        let count = shape.factors
         unsafe move(x + user &* count, from: copy, along: copy + count, size)
         unsafe move(x + (shape.itemFactors &+ item &* count), from: copy + count, along: copy, size)
         let ofBias = error * shape.biasUnit
@@ -97,10 +103,15 @@ internal import Objectives
         _ x: UnsafeMutablePointer<Float>, from own: UnsafePointer<Float>, along other: UnsafePointer<Float>,
         _ size: Float
     ) {
-        let (error, penalty, weight, count) = (error, penalty, weight, shape.factors)
+        let error = error
+        let penalty = penalty
+        let weight = weight
+        let count = shape.factors
         var k = 0
         while k &+ 8 <= count {
-            let (a, b, old) = unsafe (eight(own + k), eight(other + k), eight(x + k))
+            let a = unsafe eight(own + k)
+            let b = unsafe eight(other + k)
+            let old = unsafe eight(x + k)
             let gradient: SIMD8<Float> = error * b + penalty * a
             unsafe store(old.addingProduct(-size, weight * gradient), at: x + k)
             k &+= 8

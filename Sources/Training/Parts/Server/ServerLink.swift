@@ -88,7 +88,10 @@ class ServerLink {
     /// Applies the gradient as update t of the model, and records its staleness tau = t - D(t). The server drops the
     /// gradient if tau is `bound` or more.
     func push(below bound: UInt64 = .max) throws {
-        var (part, readsNow, nextSlot, nextCount) = (0, false, slot, count)
+        var part = 0
+        var readsNow = false
+        var nextSlot = slot
+        var nextCount = count
         if readsAhead, let rows {
             nextSlot = 1 - slot
             nextCount = rows.choose(worker.sampler, nextSlot)
@@ -111,7 +114,10 @@ class ServerLink {
             return isTaken && part == group - 1
         }
         record(part: part, of: t, isUpdate, below: bound)
-        (slot, count, hasChosen, hasRead) = (nextSlot, nextCount, readsAhead, readsNow)
+        slot = nextSlot
+        count = nextCount
+        hasChosen = readsAhead
+        hasRead = readsNow
         read = isUpdate ? t + 1 : t
     }
 
@@ -208,7 +214,10 @@ final class StreamLink: ServerLink {
         for (server, parts) in servers.enumerated() {
             if server > 0 && pipelined == 1 { try communicator.awaitSendPort() }
             // On a modelled clock another rank's thread may apply an update, and must not use the worker's own state.
-            let (schedule, delayed, worker, reader) = (worker.schedule, delayed, worker, readsAhead ? self : nil)
+            let schedule = worker.schedule
+            let delayed = delayed
+            let worker = worker
+            let reader = readsAhead ? self : nil
             let optimizer = algorithm.optimizer
             try communicator.post(parts.map(\.window)) {
                 [reads, readSeconds, minibatch, gradient] place, x, arrival in
@@ -229,7 +238,9 @@ final class StreamLink: ServerLink {
     /// Like `push`, for servers that apply the parts by their `ServerRule`.
     private func sendParts() throws {
         for (chunk, window) in servers.joined() {
-            let (worker, minibatch, read) = (worker, minibatch, reads[chunk])
+            let worker = worker
+            let minibatch = minibatch
+            let read = reads[chunk]
             window.send(worker.gradient, from: worker.chunks[chunk].range.lowerBound, read: read) { receipt in
                 guard let t = receipt?.t else { return }
                 worker.recordUpdate(chunk: chunk, minibatch: minibatch, read: read, readSeconds: 0, t: t, seconds: 0)

@@ -113,7 +113,9 @@ internal import Synchronization
 
     /// `descend`, then `readNext`, if `isSingleRow`. The caller holds the lock.
     @inline(__always) func descendRowAndReadNext(_ stepSize: Float) {
-        let (step, row, following) = unsafe (target, rows.pointer[next ^ 1], rows.pointer[next])
+        let step = unsafe target
+        let row = unsafe rows.pointer[next ^ 1]
+        let following = unsafe rows.pointer[next]
         if isShared {
             unsafe step.claim(row)
             unsafe step.claim(following)
@@ -233,7 +235,8 @@ internal import Synchronization
     /// share of the penalty. If the pipeline is not full, `minibatch` says how many minibatches were applied before.
     func descend(_ stepSize: Float, _ chunk: Int, minibatch: Int? = nil) {
         let oldest = minibatch.map { $0 % slots } ?? (next &+ 1 == slots ? 0 : next &+ 1)
-        let (step, rows, next) = unsafe (targets[chunk], rows.pointer + oldest &* count, rows.pointer + next &* count)
+        let step = unsafe targets[chunk]
+        let (rows, next) = unsafe (rows.pointer + oldest &* count, rows.pointer + next &* count)
         let derivatives = unsafe derivatives.pointer + oldest &* count
         // Other workers wait for the lock meanwhile, so this avoids a division if it can.
         let share = divisor == 1 ? stepSize : stepSize / divisor

@@ -92,7 +92,9 @@ public struct Algorithm: Sendable, CustomStringConvertible {
     }
 
     private init(_ type: any TrainingAlgorithm.Type, _ tree: SettingTree) {
-        (self.type, self.tree, description) = (type, tree, tree.description)
+        self.type = type
+        self.tree = tree
+        description = tree.description
     }
 
     init(_ hosted: HostedAlgorithm.Program, given: [SettingTree.Entry]) {

@@ -105,7 +105,9 @@ extension TrainingOptions {
     ) {
         self.init(algorithm)
         var defaults = RunDefaults(on: RowKind(of: problem), comparing: compared + [algorithm])
-        (defaults.batchSize, defaults.epochs, limitsEvaluation) = (batchSize, epochs, true)
+        defaults.batchSize = batchSize
+        defaults.epochs = epochs
+        limitsEvaluation = true
         defaults.fit(&self, rowsPerWorker: max(1, problem.rowCount / (algorithm.facts.isSerial ? 1 : max(1, workers))))
     }
 }

@@ -29,8 +29,15 @@ package struct RunNeeds: Sendable {
         let plan = try ResolvedPlan.check(problem, workers: workers, options)
         (epochs, stepSize) = (plan.run.options.epochs, plan.step.size.start ?? 1)
         switch plan.workers {
-        case .inPlace: (ranks, rankThreads, collective, isInPlace) = (plan.run.workers, nil, nil, true)
-        case .replay(let own, _): (ranks, rankThreads, collective) = (own.rankCount, nil, own.exchange.name)
+        case .inPlace:
+            ranks = plan.run.workers
+            rankThreads = nil
+            collective = nil
+            isInPlace = true
+        case .replay(let own, _):
+            ranks = own.rankCount
+            rankThreads = nil
+            collective = own.exchange.name
         case .ranks(let own):
             (ranks, collective) = (own.algorithm.ranks(workers: plan.run.workers), own.exchange.name)
             rankThreads = options.clock.kind.isVirtual ? nil : ranks

@@ -11,7 +11,9 @@ package struct SettingUse: Sendable {
     package let isForAll: Bool
 
     private init(_ setting: Setting, with options: Set<AlgorithmOption> = [], isForAll: Bool) {
-        (self.setting, self.options, self.isForAll) = (setting, options, isForAll)
+        self.setting = setting
+        self.options = options
+        self.isForAll = isForAll
     }
 
     package static let all: [SettingUse] = {

@@ -14,9 +14,13 @@ extension TrainingOptions {
     package func watchingAllTheWay(on problem: any MinibatchProblem) -> TrainingOptions {
         var trial = self
         trial.probing = hasTarget ? .forTrial : .off
-        (trial.targetLoss, trial.targetAccuracy, trial.patience) = (nil, nil, nil)
+        trial.targetLoss = nil
+        trial.targetAccuracy = nil
+        trial.patience = nil
         (trial.limitsEvaluation, trial.isOnlyRun) = (false, false)
-        (trial.trainLoss, trial.gradientNorm, trial.recordingCost) = (.every, .never, .never)
+        trial.trainLoss = .every
+        trial.gradientNorm = .never
+        trial.recordingCost = .never
         // A target is defined on all rows.
         trial.samplesTrainingRows =
             problem.rowCount >= EvaluationBudget.fewRows && (!hasTarget || problem.summary.test != nil)
@@ -58,12 +62,19 @@ extension TrainingOptions {
     /// result that depends neither on the run's seed nor on the machine.
     package func forPilot(mostEpochs: Int, sendsMessages: Bool) throws(InputError) -> TrainingOptions {
         var trial = TrainingOptions(algorithm)
-        (trial.batchSize, trial.order, trial.orderVariant) = (batchSize, order, orderVariant)
-        (trial.stepRule, trial.optimizerKinds, trial.exchange) = (stepRule, optimizerKinds, exchange)
-        (trial.startParameters, trial.searchesLine, trial.shareOfUsualBatch) = (
-            startParameters, searchesLine, shareOfUsualBatch
-        )
-        (trial.evaluationsPerEpoch, trial.trainLoss, trial.staleness, trial.probing) = (0, .never, .off, .off)
+        trial.batchSize = batchSize
+        trial.order = order
+        trial.orderVariant = orderVariant
+        trial.stepRule = stepRule
+        trial.optimizerKinds = optimizerKinds
+        trial.exchange = exchange
+        trial.startParameters = startParameters
+        trial.searchesLine = searchesLine
+        trial.shareOfUsualBatch = shareOfUsualBatch
+        trial.evaluationsPerEpoch = 0
+        trial.trainLoss = .never
+        trial.staleness = .off
+        trial.probing = .off
         trial.epochs = min(epochs, mostEpochs)
         trial.stepSize = stepSize
         trial.stepRule.warmUpEpochs *= Double(trial.epochs) / Double(epochs)

@@ -6,7 +6,9 @@ internal import Platform
 struct CoreDistances {
     /// The seconds in which a cache line moves to another core: within a last-level cache, within a socket, and between sockets.
     /// They are about those that were published for two EPYC servers.
-    private static let (cacheSeconds, socketSeconds, remoteSeconds) = (25e-9, 125e-9, 225e-9)
+    private static let cacheSeconds = 25e-9
+    private static let socketSeconds = 125e-9
+    private static let remoteSeconds = 225e-9
 
     /// How many of the first workers share a last-level cache, a memory node and a socket.
     let perCache: Int

@@ -34,7 +34,7 @@ package struct WorkerCountTrial {
         var options = options
         options.chosenLayout = nil
         let plan = try RunPlan.checked(problem, workers: 1, options)
-        guard case .inPlace(let algorithm, let inPlace) = plan.meeting(of: try plan.makeAlgorithm().made),
+        guard case .inPlace(let algorithm, let inPlace) = plan.executionMode(of: try plan.makeAlgorithm().made),
             algorithm.triesWorkerCounts
         else { return nil }
         self.problem = inPlace
@@ -114,8 +114,12 @@ package struct WorkerCountTrial {
             preconditionFailure("\(options.algorithm) does not share memory")
         }
         try runner.fill()
-        let (trainer, stepSize, epochs) = (runner.trainer, trial.step.size, plan.options.epochs)
-        var (preparing, settling, rowSeconds) = (0.0, Double.infinity, Double.infinity)
+        let trainer = runner.trainer
+        let stepSize = trial.step.size
+        let epochs = plan.options.epochs
+        var preparing = 0.0
+        var settling = Double.infinity
+        var rowSeconds = Double.infinity
         for epoch in 0..<3 {
             let prepared = try trainer.prepare(epoch: epoch, stepSize: stepSize.during(epoch: 0))
             if epoch == 0 { preparing = prepared }

@@ -12,47 +12,100 @@ package struct CallFields: Sendable {
     }
 
     package var kind = Kind.resume
-    package var (part, rank, count, length, first, number) = (0, 0, 0, 0, 0, 0)
-    package var (instance, oldestInstance, seed): (UInt64, UInt64, UInt64) = (0, 0, 0)
-    package var (values, gradient, bytes): (UInt, UInt, UInt) = (0, 0, 0)
-    package var (stepSize, factor, seconds) = (0.0, 0.0, 0.0)
+    package var part = 0
+    package var rank = 0
+    package var count = 0
+    package var length = 0
+    package var first = 0
+    package var number = 0
+    package var instance: UInt64 = 0
+    package var oldestInstance: UInt64 = 0
+    package var seed: UInt64 = 0
+    package var values: UInt = 0
+    package var gradient: UInt = 0
+    package var bytes: UInt = 0
+    package var stepSize = 0.0
+    package var factor = 0.0
+    package var seconds = 0.0
     /// What `values` and `bytes` show, if that is not the run's own memory.
     private var (ownValues, ownBytes) = ([Float](), [UInt8]())
 
     init(_ call: HostCall) {
         switch call {
         case .step(let x, let g, let start, let resets, let size, let share):
-            (kind, values, count, gradient) = (.step, x.address, x.count, g.address)
-            (first, number, stepSize, factor) = (start, resets, Double(size), Double(share))
+            kind = .step
+            values = x.address
+            count = x.count
+            gradient = g.address
+            first = start
+            number = resets
+            stepSize = Double(size)
+            factor = Double(share)
         case .encode(let vector, let room, let key, let label, let step):
-            (kind, values, count, bytes, length) = (.encode, vector.address, vector.count, room.address, room.count)
-            (seed, rank, number) = (key, label, Int(truncatingIfNeeded: step))
+            kind = .encode
+            values = vector.address
+            count = vector.count
+            bytes = room.address
+            length = room.count
+            seed = key
+            rank = label
+            number = Int(truncatingIfNeeded: step)
         case .decode(let message, let vector):
-            (kind, values, count, bytes, length) = (
-                .decode, vector.address, vector.count, message.address, message.count
-            )
+            kind = .decode
+            values = vector.address
+            count = vector.count
+            bytes = message.address
+            length = message.count
         case .stepSizes(let start, let sizes):
-            (kind, first, values, count) = (.stepSizes, start, sizes.address, sizes.count)
+            kind = .stepSizes
+            first = start
+            values = sizes.address
+            count = sizes.count
         case .start(let own, let workers, let x, let g, let rows, let weight, let key, let settings):
-            (kind, rank, number, values, count, gradient) = (.start, own, workers, x.address, x.count, g.address)
-            (first, factor, seed, ownBytes) = (rows, weight, key, Array(settings.utf8))
+            kind = .start
+            rank = own
+            number = workers
+            values = x.address
+            count = x.count
+            gradient = g.address
+            first = rows
+            factor = weight
+            seed = key
+            ownBytes = Array(settings.utf8)
         case .resume(let own, let task, let now, let result):
-            (rank, first, seconds) = (own, task, now)
+            rank = own
+            first = task
+            seconds = now
             show(result)
         case .point(let json): (kind, ownBytes) = (.point, Array(json.utf8))
         case .shapes(let shapes): (kind, ownBytes) = (.shapes, Array("\(shapes)".utf8))
         case .plan(let json): (kind, ownBytes) = (.plan, Array(json.utf8))
         case .finished(let run, let json, let x):
-            (kind, number, ownBytes, ownValues) = (.finished, run, Array(json.utf8), x)
+            kind = .finished
+            number = run
+            ownBytes = Array(json.utf8)
+            ownValues = x
         case .begin(let key, let hasClients, let steps):
-            (kind, seed, first, number) = (.begin, key, hasClients ? 1 : 0, steps.rawValue)
-        case .round(let own, let round): (kind, rank, number) = (.round, own, Int(round))
+            kind = .begin
+            seed = key
+            first = hasClients ? 1 : 0
+            number = steps.rawValue
+        case .round(let own, let round):
+            kind = .round
+            rank = own
+            number = Int(round)
         case .exportState: kind = .exportState
         case .importState(let state): (kind, ownBytes) = (.importState, state)
         case .apply(let message, let sender, let window, let tau, let size):
-            (kind, rank, bytes, length) = (.apply, sender, message.address, message.count)
+            kind = .apply
+            rank = sender
+            bytes = message.address
+            length = message.count
             show(.arrival(window: window, tau: tau, stepSize: size))
-        case .labels(let labels): (kind, values, count) = (.labels, labels.address, labels.count)
+        case .labels(let labels):
+            kind = .labels
+            values = labels.address
+            count = labels.count
         }
     }
 
@@ -71,7 +124,10 @@ package struct CallFields: Sendable {
         case .task(let value): number = value
         case .version(let value), .pushed(let value): number = Int(value)
         case .arrival(let window, let tau, let size):
-            (values, count, number, stepSize) = (window.address, window.count, Int(tau), Double(size))
+            values = window.address
+            count = window.count
+            number = Int(tau)
+            stepSize = Double(size)
         }
     }
 
@@ -103,7 +159,9 @@ extension HostAnswer {
         let peer = number < 0 ? nil : number
         let (fixedSize, withoutStepSize) = (256, 512)
         ignoresStepSize = code & withoutStepSize != 0
-        (hasFixedSize, messageBytes, isYes) = (code & fixedSize != 0, length, number != 0)
+        hasFixedSize = code & fixedSize != 0
+        messageBytes = length
+        isYes = number != 0
         // The values of `relaxed_operation`.
         operation =
             switch code & ~(fixedSize | withoutStepSize) {

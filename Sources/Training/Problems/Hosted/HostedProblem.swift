@@ -37,7 +37,9 @@ package final class HostedProblem: MinibatchProblem {
         package var fingerprint: String?
 
         package init(name: String, start: [Float], rowCount: Int) {
-            (self.name, self.start, self.rowCount) = (name, start, rowCount)
+            self.name = name
+            self.start = start
+            self.rowCount = rowCount
         }
     }
 

@@ -19,7 +19,9 @@ struct PartitionSpread {
     init?(_ ranks: LocalRanks) throws(InputError) {
         let run = ranks.plan.run
         guard let partitions = ranks.partitions, let name = run.options.partition?.description else { return nil }
-        (self.name, self.partitions, evaluators) = (name, partitions, ranks.evaluators)
+        self.name = name
+        self.partitions = partitions
+        evaluators = ranks.evaluators
         self.run = run
         let most = partitions.counts.max() ?? 1
         try MemoryCount.add(RowPartitions.memoryBytes(rowCount: run.problem.rowCount))

@@ -38,7 +38,9 @@ struct SampledSpread {
                 _ = source.gradient(at: x.span, chosen: rows.span, into: &span)
                 return gradient
             }
-            let (a, b, weight) = (gradients[0], gradients[parts.count - 1], partitions.relativeSize(of: worker))
+            let a = gradients[0]
+            let b = gradients[parts.count - 1]
+            let weight = partitions.relativeSize(of: worker)
             // The variance of the sample's mean is this multiple of E norm(a - b)^2, for draws without replacement.
             let noise = 0.25 - 0.5 * Double(parts[0].count) / Double(partitions.counts[worker])
             for i in mean.indices {

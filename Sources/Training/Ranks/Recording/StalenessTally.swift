@@ -15,7 +15,9 @@ final class StalenessTally {
     private var overTime = StalenessOverTime()
 
     init(_ ranks: LocalRanks) {
-        (self.ranks, computing, recording) = (ranks, ranks.computing, ranks.plan.recording)
+        self.ranks = ranks
+        computing = ranks.computing
+        recording = ranks.plan.recording
         let windows = recording.traceCapacity > 0 ? ranks.plan.chunks : []
         orders = windows.map { _ in UpdateOrder(workers: ranks.plan.run.workers) }
     }

@@ -51,7 +51,9 @@ final class UpdateRecorder: @unchecked Sendable {
             countsSleep ? threadContextSwitches() : threadInterruptions()
         }
         discardsSteps = recording.discardsSteps && !isServer
-        (isOn, seesInterruptions, keepsLog) = (recording.isOn, recording.seesInterruptions, recording.keepsLog)
+        isOn = recording.isOn
+        seesInterruptions = recording.seesInterruptions
+        keepsLog = recording.keepsLog
         // The workers' samples are staggered, so that short runs have some.
         waitsLeft = recording.samplesLockWaits ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
         keepsEvents = recording.keptEvents > 0

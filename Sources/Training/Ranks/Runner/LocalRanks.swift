@@ -30,7 +30,9 @@ final class LocalRanks: RankGroup {
     private let evaluator: any ProblemEvaluator
 
     init(_ plan: RankPlan, threads: WorkerTeam?, evaluators: WorkerTeam, stop: StopRequest) throws(InputError) {
-        (self.plan, self.evaluators, self.stop) = (plan, evaluators, stop)
+        self.plan = plan
+        self.evaluators = evaluators
+        self.stop = stop
         self.threads = plan.clock.hasThreads ? threads : nil
         compute = plan.clock.compute ?? ComputeTime()
         let team = plan.clock.hasThreads ? threads ?? (plan.processes == nil ? evaluators : nil) : nil
@@ -131,7 +133,7 @@ final class LocalRanks: RankGroup {
         return times.withLock { $0.dropFirst(2).sorted()[4] }
     }
 
-    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill {
+    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason {
         guard let run, let schedule else { preconditionFailure("the run has not begun") }
         if order.closesWindows { fabric.closeWindows() }
         schedule.note(evaluated: order.evaluated)

@@ -17,7 +17,7 @@ protocol RankGroup: AnyObject {
     /// The schedule of a run with `segments` in each epoch. The first call makes it, and starts the ranks' programs.
     func begin(segments: Int) throws -> RankSchedule
     /// Lets the ranks run until they pause or end.
-    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> Standstill
+    func advance(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason
     /// Brings the workers and windows of `local` up to date while the ranks stand still.
     func collect() throws(InputError)
 
@@ -45,7 +45,7 @@ struct Advance {
 }
 
 /// Why the ranks stand still.
-enum Standstill {
+enum PauseReason {
     case paused, ended
     /// A sum or a residual overflowed during an exchange. All ranks have ended.
     case overflowed

@@ -10,7 +10,7 @@ internal import Synchronization
 final class RankRunner: Runner {
     let group: any RankGroup
     private let plan: RankPlan
-    private let home: any ModelHome
+    private let home: any EvaluatedModelSource
     private let recorder: RankRecorder
     /// x_0.
     private var start: [Float] = []
@@ -68,7 +68,7 @@ final class RankRunner: Runner {
         }
         if !schedule.standsStill(atEndOf: segment) { return .goesOn }
         let (begin, start) = (state.seconds, monotonicNanoseconds())
-        func proceed(_ order: Advance) throws -> Standstill {
+        func proceed(_ order: Advance) throws -> PauseReason {
             let standstill = try group.advance(order) {
                 let done = schedule.done.value.load(ordering: .relaxed)
                 // Only pauses may read the counted work.

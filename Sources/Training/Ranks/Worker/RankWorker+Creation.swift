@@ -8,7 +8,9 @@ extension RankWorker {
     /// A prepared worker for each rank, with its rows on its memory node. `placement` is that of this process's ranks.
     static func all(of plan: RankPlan, _ rows: RowPartitions?, placement: Placement?) throws(InputError) -> [RankWorker]
     {
-        let (run, algorithm, local) = (plan.run, plan.algorithm, plan.localRanks)
+        let run = plan.run
+        let algorithm = plan.algorithm
+        let local = plan.localRanks
         var made: [RankWorker] = []
         var places: [(range: Range<Int>, node: Int)] = []
         let start = plan.preparesAtStart ? try run.startParameters() : []

@@ -102,7 +102,10 @@ public final class RankWorker: @unchecked Sendable {
         rank: Int, isServer: Bool, samplers: [RowSampler], floats: Int, memoryNode: Int? = nil, _ plan: RankPlan
     ) throws(InputError) {
         let options = plan.run.options
-        (self.rank, self.isServer, workers, chunks) = (rank, isServer, plan.run.workers, plan.chunks)
+        self.rank = rank
+        self.isServer = isServer
+        workers = plan.run.workers
+        chunks = plan.chunks
         server = plan.rankCount > workers ? workers : 0
         let d = isServer && !chunks.isEmpty ? 0 : floats
         x = try Vector(count: d)

@@ -41,7 +41,10 @@ private struct OuterSGD: StatefulAlgorithm {
     ) throws -> [Float] {
         var options = TrainingOptions(
             try Algorithm(parsing: algorithm, among: Algorithm.builtIn + [ClippedFedAvg.self, OuterSGD.self]))
-        (options.batchSize, options.steps, options.order, options.stepSize) = (4, 12, .shuffled, StepSize(0.05))
+        options.batchSize = 4
+        options.steps = 12
+        options.order = .shuffled
+        options.stepSize = StepSize(0.05)
         options.optimizerKinds = kinds
         try change(&options)
         return try TrainingRun(problem: problem, workers: workers, options: options).run().parameters

@@ -227,7 +227,9 @@ import Testing
             let total = log.reduce(0.0) { $0 + $1.writeSeconds - $1.readSeconds }
             sumOfSeconds += total
             let times = (log.map { ($0.readSeconds, 1) } + log.map { ($0.writeSeconds, -1) }).sorted { $0.0 < $1.0 }
-            var (integral, now, count) = (0.0, 0.0, 0)
+            var integral = 0.0
+            var now = 0.0
+            var count = 0
             for (time, change) in times {
                 integral += (time - now) * Double(count)
                 (now, count) = (time, count + change)

@@ -22,7 +22,9 @@ import Testing
             }
         }
         let result = try model.run("coordinate-descent") {
-            ($0.order, $0.stepSize, $0.startParameters) = (.sequential, StepSize(nil), start)
+            $0.order = .sequential
+            $0.stepSize = StepSize(nil)
+            $0.startParameters = start
         }
         #expect(x.distance(to: result.parameters) < 1e-6)
         #expect(result.record.points.last?.epoch == 2)
@@ -31,7 +33,9 @@ import Testing
     @Test func `several workers reach the optimum, and every update has a staleness`() throws {
         let model = try PlainLinearModel(.logistic, rows: 60, l2: 0.2)
         let result = try model.run("coordinate-descent", workers: 3) {
-            ($0.epochs, $0.evaluationsPerEpoch, $0.stepSize) = (150, 0, StepSize(0.5))
+            $0.epochs = 150
+            $0.evaluationsPerEpoch = 0
+            $0.stepSize = StepSize(0.5)
         }
         #expect(model.slope(at: result) < 1e-6)
         #expect(result.record.staleness.all.count == 150 * 8)

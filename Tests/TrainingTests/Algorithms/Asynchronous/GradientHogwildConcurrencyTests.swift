@@ -28,7 +28,10 @@ import Testing
     @Test(arguments: [1, 7, 16]) func `one worker descends along the gradients of its minibatches`(batch: Int) throws {
         let problem = try network()
         let result = try run(problem, workers: 1) {
-            ($0.order, $0.batchSize, $0.stepSize, $0.evaluationsPerEpoch) = (.sequential, batch, StepSize(0.1), 3)
+            $0.order = .sequential
+            $0.batchSize = batch
+            $0.stepSize = StepSize(0.1)
+            $0.evaluationsPerEpoch = 3
         }
         var x = problem.initialParameters(seed: TrainingOptions().seed)
         let source = try problem.makeGradients(batchSize: batch)

@@ -26,7 +26,9 @@ import Testing
     /// The updates of each worker to each window, in order.
     private func updates(_ algorithm: String, _ rows: Rows) throws -> [[UpdateLogEntry]] {
         var options = TrainingOptions(try Algorithm(parsing: algorithm))
-        (options.stepSize, options.epochs, options.evaluationsPerEpoch) = (StepSize(0.01), 4, 2)
+        options.stepSize = StepSize(0.01)
+        options.epochs = 4
+        options.evaluationsPerEpoch = 2
         options.keepsUpdateLog = true
         let log = try trainingRun(rows.problem(), workers: 3, options).run().updateLog
         #expect(log.count > 2)

@@ -237,7 +237,9 @@ import Testing
     @Test func `rennala uses the mean of the first B gradients at its current model, and drops older ones`()
         throws
     {
-        let (workers, batch, rows) = (4, 3, 120)
+        let workers = 4
+        let batch = 3
+        let rows = 120
         let problem = TargetProblem(rows: rows, width: 6)
         let result = try run("rennala-sgd:batch=\(batch)", workers: workers, rows: rows) {
             $0.clock.straggler = .constant(rank: 1, factor: 2.5)

@@ -9,7 +9,9 @@ import Testing
 
 /// The step size of asynchronous updates: update t takes gamma_t, however old its gradient is.
 @Suite struct UpdateStepSizeTests {
-    private static let (rows, workers, epochs) = (60, 3, 3)
+    private static let rows = 60
+    private static let workers = 3
+    private static let epochs = 3
 
     /// A run with one very slow worker.
     private func run(_ name: String, _ problem: TargetProblem, _ schedule: StepSize) throws -> TrainingResult {

@@ -181,7 +181,9 @@ import Testing
             meanwhile.withLock { $0 = count }
         }
         var options = TrainingOptions(try Algorithm(parsing: "ad-psgd:topology=complete"))
-        (options.batchSize, options.epochs, options.evaluationsPerEpoch) = (1, 10, 0)
+        options.batchSize = 1
+        options.epochs = 10
+        options.evaluationsPerEpoch = 0
         let record = try trainingRun(problem, workers: 5, options).run().record
         #expect(meanwhile.withLock { $0 } >= 16)
         #expect(record.updates >= 50 && record.points.count == 2)

@@ -86,7 +86,9 @@ final class ClientsProblem: MinibatchProblem {
     /// Options for rounds on a free network, with a second for each minibatch of 2 rows.
     func options(_ name: String, rounds: Int?) throws -> TrainingOptions {
         var options = TrainingOptions(try Algorithm(parsing: name))
-        (options.rounds, options.batchSize, options.stepSize) = (rounds, 2, StepSize(Self.gamma))
+        options.rounds = rounds
+        options.batchSize = 2
+        options.stepSize = StepSize(Self.gamma)
         options.partition = try PartitionRule(parsing: "by:client")
         options.clock.kind = .virtual(try NetworkCost(latencySeconds: 0, secondsPerMegabyte: 0))
         options.clock.computeSeconds = 1

@@ -144,7 +144,9 @@ import Testing
             let length = passes.map { "local-epochs=\($0)" } ?? "period=3"
             let result = try problem.run("scaffold:participants=\(share),\(length),server-step=0.9", rounds: rounds)
             let clients = Clients(problem)
-            var (x, c, own) = (problem.start, problem.start, problem.sizes.map { _ in problem.start })
+            var x = problem.start
+            var c = problem.start
+            var own = problem.sizes.map { _ in problem.start }
             for round in 0..<rounds {
                 let drawn = try drawn(share, round: round)
                 let rows = Double(drawn.reduce(0) { $0 + problem.sizes[$1] })
@@ -186,7 +188,11 @@ import Testing
             $0.keepsUpdateLog = true
         }
         let clients = Clients(problem)
-        var (x, buffer, t, seconds, rows) = (problem.start, [[Double]](), 0, 0.0, 0)
+        var x = problem.start
+        var buffer = [[Double]]()
+        var t = 0
+        var seconds = 0.0
+        var rows = 0
         var (taus, velocity) = ([Int](), problem.start)
         // A client needs half a second for each row.
         var running = problem.sizes.map { (end: Double($0) / 2, read: 0, x: problem.start) }
@@ -197,7 +203,9 @@ import Testing
             buffer.append(delta.map { $0 / Double(1 + taus.last!).squareRoot() })
             if buffer.count == 3 {
                 velocity = buffer.reduce(velocity.map { server.mu * $0 }) { $0.adding(1.0 / 3, $1) }
-                (x, buffer, t) = (x.adding(server.eta, velocity), [], t + 1)
+                x = x.adding(server.eta, velocity)
+                buffer = []
+                t = t + 1
             }
             (seconds, rows) = (running[n].end, rows + problem.sizes[n])
             running[n] = (seconds + Double(problem.sizes[n]) / 2, t, x)

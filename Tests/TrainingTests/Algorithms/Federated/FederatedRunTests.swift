@@ -110,7 +110,9 @@ import Testing
         #expect(limited.status == .timeLimit && limited.seconds == 6 && limited.updates == 3)
         for codec in [nil, try CodecConfiguration(parsing: "top-k")] {
             let record = try problem.run("\(name):period=50", rounds: 1_000) {
-                ($0.stepSize, $0.evaluationsPerEpoch, $0.exchange.codec) = (StepSize(1e4), 0, codec)
+                $0.stepSize = StepSize(1e4)
+                $0.evaluationsPerEpoch = 0
+                $0.exchange.codec = codec
             }.record
             #expect(record.status == .diverged && record.updates <= 2)
         }

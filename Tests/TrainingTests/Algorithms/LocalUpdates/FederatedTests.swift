@@ -20,7 +20,9 @@ import Testing
     func `an adaptive period falls in proportion to the mean gradient`(clock: String) throws {
         let gradients = try RowGradients(3)
         var (x, anchor) = (gradients.start, gradients.start[0])
-        var (period, alone, measured) = (8, 0, 0)
+        var period = 8
+        var alone = 0
+        var measured = 0
         var (norms, periods): ([Double], [Int]) = ([], [])
         for _ in 0..<60 {
             x = sum(x, -0.05, gradients(x))
@@ -74,7 +76,9 @@ import Testing
             for n in 0..<5 where faults.passage(from: 5, to: n, round: t) == .arrives { x[n] = server }
         }
         let (result, models) = try run("local-sgd:period=3,participants=\(kind.0)", workers: 5, steps: 20) {
-            ($0.clock, $0.faults, $0.evaluationsPerEpoch) = (clockOptions(clock), faults, 1)
+            $0.clock = clockOptions(clock)
+            $0.faults = faults
+            $0.evaluationsPerEpoch = 1
         }
         expect(models, x, "\(clock) \(kind)")
         #expect(result.record.samples == computed && (lost > 0) == !faults.isNone)
@@ -133,7 +137,9 @@ import Testing
     func `a stopped worker is not in the kept model`(clock: String, algorithm: String) throws {
         let faults = try Faults(parsing: "stop:3:0:100000", ranks: 4, seed: 1)
         let (result, models) = try run(algorithm, workers: 4, steps: 20) {
-            ($0.clock, $0.faults, $0.evaluationsPerEpoch) = (clockOptions(clock), faults, 1)
+            $0.clock = clockOptions(clock)
+            $0.faults = faults
+            $0.evaluationsPerEpoch = 1
         }
         let present = models.prefix(3).map { $0.map(Double.init) }
         expect([result.parameters], [mean(present)], algorithm)
@@ -150,7 +156,9 @@ import Testing
         let faults = try Faults(parsing: "stop:3:2:4+stop:0:8:3+stop:1:9:9+stop:2:9:9+stop:3:10:9", ranks: 4, seed: 1)
         let losses = try ["native", "virtual"].map { clock in
             try run("local-sgd:period=5", workers: 4, steps: 20) {
-                ($0.clock, $0.faults, $0.evaluationsPerEpoch) = (clockOptions(clock), faults, 1)
+                $0.clock = clockOptions(clock)
+                $0.faults = faults
+                $0.evaluationsPerEpoch = 1
             }.result.record.points.map(\.loss)
         }
         #expect(losses[0] == losses[1])

@@ -20,7 +20,9 @@ import Testing
                 x.indices.reduce(problem.start) { $0.adding(Double(problem.sizes[$1]) / 24, x[$1]) }
             }
             var x = problem.sizes.map { _ in problem.start }
-            var (outer, v, delta) = (problem.start, problem.start, problem.start)
+            var outer = problem.start
+            var v = problem.start
+            var delta = problem.start
             for t in 1...6 * rounds {
                 x = x.indices.map { x[$0].adding(-0.1, problem.gradient(of: batches[$0][t - 1], at: x[$0])) }
                 for p in 0..<count {

@@ -206,7 +206,10 @@ import Testing
         // The two workers get a block of 64 rows and one of 8 rows, and a minibatch has whole partitions.
         let problem = TargetProblem(rows: 72, width: 3)
         let result = try run(problem, period: 8, workers: 2) {
-            ($0.order, $0.batchSize, $0.epochs, $0.stepSize) = (.blocks, 64, 32, StepSize(0.5))
+            $0.order = .blocks
+            $0.batchSize = 64
+            $0.epochs = 32
+            $0.stepSize = StepSize(0.5)
             $0.exchange.collective = collective
         }.run()
         let x = result.parameters.map(Double.init)

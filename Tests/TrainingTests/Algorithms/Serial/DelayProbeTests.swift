@@ -14,7 +14,9 @@ import Testing
         try dataParallelRun(
             problem, Algorithm(DelayedSGD.self, settings: "law=constant:3,probes=\(probes)"), workers: 1
         ) {
-            ($0.batchSize, $0.stepSize, $0.clock) = (batch, StepSize(0.1), clockOptions(clock))
+            $0.batchSize = batch
+            $0.stepSize = StepSize(0.1)
+            $0.clock = clockOptions(clock)
         }.run()
     }
 

@@ -20,7 +20,10 @@ import Testing
         let rows = try classificationRows(200)
         func losses(searches: Bool) throws -> [Double] {
             try train(rows) {
-                ($0.algorithm, $0.epochs, $0.stepSize, $0.searchesLine) = (.gd, 8, StepSize(1_000), searches)
+                $0.algorithm = .gd
+                $0.epochs = 8
+                $0.stepSize = StepSize(1_000)
+                $0.searchesLine = searches
             }.record.points.map(\.loss)
         }
         let found = try losses(searches: true)

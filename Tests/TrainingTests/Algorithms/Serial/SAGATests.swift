@@ -59,7 +59,9 @@ import Testing
         let model = try PlainLinearModel(.logistic, rows: 60, l2: 0.2)
         for (workers, batchSize) in [(1, 1), (3, 1), (2, 2)] {
             let result = try model.run("saga", workers: workers, batchSize: batchSize) {
-                ($0.epochs, $0.evaluationsPerEpoch, $0.order) = (70, 0, order)
+                $0.epochs = 70
+                $0.evaluationsPerEpoch = 0
+                $0.order = order
                 $0.stepSize = batchSize == 1 ? StepSize(nil) : StepSize(0.2)
             }
             #expect(model.slope(at: result) < 1e-6, "\(workers) workers")

@@ -9,7 +9,9 @@ import Testing
         for workers in [1, 3] {
             let samplers = try model.samplers(workers: workers, batchSize: 4)
             var (x, adam) = (model.zeros, PlainAdam(model.zeros))
-            (adam.beta1, adam.beta2, adam.epsilon) = (0.5, 0.75, 0.01)
+            adam.beta1 = 0.5
+            adam.beta2 = 0.75
+            adam.epsilon = 0.01
             for _ in 0..<12 / workers {
                 for sampler in samplers { sampler.advance() }
                 adam.descend(&x, along: model.gradient(x, of: samplers.flatMap(\.chosen)).plus(0.25, x), 0.1)

@@ -155,7 +155,9 @@ import Testing
             func received(_ problem: any MinibatchProblem, _ attack: String) throws -> [[Float]] {
                 let attack = try ByzantineAttack(parsing: attack)
                 let training = try dataParallelRun(problem, .gradientAggregation, workers: 3) {
-                    ($0.exchange.attack, $0.batchSize, $0.exchange.collective) = (attack, 4, nil)
+                    $0.exchange.attack = attack
+                    $0.batchSize = 4
+                    $0.exchange.collective = nil
                 }
                 _ = try training.run()
                 let server = training.ranks[3].keptState(of: GradientAggregation.self).state.mean

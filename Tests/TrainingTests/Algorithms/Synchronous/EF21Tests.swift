@@ -42,7 +42,9 @@ import Testing
                 at: try model.run(name, workers: 2, batchSize: 12, clock: "virtual") {
                     $0.exchange.codec = try CodecConfiguration(parsing: codec)
                     ($0.exchange.collective, $0.exchange.allowsBias) = ("natural", true)
-                    ($0.partitioning, $0.epochs, $0.evaluationsPerEpoch) = (.sorted, 500, 0)
+                    $0.partitioning = .sorted
+                    $0.epochs = 500
+                    $0.evaluationsPerEpoch = 0
                 })
         }
         #expect(try slope("ef21:beta=0") < 1e-5)

@@ -17,7 +17,9 @@ import Testing
     private func run(_ name: String, clock: String = "virtual") throws -> (result: TrainingResult, models: [[Float]]) {
         let codec = try CodecConfiguration(parsing: "quantize:bits=1,rounding=nearest")
         return try run(name, workers: 3, steps: 6) {
-            ($0.exchange.codec, $0.exchange.collective, $0.clock) = (codec, "parameter-server", clockOptions(clock))
+            $0.exchange.codec = codec
+            $0.exchange.collective = "parameter-server"
+            $0.clock = clockOptions(clock)
         }
     }
 

@@ -18,7 +18,9 @@ import Testing
             x = x.plus(-1, v)
         }
         let result = try model.run("lars:trust=1,rows=2", workers: 3, batchSize: 2, clock: clock) {
-            ($0.stepRule.momentum, $0.stepRule.weightDecay, $0.stepRule.warmUpEpochs) = (0.5, 0.25, 1)
+            $0.stepRule.momentum = 0.5
+            $0.stepRule.weightDecay = 0.25
+            $0.stepRule.warmUpEpochs = 1
         }
         #expect(x.distance(to: result.parameters) < 1e-5)
     }

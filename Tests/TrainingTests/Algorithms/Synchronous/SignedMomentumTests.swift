@@ -13,7 +13,9 @@ import Testing
 @Suite struct SignedMomentumTests {
     private func makeRun(_ data: SparseDataset, workers: Int, clock: String, beta: Double) throws -> TrainingRun {
         var options = TrainingOptions(try Algorithm(parsing: "signed-momentum:beta=\(beta)"))
-        (options.epochs, options.evaluationsPerEpoch, options.batchSize) = (2, 3, 4)
+        options.epochs = 2
+        options.evaluationsPerEpoch = 3
+        options.batchSize = 4
         options.seed = 7
         options.stepSize = StepSize(0.125, decay: 0.5)
         if clock != "native" {

@@ -6,7 +6,7 @@ public import Platform
 
 /// Asynchronous SGD without locks on low-precision parameters, with unbiased rounding of the updates.
 @_documentation(visibility: internal)
-public struct Buckwild: SharedAlgorithm, StepDescribing {
+public struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "buckwild", summary: "hogwild with parameters of 8 or 16 bits",
         section: "De Sa et al. 2015",

@@ -22,7 +22,7 @@ enum LowPrecisionRounding: String, CaseIterable {
 /// the updates from a small first part of the rows, whatever their signs. Each further part of the first segment is as
 /// long as everything before it, and after each the unit is chosen anew, with room for the parameters to grow in
 /// proportion to the rows. Later the unit is adjusted after each segment.
-final class LowPrecisionTrainer: InPlaceWorkers, @unchecked Sendable {
+final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
     // Sendable: only the coordinator changes what this class adds, while no worker runs. Each worker has its own state.
 
     /// The parameters in either width.
@@ -163,7 +163,9 @@ final class LowPrecisionTrainer: InPlaceWorkers, @unchecked Sendable {
 
     /// Makes the state of each worker on its own thread, so that the memory is on the worker's node.
     private func makeStates() throws(InputError) -> [WorkerState] {
-        let (count, rounding, seed) = (run.model.count, rounding, run.plan.options.seed)
+        let count = run.model.count
+        let rounding = rounding
+        let seed = run.plan.options.seed
         let states = Locked<[Int: Result<WorkerState, InputError>]>([:])
         run.team.run { rank in
             guard rank < self.workers.count else { return }

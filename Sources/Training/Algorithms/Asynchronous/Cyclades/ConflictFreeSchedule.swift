@@ -122,7 +122,9 @@ struct BatchLength {
     static let allInOne = BatchLength(rows: fewest, speedup: 1, heaviestShare: 1)
 
     private init(rows: Int, speedup: Double, heaviestShare: Double) {
-        (self.rows, self.speedup, self.heaviestShare) = (rows, speedup, heaviestShare)
+        self.rows = rows
+        self.speedup = speedup
+        self.heaviestShare = heaviestShare
     }
 
     /// Chooses the fastest batch size among the powers of two. With larger batches, workers wait for each other less

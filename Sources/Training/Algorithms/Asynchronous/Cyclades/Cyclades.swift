@@ -79,7 +79,9 @@ private final class CycladesTrainer: SharedTrainer {
         let first = schedule.batches * segment.index / segment.count
         let end = schedule.batches * (segment.index + 1) / segment.count
         guard first < end else { return (0, true) }
-        let (schedule, problem, penalty) = (schedule!, problem, penalty)
+        let schedule = schedule!
+        let problem = problem
+        let penalty = penalty
         let steps = unsafe (0..<schedule.workers).map { worker in
             unsafe problem.step(on: run.model, penalty, dither: dithers.pointer + worker * Self.ditherStride)
         }

@@ -7,7 +7,7 @@ internal import Platform
 internal import SwitchModel
 
 /// The workers of `GradientHogwild`.
-final class GradientHogwildTrainer: InPlaceWorkers, @unchecked Sendable {
+final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
     // Sendable: each loop is used only by its worker's thread, and the array does not change after `init`.
 
     private var loops: [GradientLoop] = []
@@ -23,7 +23,9 @@ final class GradientHogwildTrainer: InPlaceWorkers, @unchecked Sendable {
         _ worker: SharedWorker, _ segment: Segment, _ range: Range<Int>, _ windows: ProbeWindows?,
         note: (_ rows: Int) -> Void
     ) {
-        let (loop, clock, interruption) = (loops[worker.rank], StampClock.best, InterruptionMark())
+        let loop = loops[worker.rank]
+        let clock = StampClock.best
+        let interruption = InterruptionMark()
         loop.begin(range)
         startLine?.begin(rank: worker.rank)
         worker.log?.enter(.computing)

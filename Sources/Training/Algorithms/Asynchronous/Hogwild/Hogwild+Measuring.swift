@@ -18,11 +18,11 @@ func runMeasuringStaleness(
         let untilLook = probe.updatesUntilLook(completed: worker.updates)
         switch probe.mode {
         case .watching where !step.isPlain:
-            hasRows = updateWatching(worker, step, &cursor, stepSize, atMost: untilLook, interruption)
+            hasRows = updateCheckingLostWrites(worker, step, &cursor, stepSize, atMost: untilLook, interruption)
         case .away, .watching:
             hasRows = updateInPlace(worker, step, &cursor, stepSize, atMost: untilLook, interruption: interruption)
         case .stamping:
-            hasRows = updateStamping(worker, step, &cursor, stepSize, probe, clock, interruption)
+            hasRows = updateWithTimestamps(worker, step, &cursor, stepSize, probe, clock, interruption)
             continue
         }
         probe.look(
@@ -33,7 +33,7 @@ func runMeasuringStaleness(
 }
 
 /// As `updateInPlace`, but also checks each update for other workers' updates that it overwrites.
-@inline(never) private func updateWatching(
+@inline(never) private func updateCheckingLostWrites(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
     atMost most: Int, _ interruption: InterruptionMark?
 ) -> Bool {
@@ -50,7 +50,7 @@ func runMeasuringStaleness(
 }
 
 /// Makes updates and records their times while the stamping window is open; returns false when no row is left.
-@inline(never) private func updateStamping(
+@inline(never) private func updateWithTimestamps(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
     _ probe: UpdateProbe, _ clock: StampClock, _ interruption: InterruptionMark?
 ) -> Bool {

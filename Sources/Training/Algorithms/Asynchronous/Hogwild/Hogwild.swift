@@ -41,7 +41,7 @@ public import Platform
 
 /// Asynchronous SGD on relaxed atomic coordinates, without locks.
 @_documentation(visibility: internal)
-public struct Hogwild: InPlaceAlgorithm, StepDescribing {
+public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "hogwild", summary: "workers update a shared model without a lock",
         section: "4.1; Niu et al. 2011", theorem: .asynchrony,

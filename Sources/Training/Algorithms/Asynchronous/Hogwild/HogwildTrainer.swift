@@ -6,7 +6,7 @@ internal import Measurement
 internal import Platform
 
 /// The workers of hogwild, on one model or on copies.
-final class HogwildTrainer: InPlaceWorkers, @unchecked Sendable {
+final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
     // Sendable: only the coordinator uses what this class adds.
 
     /// The merges of this many workers within one cache are too quick to collide.

@@ -58,7 +58,9 @@ struct RunningSums {
     /// Sends shares of `sum` to the targets of step `t`, and adds the received shares to it.
     mutating func exchange(_ sum: Vector, step t: UInt64, of worker: RankWorker, over communicator: Communicator) throws
     {
-        let (index, count, period) = (Int(t % UInt64(rounds.count)), count, UInt64(rounds.count))
+        let index = Int(t % UInt64(rounds.count))
+        let count = count
+        let period = UInt64(rounds.count)
         let (rank, peers) = (communicator.rank, rounds[index].peers)
         let targets = rounds[index].targets
         let reached = targets.indices.filter { faults.passage(from: rank, to: targets[$0], round: t) != .missing }

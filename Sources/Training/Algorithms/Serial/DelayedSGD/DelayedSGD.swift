@@ -10,7 +10,7 @@ public import Platform
 ///
 /// If step t has no model that is tau_t steps old, its delay is t. The penalty's gradient is computed at the past model, too.
 @_documentation(visibility: internal)
-public struct DelayedSGD: StatefulAlgorithm, StepDescribing, GradientComparing {
+public struct DelayedSGD: StatefulAlgorithm, AdjustsAutomaticStep, GradientComparing {
     public static let facts = AlgorithmFacts(
         name: "delayed-sgd", summary: "one worker applies gradients with prescribed delays",
         section: "4.2, eq. 4.1", theorem: .asynchrony,

@@ -12,7 +12,7 @@ public import Platform
 /// lock. With minibatches, `--partition`, `--collective` or a modelled clock, each has the table of its own rows, and
 /// they sum their gradients by messages.
 @_documentation(visibility: internal)
-public struct SAGA: SharedAlgorithm, StatefulAlgorithm, StepDescribing {
+public struct SAGA: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "saga", summary: "SGD corrected by a table of each row's latest gradient",
         section: "6.6; Defazio et al. 2014", options: VarianceReduction.options, batchSize: 1
@@ -99,7 +99,9 @@ private final class GradientTable: @unchecked Sendable {
     /// Writes the corrected gradient of the next rows, and enters them in the table. Returns whether it is finite.
     func gradient(at x: Span<Float>, into g: inout MutableSpan<Float>) -> Bool {
         sampler.advance()
-        let (chosen, outputs, weight) = (sampler.chosen, reader.rows.outputs, sampler.weight)
+        let chosen = sampler.chosen
+        let outputs = reader.rows.outputs
+        let weight = sampler.weight
         reader.writePenalty(at: x, to: &g)
         for j in g.indices { g[j] += Float(weight * mean[j]) }
         for (i, index) in chosen.enumerated() {

@@ -11,7 +11,7 @@ public import Platform
 /// An epoch makes an extra pass over the rows for f'(s). On a linear model, workers share memory without a lock. With
 /// minibatches, `--partition`, `--collective`, a modelled clock or another model, they sum their gradients by messages.
 @_documentation(visibility: internal)
-public struct SVRG: SharedAlgorithm, StatefulAlgorithm, StepDescribing {
+public struct SVRG: SharedAlgorithm, StatefulAlgorithm, AdjustsAutomaticStep {
     public static let facts = AlgorithmFacts(
         name: "svrg", summary: "SGD corrected by the full gradient at a snapshot",
         section: "6.6; Johnson and Zhang 2013", options: VarianceReduction.options, batchSize: 1

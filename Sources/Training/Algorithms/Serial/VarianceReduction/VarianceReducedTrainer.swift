@@ -54,7 +54,9 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
     private var refreshes = 0
 
     init(_ run: InPlaceSetup, _ rows: LinearRows, refresh: Refresh) throws(InputError) {
-        let (options, count, isShared) = (run.plan.options, run.model.count, run.team.count > 1)
+        let options = run.plan.options
+        let count = run.model.count
+        let isShared = run.team.count > 1
         let gamma = Double(run.stepSize.during(epoch: 0).value(0))
         guard gamma * rows.l2 < 1 else {
             throw InputError(
@@ -162,7 +164,9 @@ final class VarianceReducedTrainer: SharedTrainer, @unchecked Sendable {
 
     /// Makes one step along a row. Returns whether its derivatives were finite.
     private func step(_ index: Int, rank: Int) -> Bool {
-        let (reader, outputs, weights) = (readers[rank], rows.outputs, rows.weightCount)
+        let reader = readers[rank]
+        let outputs = rows.outputs
+        let weights = rows.weightCount
         let row = reader.load(index)
         let t = read(row, reader, rank: rank)
         guard reader.differentiate(index) else { return false }

@@ -98,7 +98,9 @@ public struct GradientCoding: StatefulAlgorithm {
         /// `groups` are the groups that have delivered a sum. `owners` are the workers whose sums await decoding.
         var (groups, owners): (Set<Int>, [Int]) = ([], [])
         /// The answers of this step, the partitions in `sum`, and those of all steps so far.
-        var (answers, covered, total) = (0, code.cyclic, 0)
+        var answers = 0
+        var covered = code.cyclic
+        var total = 0
         try fastest.run(worker, models: state.models, over: communicator) { n, gradient in
             if groups.isEmpty && owners.isEmpty { sum.fill(with: 0) }
             if n < code.repeated {
@@ -125,7 +127,10 @@ public struct GradientCoding: StatefulAlgorithm {
             worker.descend(step.size, share: 1 / Float(covered))
             total += covered
             if take != nil { state.coveredShare = Double(total) / (Double(step.t + 1) * Double(plan.workers)) }
-            (groups, owners, answers, covered) = ([], [], 0, code.cyclic)
+            groups = []
+            owners = []
+            answers = 0
+            covered = code.cyclic
         }
     }
 }

@@ -7,7 +7,7 @@ internal import Platform
 internal import SwitchModel
 
 /// The workers of one algorithm that update a model in place, and what they share in addition to the model.
-class InPlaceWorkers: SharedTrainer, @unchecked Sendable {
+class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: constants, values with their own synchronisation, and workers, each touched only by its own thread.
 
     /// Rows between two checks of the clock and the stop request.
@@ -224,7 +224,7 @@ extension StalenessSummary {
     }
 }
 
-extension InPlaceWorkers {
+extension RowStepTrainer {
     /// The staleness over all updates so far.
     private var stalenessSummary: StalenessSummary {
         if workers.count == 1 { return .serial(updates: updates) }
@@ -271,7 +271,7 @@ extension InPlaceWorkers {
     }
 }
 
-extension InPlaceWorkers {
+extension RowStepTrainer {
     // In shorter passes, reading the clock and waking up threads would dominate.
     private static var secondsPerPass: Double { 0.02 }
     private static var fewestPairs: Int { 9 }
@@ -285,7 +285,9 @@ extension InPlaceWorkers {
     ///
     /// - `rowsPerSecond`: the speed of the run, whose training took `seconds`.
     func recordingCost(rowsPerSecond: Double, seconds: Double) throws(InputError) -> MeasurementCost? {
-        let (options, stop, rowCount) = (run.plan.options, run.stop, run.problem.rowCount)
+        let options = run.plan.options
+        let stop = run.stop
+        let rowCount = run.problem.rowCount
         guard let algorithm, !options.algorithm.facts.isSerial && run.team.count > 1, recording != .off, rowCount > 0
         else {
             return nil
@@ -301,9 +303,9 @@ extension InPlaceWorkers {
         let parts = max(1, Int(Double(rowCount) / rowsPerPass))
         let passes = max(1, Int((rowsPerPass / Double(rowCount)).rounded(.up)))
         let stepSize = run.stepSize.during(epoch: 0)
-        let (on, off) = (try InPlaceWorkers(algorithm, run), try InPlaceWorkers(algorithm, run, recording: .off))
+        let (on, off) = (try RowStepTrainer(algorithm, run), try RowStepTrainer(algorithm, run, recording: .off))
         for engine in [on, off] { _ = try engine.prepare(epoch: 0, stepSize: stepSize) }
-        func pass(_ engine: InPlaceWorkers) throws(InputError) -> Double {
+        func pass(_ engine: RowStepTrainer) throws(InputError) -> Double {
             var seconds = 0.0
             for _ in 0..<passes {
                 let segment = Segment(index: 0, count: parts, stepSize: stepSize, deadline: nil, stop: stop)

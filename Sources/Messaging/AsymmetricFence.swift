@@ -11,7 +11,7 @@ public import Synchronization
 /// fence all threads, and the waker pays nothing. If threads outnumber processors, or the kernel has no such fence,
 /// both sides fence for themselves. In that case the word that the waker reads is never 0, and the waker reads it again
 /// after a fence.
-@usableFromInline package struct WakeOrder: Sendable {
+@usableFromInline package struct AsymmetricFence: Sendable {
     /// The content of a sleeper's word while no thread sleeps there: 0, or a bit that no token has and that asks wakers for a fence.
     @usableFromInline package let idle: UInt32
 

@@ -1,11 +1,11 @@
-// Builds the algorithm of a run, and decides how its workers meet. The coordinator's thread uses it.
+// Builds the algorithm of a run, and chooses its execution mode. The coordinator's thread uses it.
 
 internal import Measurement
 internal import Messaging
 internal import Platform
 
-/// The two ways in which workers meet.
-enum Meeting {
+/// How the workers of a run share their updates.
+enum ExecutionMode {
     /// Threads change one vector in shared memory.
     case inPlace(any SharedAlgorithm, any InPlaceProblem)
     /// Ranks run a program over a communicator.
@@ -16,7 +16,7 @@ extension RunPlan {
     /// Some algorithms can either share memory or exchange messages. Unless their `sharesMemory` decides, they exchange messages on dense rows, under
     /// modelled clocks, and if steps need vectors of their own, as with momentum. They also do so with several workers
     /// or with `--partition`.
-    func meeting(of algorithm: any TrainingAlgorithm) -> Meeting {
+    func executionMode(of algorithm: any TrainingAlgorithm) -> ExecutionMode {
         let sender = algorithm as? any MessageAlgorithm
         let inPlace = capabilities.inPlace ?? (sender == nil ? GradientProblem(problem) : nil)
         if let shared = algorithm as? any SharedAlgorithm, let problem = inPlace {
@@ -37,9 +37,9 @@ extension RunPlan {
             || options.settingInSteps != nil
     }
 
-    /// The number of threads that the ranks need. Nil if workers meet in place, for replays and under the virtual clock.
+    /// The number of threads that the ranks need. Nil if workers update in place, for replays and under the virtual clock.
     func rankThreads() throws(InputError) -> Int? {
-        guard case .byMessages(let algorithm) = meeting(of: try makeAlgorithm().made), options.replay == nil,
+        guard case .byMessages(let algorithm) = executionMode(of: try makeAlgorithm().made), options.replay == nil,
             !options.clock.kind.isVirtual
         else { return nil }
         return algorithm.ranks(workers: workers)

@@ -16,7 +16,7 @@ struct Lane {
 }
 
 /// Memory in which a waiting rank wants the next letter of a peer.
-@safe final class Landing {
+@safe final class PostedReceive {
     fileprivate let (lane, peer): (Lane, Int)
     fileprivate let memory: UnsafeMutableRawBufferPointer
     /// Whether the link has begun to write there. The rank must then wait for the letter, even after a failure.
@@ -29,20 +29,20 @@ struct Lane {
 }
 
 /// The letters and answers that a rank has not taken yet.
-final class RankMail: @unchecked Sendable {
+final class Inbox: @unchecked Sendable {
     // Sendable: the bell is, and the driver's lock protects the rest.
 
     /// It rings when something has happened that the rank may wait for.
     let bell = Doorbell()
     /// By the numbers of the requests.
     var answers: [UInt32: Packet] = [:]
-    var landings: [Landing] = []
-    var credit: LetterCredit?
+    var landings: [PostedReceive] = []
+    var credit: FlowControl?
     /// By purpose, in the order of arrival.
     private var letters = Lane.Purpose.allCases.map { _ in Deque<Packet>() }
 
     /// Without `credit`, a sender never waits.
-    init(credit: LetterCredit?) { self.credit = credit }
+    init(credit: FlowControl?) { self.credit = credit }
 
     func deliver(_ letter: Packet) {
         letters[Lane(of: letter.header).queue].append(letter)
@@ -74,7 +74,7 @@ final class RankMail: @unchecked Sendable {
 }
 
 /// Limits the unread letters between two ranks, so that those to a slow rank take bounded memory.
-struct LetterCredit {
+struct FlowControl {
     /// The weight that a reader confirms at a time. A sender may be three times as much ahead.
     private static let batch = 32
 

@@ -3,7 +3,7 @@
 internal import Platform
 
 /// The place of the run's model: what is evaluated and kept. `AlgorithmFacts.evaluates` chooses it.
-protocol ModelHome: AnyObject, SendableMetatype {
+protocol EvaluatedModelSource: AnyObject, SendableMetatype {
     /// The rank that pauses the run for an evaluation, if one rank pauses all.
     static var pauser: PauseRule.Pauser { get }
 
@@ -24,7 +24,7 @@ protocol ModelHome: AnyObject, SendableMetatype {
     func parameters(_ own: OwnModels?) -> [Float]
 }
 
-extension ModelHome {
+extension EvaluatedModelSource {
     func fill(with start: [Float]) {}
     func ownModels(in group: any RankGroup, atEndOf segment: Int?) -> OwnModels? { nil }
     func parameters(_ own: OwnModels?) -> [Float] { own?.mean.values ?? [] }

@@ -20,7 +20,7 @@ internal import Synchronization
 ///
 /// A block of zeros is a valid channel without messages. The channel does not put threads to sleep or wake them: after
 /// each message and each release its user checks whether the peer sleeps.
-@unsafe struct MessageChannel {
+@unsafe struct Mailbox {
     /// The number of messages that may be in flight.
     static let slotCount = 4
     /// Four slots, a line for each side's own counters, and a line for the count that the receiver publishes.

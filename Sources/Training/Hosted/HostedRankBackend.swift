@@ -23,7 +23,7 @@ enum PushOutcome {
 }
 
 /// `gradients` is always the number that this rank has computed.
-protocol HostedSeat: AnyObject {
+protocol HostedRankBackend: AnyObject {
     var link: any RankLink { get }
 
     func run(_ program: () throws -> Void) throws
