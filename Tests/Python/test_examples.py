@@ -154,9 +154,21 @@ def test_diloco_and_data_parallel_adamw_equal_plain_loops():
     assert runs[1].record["seconds"] < runs[0].record["seconds"] / 4
 
 
+def test_the_first_example_prints_the_table_of_the_manual(capsys):
+    example(0, {})
+    printed = capsys.readouterr().out
+    for name in "RMSprop", "adam":
+        found, quoted = (
+            re.search(rf"^ *{name} +(\d.*) (\S+) +\S+$", text, re.MULTILINE)
+            for text in (printed, MANUAL.read_text())
+        )
+        assert found[1].split() == quoted[1].split()
+        assert float(found[2]) == pytest.approx(float(quoted[2]), rel=0.01)
+
+
 def test_lora_on_unequal_clients_equals_a_plain_loop():
-    names = example(0, {})
-    assert len(drawn()) == 2 and BLOCKS[0].count("\n") < 40
+    names = example(1, {})
+    assert len(drawn()) == 2 and BLOCKS[1].count("\n") < 40
     model, clients, run = names["model"], names["clients"], names["runs"][0]
     collate, pooled = names["default_data_collator"], [r for c in clients for r in c]
     sizes = [len(client) for client in clients]
@@ -191,7 +203,7 @@ def manual(tmp_path_factory):
         patch.chdir(tmp_path_factory.mktemp("codec"))
         names = runpy.run_path(str(EXAMPLES / "own_codec.py"))
     assert len(drawn()) == 3
-    for index in range(1, len(BLOCKS)):
+    for index in range(2, len(BLOCKS)):
         example(index, names)
     return names
 
