@@ -41,9 +41,9 @@ public struct StalenessEstimate: Sendable {
         let fe = updateShare.value ?? f
         return results.map { result in
             let logged = result.logged
-            return logged.passedAtWork.indices.map { rank in
-                let concurrent = fe * logged.passedAtWork[rank]
-                let interrupted = Double(logged.missedInUpdate[rank]) + f * Double(logged.missedAnywhere[rank])
+            return logged.peerUpdatesWhileRunning.indices.map { rank in
+                let concurrent = fe * logged.peerUpdatesWhileRunning[rank]
+                let interrupted = Double(logged.missedInUpdate[rank]) + f * Double(logged.missedAtUnknownPlace[rank])
                 return UInt64((concurrent + interrupted).rounded())
             }
         }
@@ -61,11 +61,11 @@ public struct StalenessEstimate: Sendable {
         func sum(_ figure: (LoggedDelays) -> [UInt64]) -> Double {
             logs.reduce(0) { $0 + Double(figure($1).reduce(0, +)) }
         }
-        let (inUpdate, anywhere) = (sum(\.missedInUpdate), sum(\.missedAnywhere))
-        let missed = inUpdate + anywhere + sum(\.missedElsewhere)
-        let perUpdate = (sum(\.passed) - missed) / updates
-        let concurrency = (updateShare.value ?? f) * perUpdate
-        let interruption = (inUpdate + f * anywhere) / updates
+        let (inUpdate, atUnknownPlace) = (sum(\.missedInUpdate), sum(\.missedAtUnknownPlace))
+        let missed = inUpdate + atUnknownPlace + sum(\.missedBetweenUpdates)
+        let peerUpdatesPerUpdate = (sum(\.peerUpdates) - missed) / updates
+        let concurrency = (updateShare.value ?? f) * peerUpdatesPerUpdate
+        let interruption = (inUpdate + f * atUnknownPlace) / updates
 
         // The error of interpolating between two log entries: an absence may begin and end anywhere between them.
         let absences = Double(logs.reduce(0) { $0 + $1.absences })
@@ -73,14 +73,19 @@ public struct StalenessEstimate: Sendable {
         let interpolation =
             absences > 0 ? Double(logPeriod) * missed / max(1, absentTicks) * (absences / 6).squareRoot() / updates : 0
         func root(_ errors: Double...) -> Double { errors.reduce(0) { $0 + $1 * $1 }.squareRoot() }
-        let squares = logs.reduce(0) { $0 + f * (1 - f) * $1.squaresAnywhere + Self.misplaced * $1.squaresPlaced }
+        let squares = logs.reduce(0) {
+            $0 + f * (1 - f) * $1.squaresAtUnknownPlace + Self.misplaced * $1.squaresAtKnownPlace
+        }
         let errors = (
             concurrency: root(
-                perUpdate * updateShare.standardError, interpolation, 0.0015 * perUpdate, Self.windowBias * concurrency),
+                peerUpdatesPerUpdate * updateShare.standardError, interpolation, 0.0015 * peerUpdatesPerUpdate,
+                Self.windowBias * concurrency),
             interruption: root(
                 interpolation, 0.0015, 0.005 * interruption, squares.squareRoot() / updates)
         )
-        let interrupted = logs.reduce(0.0) { $0 + Double($1.inUpdate.count) + f * Double($1.anywhere.count) }
+        let interrupted = logs.reduce(0.0) {
+            $0 + Double($1.stalenessInUpdate.count) + f * Double($1.stalenessAtUnknownPlace.count)
+        }
         return StalenessParts(
             concurrency: .init(concurrency, standardError: errors.concurrency),
             interruption: .init(interruption, standardError: errors.interruption),
@@ -92,8 +97,10 @@ public struct StalenessEstimate: Sendable {
     /// updates are assumed to have the same distribution as `stamped`.
     public func distribution(_ stamped: StalenessRecorder, _ result: UpdateMerge.Result) -> StalenessRecorder {
         let (all, logged) = (StalenessRecorder(), result.logged)
-        all.merge(logged.inUpdate)
-        all.merge(logged.anywhere, as: UInt64(((timeShare.value ?? 0) * Double(logged.anywhere.count)).rounded()))
+        all.merge(logged.stalenessInUpdate)
+        all.merge(
+            logged.stalenessAtUnknownPlace,
+            as: UInt64(((timeShare.value ?? 0) * Double(logged.stalenessAtUnknownPlace.count)).rounded()))
         all.merge(stamped, as: logged.updates - min(logged.updates, all.count))
         return all
     }

@@ -63,7 +63,7 @@ public import Platform
     private(set) var windows = ProbeWindows(start: 0, period: 1, length: 1, updatesPerLook: 1)
     private var modeEnd: UInt64 = 0
     private var counted: Range<UInt64> = 0..<0
-    private var lastLook: (time: UInt64, completed: UInt64) = (0, 0)
+    private var lastCheck: (time: UInt64, completed: UInt64) = (0, 0)
 
     let thresholds: Thresholds
     /// Returns the number of context switches of the worker's thread so far.
@@ -72,10 +72,10 @@ public import Platform
     /// In a replay, the context switches of the worker whose updates are replayed; nil otherwise.
     var replayedSwitches: UInt64?
     /// The usual ticks between two checks of the clock.
-    private var usual = RunningMedian()
+    private var usualCheckTicks = RunningMedian()
     /// Whether an update since the last check was interrupted between its read and its write; nil if unknown.
     private var wasInterrupted: Bool? = false
-    private var lastEntry: UInt64 = 0
+    private var lastEntryTime: UInt64 = 0
 
     /// A log with room for `capacity` stamped updates of a stretch, 32 bytes each. Only used entries take memory. This
     /// log does not detect absences.
@@ -109,24 +109,24 @@ public import Platform
     var work: ClosedRange<UInt64> { count == 0 ? 0...0 : self[0].begin...self[count - 1].begin }
 
     /// The usual length of an update in ticks; 0 if unknown.
-    var usualUpdateTicks: Double { Double(usual.value) / Double(updatesPerLook) }
+    var usualUpdateTicks: Double { Double(usualCheckTicks.value) / Double(updatesPerLook) }
 
     // MARK: The worker's thread
 
     /// Begins a stretch at `now`, and clears the log. `completed` is the number of updates that the worker has made so
     /// far.
     public func begin(_ windows: ProbeWindows, at now: UInt64, completed: UInt64) {
-        usual.scale(by: Double(windows.updatesPerLook) / Double(updatesPerLook))
+        usualCheckTicks.scale(by: Double(windows.updatesPerLook) / Double(updatesPerLook))
         self.windows = windows
         count = 0
         wasInterrupted = false
         switchesSeen = replayedSwitches ?? contextSwitches()
-        note(now, completed)
-        enter(at: now, completed)
+        appendEntry(now, completed)
+        switchMode(at: now, completed)
     }
 
     /// The number of updates to make before the next call of `look`.
-    public func updatesUntilLook(completed: UInt64) -> Int { updatesPerLook - Int(completed &- lastLook.completed) }
+    public func updatesUntilLook(completed: UInt64) -> Int { updatesPerLook - Int(completed &- lastCheck.completed) }
 
     /// Checks whether a window has opened or closed.
     public func look(at now: UInt64, completed: UInt64) { look(at: now, completed: completed, interrupted: nil) }
@@ -137,23 +137,23 @@ public import Platform
     /// the last call. It is nil if the system has no such marks.
     public func look(at now: UInt64, completed: UInt64, interrupted: Bool?) {
         if interrupted != false { wasInterrupted = interrupted }
-        let updates = Int(completed &- lastLook.completed)
+        let updates = Int(completed &- lastCheck.completed)
         // The worker ran out of rows before the check was due. The count of updates continues with its next rows.
         if updates < updatesPerLook && now < modeEnd { return }
-        let elapsed = now &- lastLook.time
-        if updates == updatesPerLook { usual.add(elapsed) }
+        let elapsed = now &- lastCheck.time
+        if updates == updatesPerLook { usualCheckTicks.add(elapsed) }
         if isLate(elapsed, updates) {
             noteAbsence(until: now, completed)
-        } else if now &- lastEntry >= thresholds.logPeriod {
-            note(now, completed)
+        } else if now &- lastEntryTime >= thresholds.logPeriod {
+            appendEntry(now, completed)
         }
         if now >= modeEnd || isFull && mode != .away {
-            if lastEntry < lastLook.time { note(lastLook.time, lastLook.completed) }
-            if lastEntry < now { note(now, completed) }
-            enter(at: now, completed)
+            if lastEntryTime < lastCheck.time { appendEntry(lastCheck.time, lastCheck.completed) }
+            if lastEntryTime < now { appendEntry(now, completed) }
+            switchMode(at: now, completed)
         }
         wasInterrupted = false
-        lastLook = (now, completed)
+        lastCheck = (now, completed)
     }
 
     /// The window that is open while `mode` is `stamping`.
@@ -179,25 +179,25 @@ public import Platform
     /// Ends a series of updates that were stamped in `window`, at `now`.
     public func leave(_ window: StampingWindow, at now: UInt64, completed: UInt64) {
         count = window.count
-        note(now, completed)
-        lastLook = (now, completed)
-        if now >= modeEnd || isFull { enter(at: now, completed) }
+        appendEntry(now, completed)
+        lastCheck = (now, completed)
+        if now >= modeEnd || isFull { switchMode(at: now, completed) }
     }
 
     /// Ends the stretch.
     public func finish(at now: UInt64, completed: UInt64) {
         if count == capacity { count -= 1 }
-        if completed > lastLook.completed, isLate(now &- lastLook.time, Int(completed &- lastLook.completed)) {
+        if completed > lastCheck.completed, isLate(now &- lastCheck.time, Int(completed &- lastCheck.completed)) {
             return noteAbsence(until: now, completed)
         }
-        note(now, completed)
+        appendEntry(now, completed)
         mode = .away
     }
 
     // MARK: The log
 
     private func isLate(_ ticks: UInt64, _ updates: Int) -> Bool {
-        ticks > usual.value &* UInt64(updates) / UInt64(updatesPerLook) &+ thresholds.absence
+        ticks > usualCheckTicks.value &* UInt64(updates) / UInt64(updatesPerLook) &+ thresholds.absence
     }
 
     private func absence(_ interrupted: Bool?) -> UpdateStamps.Absence {
@@ -208,24 +208,24 @@ public import Platform
     }
 
     private func noteAbsence(until now: UInt64, _ completed: UInt64) {
-        if lastEntry < lastLook.time { note(lastLook.time, lastLook.completed) }
-        note(now, completed, absence(wasInterrupted))
+        if lastEntryTime < lastCheck.time { appendEntry(lastCheck.time, lastCheck.completed) }
+        appendEntry(now, completed, absence(wasInterrupted))
     }
 
     private var isFull: Bool { count >= capacity - Self.reserve }
 
-    private func note(_ now: UInt64, _ completed: UInt64, _ absence: UpdateStamps.Absence? = nil) {
+    private func appendEntry(_ now: UInt64, _ completed: UInt64, _ absence: UpdateStamps.Absence? = nil) {
         guard count < capacity else { return }
         unsafe stamps[count] = UpdateStamps(begin: now, completed: completed, absence: absence)
         count += 1
-        lastEntry = now
+        lastEntryTime = now
     }
 
     /// Changes to the mode that `windows` prescribes for the time `now`. If the log is full, the rest of the stretch is
     /// not recorded.
-    private func enter(at now: UInt64, _ completed: UInt64) {
+    private func switchMode(at now: UInt64, _ completed: UInt64) {
         (mode, modeEnd, counted) = isFull ? (.away, .max, 0..<0) : windows.phase(at: now)
-        lastLook = (now, completed)
+        lastCheck = (now, completed)
     }
 }
 

@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test func `a worker that was away made half of the updates around its absence before, and half after it`() throws {
-        var applied = AppliedUpdates(try Self.log(updates: 600, absence: true))
+        var applied = UpdateCountCursor(try Self.log(updates: 600, absence: true))
         let counts = [500, 1_000, 1_049, 1_050, 3_000, 5_050, 5_070, 5_100, 10_000].map { applied.count(at: $0) }
         #expect(counts == [50, 100, 104, 105, 105, 105, 107, 110, 600])
     }

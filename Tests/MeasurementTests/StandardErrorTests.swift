@@ -11,13 +11,13 @@ import Testing
             .init(index: 0, ticks: (10, 50), updates: (1, 2)), .init(index: 1, ticks: (20, 70), updates: (3, 4)),
             .init(index: 2, ticks: (30, 80), updates: (2, 4)),
         ]
-        (result.logged.updates, result.logged.passed) = (1_000, [0, 7_800])
-        (result.logged.missedInUpdate, result.logged.missedAnywhere) = ([0, 450], [0, 200])
-        result.logged.missedElsewhere = [0, 150]
+        (result.logged.updates, result.logged.peerUpdates) = (1_000, [0, 7_800])
+        (result.logged.missedInUpdate, result.logged.missedAtUnknownPlace) = ([0, 450], [0, 200])
+        result.logged.missedBetweenUpdates = [0, 150]
         (result.logged.absences, result.logged.absentTicks) = (24, 5_000)
-        (result.logged.squaresPlaced, result.logged.squaresAnywhere) = (90_000, 16_000)
-        result.logged.inUpdate.record(90, count: 5)
-        result.logged.anywhere.record(20, count: 10)
+        (result.logged.squaresAtKnownPlace, result.logged.squaresAtUnknownPlace) = (90_000, 16_000)
+        result.logged.stalenessInUpdate.record(90, count: 5)
+        result.logged.stalenessAtUnknownPlace.record(20, count: 10)
         var estimate = StalenessEstimate()
         estimate.add(windowsOf: [result])
         let parts = try #require(estimate.parts([result], logPeriod: 250))

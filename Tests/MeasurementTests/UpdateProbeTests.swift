@@ -44,7 +44,7 @@ import Testing
             let passed = simulated.applied(by: 1, at: time.upperBound) - simulated.applied(by: 1, at: time.lowerBound)
             #expect(
                 abs(Int(result.logged.updates) - exact.count) < 25
-                    && abs(Int(result.logged.passed[1]) - Int(passed)) < 25)
+                    && abs(Int(result.logged.peerUpdates[1]) - Int(passed)) < 25)
         }
     }
 

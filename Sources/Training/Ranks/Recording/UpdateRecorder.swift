@@ -28,7 +28,7 @@ final class UpdateRecorder: @unchecked Sendable {
     private var collected: (t: UInt64, count: UInt64) = (0, 0)
 
     private let rank: Int
-    private let isOn: Bool
+    private let recordsStaleness: Bool
     private let seesInterruptions: Bool
     /// Whether the times of updates are recorded.
     let notesTimes: Bool
@@ -37,7 +37,7 @@ final class UpdateRecorder: @unchecked Sendable {
     /// Whether steps are discarded if their modelled delay was cut short.
     private let discardsSteps: Bool
     /// Updates until the next wait for the lock is sampled.
-    private var waitsLeft: Int
+    private var updatesUntilWaitSample: Int
     /// How long the current update waited for the lock; 0 if this wait is not sampled.
     private var waitedTicks: UInt64 = 0
     /// The version of the window when the last sampled wait began.
@@ -51,11 +51,12 @@ final class UpdateRecorder: @unchecked Sendable {
             countsSleep ? threadContextSwitches() : threadInterruptions()
         }
         discardsSteps = recording.discardsSteps && !isServer
-        isOn = recording.isOn
+        recordsStaleness = recording.isOn
         seesInterruptions = recording.seesInterruptions
         keepsLog = recording.keepsLog
         // The workers' samples are staggered, so that short runs have some.
-        waitsLeft = recording.samplesLockWaits ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
+        updatesUntilWaitSample =
+            recording.samplesLockWaits ? 1 + (LockWaits.period / 2 + 37 * rank) % LockWaits.period : .max
         keepsEvents = recording.keptEvents > 0
         notesTimes = recording.hasModelledTimes || keepsLog
         let traceCapacity = isServer ? 0 : recording.traceCapacity
@@ -82,7 +83,7 @@ final class UpdateRecorder: @unchecked Sendable {
     // MARK: Staleness
 
     /// False in steps that will be discarded.
-    private var isRecording: Bool { isOn && !(discardsSteps && run.hasEndedWallWaits) }
+    private var isRecording: Bool { recordsStaleness && !(discardsSteps && run.hasEndedWallWaits) }
 
     @inline(__always) func record(staleness tau: UInt64) { if isRecording { staleness.record(tau) } }
 
@@ -93,10 +94,14 @@ final class UpdateRecorder: @unchecked Sendable {
     }
 
     func record(read versions: [UInt64]) {
-        if !isOn { return }
-        var (least, most) = (UInt64.max, UInt64(0))
-        for version in versions { (least, most) = (min(least, version), max(most, version)) }
-        readSpan.record(most - least)
+        if !recordsStaleness { return }
+        var oldest = UInt64.max
+        var newest: UInt64 = 0
+        for version in versions {
+            oldest = min(oldest, version)
+            newest = max(newest, version)
+        }
+        readSpan.record(newest - oldest)
     }
 
     /// Counts a gradient that was collected for update `t`, which takes several.
@@ -123,8 +128,9 @@ final class UpdateRecorder: @unchecked Sendable {
 
     /// The same for update `t` of window `chunk`, if the model is in several.
     func recordUpdate(chunk: Int, read: UInt64, t: UInt64) {
-        let (tau, isLast) = (t - read, chunk == observers.count - 1)
-        if isOn { observers[chunk].staleness.record(tau) }
+        let tau = t - read
+        let isLast = chunk == observers.count - 1
+        if recordsStaleness { observers[chunk].staleness.record(tau) }
         if seesInterruptions { interrupted.record(tau, isLastPart: isLast) }
         observers[chunk].trace?.append(t: t, tau: tau)
         if waitedTicks != 0 { recordWait(t: t, tau: tau) }
@@ -149,13 +155,13 @@ final class UpdateRecorder: @unchecked Sendable {
 
     /// See `RankWorker.beginWait`.
     @inline(__always) func beginWait(for window: () -> Window) -> UInt64 {
-        waitsLeft &-= 1
-        return waitsLeft == 0 ? startWait(for: window()) : 0
+        updatesUntilWaitSample &-= 1
+        return updatesUntilWaitSample == 0 ? beginSampledWait(for: window()) : 0
     }
 
-    @inline(never) private func startWait(for window: Window) -> UInt64 {
+    @inline(never) private func beginSampledWait(for window: Window) -> UInt64 {
         versionAtRequest = window.recentVersion
-        waitsLeft = LockWaits.period
+        updatesUntilWaitSample = LockWaits.period
         return StampClock.best.now()
     }
 
@@ -172,27 +178,27 @@ final class UpdateRecorder: @unchecked Sendable {
     // MARK: Other processes
 
     /// Adds everything recorded so far to a letter. The traces are cleared, because each letter adds to the earlier ones.
-    func addCounts(to letter: inout ControlMessage, withLog: Bool) {
-        letter.add((dropped, collected, interrupted.counts))
-        letter.add(all: lags.map { ($0.key, $0.value) })
-        letter.add(all: readSpan.contents)
+    func addCounts(to message: inout ControlMessage, withLog: Bool) {
+        message.add((dropped, collected, interrupted.counts))
+        message.add(all: lags.map { ($0.key, $0.value) })
+        message.add(all: readSpan.contents)
         for observer in observers {
-            letter.add(all: observer.staleness.contents)
-            letter.add(all: observer.trace?.drain() ?? [])
-            letter.add(all: withLog ? observer.log : [])
+            message.add(all: observer.staleness.contents)
+            message.add(all: observer.trace?.drain() ?? [])
+            message.add(all: withLog ? observer.log : [])
         }
     }
 
     /// Takes over what the recorder of the same rank in another process has recorded.
-    func takeCounts(from letter: inout ControlMessage) {
-        (dropped, collected, interrupted.counts) = letter.take((UInt64, (UInt64, UInt64), (UInt64, UInt64, Bool)).self)
-        lags = Dictionary(uniqueKeysWithValues: letter.takeAll((Int, NeighbourLag).self))
-        readSpan.contents = letter.takeAll()
+    func takeCounts(from message: inout ControlMessage) {
+        (dropped, collected, interrupted.counts) = message.take((UInt64, (UInt64, UInt64), (UInt64, UInt64, Bool)).self)
+        lags = Dictionary(uniqueKeysWithValues: message.takeAll((Int, NeighbourLag).self))
+        readSpan.contents = message.takeAll()
         for observer in observers {
-            observer.staleness.contents = letter.takeAll()
-            let entries = letter.takeAll(UInt64.self)
+            observer.staleness.contents = message.takeAll()
+            let entries = message.takeAll(UInt64.self)
             observer.trace?.append(drained: entries)
-            observer.log = letter.takeAll()
+            observer.log = message.takeAll()
         }
     }
 }

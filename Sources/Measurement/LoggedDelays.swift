@@ -1,0 +1,91 @@
+/// The updates that other workers made while one worker trained, and the part of them that fell into its absences.
+///
+/// An absence is a time in which the worker was paused: see `UpdateProbe`. All updates count, whether they were stamped
+/// or not.
+struct LoggedDelays: Sendable {
+    /// The number of this worker's own updates.
+    var updates: UInt64 = 0
+    /// Updates by each rank between the first and the last entry of this worker's log.
+    var peerUpdates: [UInt64]
+    /// The parts of `peerUpdates` that fell into this worker's absences: those between the read and the write of an update,
+    /// those elsewhere in its loop, and those at an unknown place.
+    var missedInUpdate: [UInt64]
+    var missedBetweenUpdates: [UInt64]
+    var missedAtUnknownPlace: [UInt64]
+    /// The number of this worker's absences, and their total length in ticks.
+    var absences = 0
+    var absentTicks = 0.0
+    /// The sum of the squared numbers of missed updates, over the absences at a known place and over those at an
+    /// unknown place.
+    var squaresAtKnownPlace = 0.0
+    var squaresAtUnknownPlace = 0.0
+    /// The number of updates missed in each absence, for absences between a read and a write, and for those at an
+    /// unknown place. For the former, this number is the staleness of the interrupted update.
+    let stalenessInUpdate = StalenessRecorder()
+    let stalenessAtUnknownPlace = StalenessRecorder()
+
+    init(workers: Int) {
+        peerUpdates = Array(repeating: 0, count: workers)
+        missedInUpdate = peerUpdates
+        missedBetweenUpdates = peerUpdates
+        missedAtUnknownPlace = peerUpdates
+    }
+
+    /// Adds a stretch of training. `probes` are the logs of all workers. With `time`, only that part of the stretch counts.
+    mutating func add(rank: Int, of probes: [UpdateProbe], during time: ClosedRange<UInt64>? = nil) {
+        let ownLog = probes[rank]
+        guard ownLog.count > 1 else { return }
+        let last = ownLog.count - 1
+        if let time {
+            var cursor = UpdateCountCursor(ownLog)
+            let before = cursor.count(at: time.lowerBound)
+            updates &+= cursor.count(at: time.upperBound) &- before
+        } else {
+            updates &+= ownLog[last].completed &- ownLog[0].completed
+        }
+        let time = time ?? ownLog.work
+        // Times at which to count the others' updates: the start and the end of each absence.
+        var absences: [(from: UInt64, to: UInt64, place: UpdateStamps.Absence)] = []
+        for index in 1...last {
+            guard let place = ownLog[index].absence else { continue }
+            let (before, after) = (ownLog[index - 1], ownLog[index])
+            // The worker also made updates between the two entries. Half of their time is taken to be before the
+            // absence, half after it.
+            let work = Double(after.completed &- before.completed) * ownLog.usualUpdateTicks
+            let margin = UInt64(min(work, Double(after.begin &- before.begin)) / 2)
+            let (from, to) = (max(time.lowerBound, before.begin &+ margin), min(time.upperBound, after.begin &- margin))
+            if from <= to { absences.append((from, to, place)) }
+        }
+        var missed = [UInt64](repeating: 0, count: absences.count)
+        for peer in probes.indices where peer != rank {
+            var cursor = UpdateCountCursor(probes[peer])
+            let atBegin = cursor.count(at: time.lowerBound)
+            for (index, absence) in absences.enumerated() {
+                let before = cursor.count(at: absence.from)
+                let count = cursor.count(at: absence.to) &- before
+                missed[index] &+= count
+                switch absence.place {
+                case .inUpdate: missedInUpdate[peer] &+= count
+                case .betweenUpdates: missedBetweenUpdates[peer] &+= count
+                case .unknown: missedAtUnknownPlace[peer] &+= count
+                }
+            }
+            peerUpdates[peer] &+= cursor.count(at: time.upperBound) &- atBegin
+        }
+        self.absences += absences.count
+        for (absence, count) in zip(absences, missed) {
+            absentTicks += Double(absence.to &- absence.from)
+            let square = Double(count) * Double(count)
+            if absence.place == .unknown { squaresAtUnknownPlace += square } else { squaresAtKnownPlace += square }
+            if absence.place == .inUpdate { stalenessInUpdate.record(count) }
+            if absence.place == .unknown { stalenessAtUnknownPlace.record(count) }
+        }
+    }
+
+    /// Updates by each rank while this worker was not paused.
+    var peerUpdatesWhileRunning: [Double] {
+        peerUpdates.indices.map {
+            Double(peerUpdates[$0] &- missedInUpdate[$0] &- missedBetweenUpdates[$0] &- missedAtUnknownPlace[$0])
+        }
+    }
+}

@@ -1,0 +1,122 @@
+// Reads the graph and its weights from an algorithm's settings. Any thread may use these plain values.
+
+public import Graphs
+internal import Messaging
+public import Platform
+public import SwitchModel
+
+/// The settings `topology`, `weights` and `anyway` of an algorithm on a graph, and the mixing matrix that follows from them.
+@_documentation(visibility: internal)
+public struct GraphSettings: Sendable {
+    /// The setting `topology`. Algorithms with weights of their own have no other setting of the graph.
+    public static let graphFacts = SettingFacts(
+        "topology", default: "ring", "graph of the workers, one of `relaxed topology`, such as `torus:rows=4`")
+
+    public static let facts = [
+        graphFacts,
+        SettingFacts(
+            "weights", default: "standard",
+            "`uniform`, `metropolis`, `lazy`, `fastest` or `standard` "
+                + "(the graph's own, or uniform if regular, metropolis if not)"
+        ),
+        SettingFacts("anyway", default: "no", "`yes` allows graphs with rho = 1, on which models never agree"),
+    ]
+
+    public let mixing: Mixing
+    /// The number of steps until information from any rank has reached all ranks.
+    public let diameter: Int
+
+    private enum Answer: String, CaseIterable { case no, yes }
+
+    /// Reads the settings. `rule` is the default of `weights`. Throws if some rank never reaches another. Also throws
+    /// if the mixing matrix does not connect all workers, unless `anyway` is `yes`.
+    public init(
+        _ settings: inout NamedSettings, for run: RunPlan, weights rule: MixingRule = .standard
+    ) throws(InputError) {
+        let place = settings.place
+        let (graph, choice) = try Self.graph(&settings, for: run)
+        let weights = try settings.choice("weights", MixingRule.self, default: rule)
+        mixing = try Mixing(graph, weights, at: place)
+        let allowsDisconnected = try settings.choice("anyway", Answer.self) == .yes
+        guard let diameter = graph.diameter, mixing.isConnected || allowsDisconnected else {
+            throw InputError(
+                at: place, found: "\(choice.description) of \(run.workers) workers, which are not all connected",
+                expected: "a graph whose rho is below 1, so that models can agree"
+                    + (graph.diameter == nil ? "" : " (anyway=yes allows this one)"))
+        }
+        self.diameter = max(1, diameter)
+    }
+
+    private init(_ mixing: Mixing, diameter: Int) {
+        self.mixing = mixing
+        self.diameter = diameter
+    }
+
+    /// The graph that the setting `topology` names, for N workers.
+    static func graph(
+        _ settings: inout NamedSettings, for run: RunPlan
+    ) throws(InputError) -> (graph: any Graph, choice: GraphChoice) {
+        let choice = try GraphChoice(settings.value("topology") ?? .text("ring"), at: settings.place)
+        let graph = try choice.make(workers: run.workers, seed: run.options.seed, at: settings.place)
+        for (a, b) in run.options.faults.cutLinks where !graph.links(a, b) && !graph.links(b, a) {
+            throw InputError(
+                at: .faults, found: "a cut of the link \(a)-\(b)",
+                expected: "a link of the graph \(choice.description)")
+        }
+        return (graph, choice)
+    }
+
+    /// The graph that `topology` names and its diameter, at least 1, for algorithms with weights of their own. Throws
+    /// if not all workers are connected.
+    static func connectedGraph(
+        _ settings: inout NamedSettings, for run: RunPlan
+    ) throws(InputError) -> (graph: any Graph, diameter: Int) {
+        let (graph, choice) = try Self.graph(&settings, for: run)
+        guard !graph.isDisconnectedOnPurpose, let diameter = graph.diameter else {
+            throw InputError(
+                at: settings.place,
+                found: "\(choice.description) of \(run.workers) workers, which are not all connected",
+                expected: "a graph with a path from each worker to all others, so that models can agree")
+        }
+        return (graph, max(1, diameter))
+    }
+
+    /// The same graph with the weights of another rule.
+    func with(_ rule: MixingRule, at place: String) throws(InputError) -> GraphSettings {
+        GraphSettings(try Mixing(mixing.graph, rule, at: place), diameter: diameter)
+    }
+
+    /// Throws unless W is symmetric and the same in every round.
+    func requireSymmetric(for algorithm: String, at place: String) throws(InputError) {
+        guard mixing.period == 1, !mixing.graph.isDirected, mixing.isSymmetric else {
+            throw InputError(
+                at: place, found: "\(algorithm) on \(mixing.graph.name)",
+                expected: "a graph that stays the same, with the same weights both ways")
+        }
+    }
+
+    public var graph: any Graph { mixing.graph }
+
+    /// A round in which each rank sends `elements` floats to its targets.
+    public func shape(elements: Int) -> ExchangeShape { Self.shape(of: graph, elements: elements) }
+}
+
+extension Graph {
+    /// Whether one rank ever sends to another.
+    fileprivate func links(_ from: Int, _ to: Int) -> Bool {
+        (0..<period).contains { targets(of: from, round: $0).contains(to) }
+    }
+}
+
+extension NeighbourPrograms {
+    /// One round of a graph.
+    public init(_ graph: any Graph, round: Int, megabytes: Double) {
+        let ranks = 0..<graph.workers
+        self.init(
+            targets: ranks.map { graph.slots(of: $0, round: round) },
+            sources: ranks.map { rank in
+                let sources = graph.sources(of: rank, round: round)
+                return graph.receivingOrder(of: rank, round: round).map { sources[$0] }
+            }, megabytes: megabytes)
+    }
+}
