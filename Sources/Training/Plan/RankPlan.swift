@@ -26,7 +26,7 @@ final class RankPlan: Sendable {
     /// The processes among which the ranks are divided; nil for this process alone.
     let processes: RankLayout?
     /// Where the run's model lives.
-    let home: any EvaluatedModelSource.Type
+    let modelSource: any EvaluatedModelSource.Type
     /// The chunks of the model, one for each window of a server; empty without such windows.
     let chunks: [ModelChunk]
     let steps: StepCounts
@@ -54,19 +54,19 @@ final class RankPlan: Sendable {
         exchange = algorithm.exchange
         rankCount = algorithm.ranks(workers: run.workers)
         processes = options.clock.processes
-        home =
+        modelSource =
             switch evaluates {
-            case .rank0: hasRounds ? ActiveServerHome.self : RankZeroHome.self
-            case .mean: WorkersHome.self
-            case .window: ServerHome.self
-            case .windows: WindowsHome.self
+            case .rank0: hasRounds ? ActiveServerSource.self : RankZeroSource.self
+            case .mean: WorkerMeanSource.self
+            case .window: ServerWindowSource.self
+            case .windows: WindowMeanSource.self
             }
         chunks = evaluates == .window ? algorithm.chunks(parameters: d) : []
         steps = run.steps(of: algorithm).probed(for: run)
         clock = RankClock(options.clock)
         let isVirtual = options.clock.kind.isVirtual
         pauses = PauseRule(
-            pauser: isVirtual || home.pauser == .server ? home.pauser : .everyRank,
+            pauser: isVirtual || modelSource.pauser == .server ? modelSource.pauser : .everyRank,
 
             isAtEverySegment: isVirtual || evaluates == .window && federation == nil,
             canBeMissed: !isVirtual || options.replay != nil)

@@ -219,7 +219,8 @@ final class ProcessRanks: RankGroup {
         letter.add(all: local.schedule == nil || isLast ? [] : plan.run.capabilities.host?.exportState() ?? [])
         let own = workers[fabric.localRanks]
         for worker in own {
-            let hasModel = !isLast && plan.home == (worker.isServer ? ActiveServerHome.self : WorkersHome.self)
+            let hasModel =
+                !isLast && plan.modelSource == (worker.isServer ? ActiveServerSource.self : WorkerMeanSource.self)
             report(of: worker, hasModel: hasModel, isLast: isLast).add(to: &letter)
             worker.addCounts(to: &letter, isLast: isLast)
         }

@@ -10,7 +10,7 @@ internal import Synchronization
 final class RankRunner: Runner {
     let group: any RankGroup
     private let plan: RankPlan
-    private let home: any EvaluatedModelSource
+    private let modelSource: any EvaluatedModelSource
     private let recorder: RankRecorder
     /// x_0.
     private var start: [Float] = []
@@ -24,7 +24,7 @@ final class RankRunner: Runner {
     init(_ group: any RankGroup) throws(InputError) {
         (self.group, plan) = (group, group.local.plan)
         recorder = try RankRecorder(group)
-        home = try plan.home.init(group.local)
+        modelSource = try plan.modelSource.init(group.local)
         for window in plan.algorithm.ownWindows {
             try group.local.fabric.openWindow(window.name, on: window.owner, count: window.count, isCounted: false)
         }
@@ -36,14 +36,14 @@ final class RankRunner: Runner {
         let workers = group.local.workers
         for worker in workers { worker.x.begin(at: start) }
         for worker in workers where worker.pauses.model !== worker.x { worker.pauses.model.begin(at: start) }
-        home.fill(with: start)
+        modelSource.fill(with: start)
         // Each model depends on all others, including those of other processes.
         try plan.startSpread?.scatter(
             workers.map { worker throws(InputError) in
                 plan.localRanks.contains(worker.rank) ? worker.x : try Vector(count: start.count)
             }, around: start)
         try group.collect()
-        if group.isLeader { own = home.ownModels(in: group, atEndOf: nil) }
+        if group.isLeader { own = modelSource.ownModels(in: group, atEndOf: nil) }
     }
 
     // MARK: Segments
@@ -89,18 +89,20 @@ final class RankRunner: Runner {
         var standstill = try proceed(Advance(segmentsPerEpoch: count, evaluated: segment))
         var seconds: Double?
         // If all updates have been made, or those in flight will be discarded, the run only has to end.
-        while standstill == .paused, hasCutWaitsShort || mayBePassed && home.steps >= schedule.end(ofSegment: last) {
+        while standstill == .paused,
+            hasCutWaitsShort || mayBePassed && modelSource.steps >= schedule.end(ofSegment: last)
+        {
             seconds = seconds ?? schedule.reachedSeconds
             // Workers with models of their own would otherwise make more updates.
             standstill = try proceed(
                 Advance(segmentsPerEpoch: count, evaluated: last, closesWindows: plan.steps.areUpdates))
         }
         state.seconds = seconds ?? schedule.reachedSeconds
-        note(home.steps, in: &state)
+        note(modelSource.steps, in: &state)
         isAtProbe = isProbe(segment)
         if !isAtProbe { recorder.endSegment(updates: state.updates, hasSteps: true) }
         own = nil
-        own = home.ownModels(in: group, atEndOf: standstill == .paused ? segment : nil)
+        own = modelSource.ownModels(in: group, atEndOf: standstill == .paused ? segment : nil)
         if standstill == .overflowed || group.local.workers.contains(where: \.sawNonFinite) { return .notFinite }
         return standstill == .ended ? .over : .goesOn
     }
@@ -120,7 +122,7 @@ final class RankRunner: Runner {
 
     // MARK: The model
 
-    private var parameters: [Float] { home.parameters(own) }
+    private var parameters: [Float] { modelSource.parameters(own) }
     func keep() { kept = parameters }
 
     var hasChanged: Bool {

@@ -1,7 +1,7 @@
 // Finds the model of workers that each have their own. The coordinator's thread uses it.
 
 /// The model is the mean of the x of the workers that take part.
-final class WorkersHome: EvaluatedModelSource {
+final class WorkerMeanSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.lastWorker
     private let workers: [RankWorker]
 

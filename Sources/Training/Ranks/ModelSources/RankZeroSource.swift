@@ -3,7 +3,7 @@
 internal import Messaging
 
 /// The model is the x of rank 0.
-final class RankZeroHome: EvaluatedModelSource {
+final class RankZeroSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.rankZero
     private let worker: RankWorker
 

@@ -4,7 +4,7 @@ internal import Messaging
 internal import Platform
 
 /// The model is in a window for each of its chunks.
-final class ServerHome: EvaluatedModelSource {
+final class ServerWindowSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.firstWorker
     private let ranks: LocalRanks
     private var windows: [Vector] = []

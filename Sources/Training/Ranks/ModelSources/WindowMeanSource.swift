@@ -4,7 +4,7 @@ internal import Messaging
 internal import Platform
 
 /// The model is the mean of the workers' windows.
-final class WindowsHome: EvaluatedModelSource {
+final class WindowMeanSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.firstWorker
     private let fabric: Fabric
     private let windows: [Vector]

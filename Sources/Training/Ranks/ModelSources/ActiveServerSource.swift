@@ -3,7 +3,7 @@
 internal import Messaging
 
 /// The model is the x of the server, which leads the run: all other ranks wait for its messages.
-final class ActiveServerHome: EvaluatedModelSource {
+final class ActiveServerSource: EvaluatedModelSource {
     static let pauser = PauseRule.Pauser.server
     private let server: RankWorker
 
