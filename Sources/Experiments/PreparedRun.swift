@@ -52,7 +52,7 @@ public struct PreparedRun: Sendable {
     let trialTiming: WorkerCountTrial.Timing?
     package var origin = Origin()
     /// Whether a `StalenessStudy` follows the run.
-    package var isStudied = false
+    package var needsControlRuns = false
     /// What other processes find a run by. `number` counts the runs of the variant with N workers.
     package typealias Place = (variant: Int, workers: Int, number: Int)
     package var place: Place?
@@ -194,7 +194,7 @@ public struct PreparedRun: Sendable {
         trial.problem = tuner?.heldOut ?? problem
         (trial.options, trial.tuner) = (options.watchingAllTheWay(on: trial.problem), nil)
         trial.options.stepSize = stepSize
-        trial.isStudied = false
+        trial.needsControlRuns = false
         return trial
     }
 
@@ -295,7 +295,7 @@ public struct PreparedRun: Sendable {
         if let again = try fallback(after: result, team: team) {
             return try again.make(team: team, stop: stop, checkpoint: checkpoint, progress: progress)
         }
-        if isStudied {
+        if needsControlRuns {
             try Stage.controls.time {
                 let ranks = try rankPlacement.map { try WorkerTeam(placement: $0) }
                 let study = try StalenessStudy(problem, workers: workers, options, team: team, ranks: ranks, stop: stop)

@@ -20,7 +20,8 @@ package struct AlgorithmChoice {
     let focus: Focus?
     /// A study of staleness runs all of these. Otherwise the one runs that suits the rows.
     private var standard: [Algorithm]
-    let measuresStaleness: Bool
+    /// The purpose whose default algorithms apply. With `--with-train`, a staleness study adds those of `.training`.
+    let purpose: RunPurpose
     /// Notes on the default algorithms that such a study leaves out.
     let leftOut: [String]
     /// Whether only weight decay keeps the default training from using `hogwild`.
@@ -28,22 +29,23 @@ package struct AlgorithmChoice {
 
     /// `given` has the settings that differ from their defaults. Throws if the algorithms cannot use one of them.
     package init(
-        _ named: [Algorithm]?, focus: Focus?, given: Set<Setting>, clock: ClockKind, measuresStaleness: Bool,
+        _ named: [Algorithm]?, focus: Focus?, given: Set<Setting>, clock: ClockKind, purpose: RunPurpose,
         isHosted: Bool
     ) throws(InputError) {
         self.named = named
         self.focus = focus
-        self.measuresStaleness = measuresStaleness
+        self.purpose = purpose
         let inPlace = isHosted ? [] : [Algorithm(Hogwild.self)]
-        let all = measuresStaleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
+        let all =
+            purpose == .staleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
         standard = all.filter { SettingUse.missing([$0], given) == nil }
-        leftOut = (measuresStaleness && named == nil ? all : []).compactMap { algorithm in
+        leftOut = (purpose == .staleness && named == nil ? all : []).compactMap { algorithm in
             SettingUse.missing([algorithm], given).map {
                 "\(algorithm.name) is left out, because it cannot use \($0.setting)"
             }
         }
         lacksOnlyWeightDecay =
-            named == nil && !measuresStaleness && !isHosted && given.contains(.weightDecay)
+            named == nil && purpose == .training && !isHosted && given.contains(.weightDecay)
             && SettingUse.missing(inPlace, given.subtracting([.weightDecay])) == nil
         guard let named else {
             guard standard.isEmpty, let use = SettingUse.missing(all.suffix(1), given) else { return }
@@ -64,7 +66,7 @@ package struct AlgorithmChoice {
     }
 
     func compared(on kind: RowKind) -> [Algorithm] {
-        named ?? (measuresStaleness ? standard : [kind == .dense ? standard[standard.count - 1] : standard[0]])
+        named ?? (purpose == .staleness ? standard : [kind == .dense ? standard[standard.count - 1] : standard[0]])
     }
 
     /// Makes `hogwild` the default on sparse rows again, once the weight decay has become a penalty.

@@ -25,7 +25,7 @@ struct DefaultsBasis {
     }
 
     /// The bases that the runs of a record can have had, the most likely first. `cpus` is from the record's header.
-    static func candidates(for stored: [RunRecord], cpus: Int?, variesWorkers: Bool, on machine: Topology)
+    static func candidates(for stored: [RunRecord], cpus: Int?, purpose: RunPurpose, on machine: Topology)
         -> [DefaultsBasis]
     {
         let (own, possible) = (machine.defaultWorkerCount, 1...65_536)
@@ -36,10 +36,12 @@ struct DefaultsBasis {
         }
         // These records do not name the usable cores. The largest default N shows them, unless the sweep ended before it.
         struct Choice: Codable { let cores: Int }
-        let largest = stored.filter { variesWorkers || $0.settings.options?[Setting.workers.name] == nil }.compactMap {
-            ($0.figures["workerChoice"] as Choice?)?.cores ?? $0.identity?[.workers].flatMap { Int($0) }
-        }.max()
-        let mayBeCut = variesWorkers && largest?.nonzeroBitCount == 1 && Set(stored.map(\.variantName)).count == 1
+        let largest = stored.filter { purpose == .staleness || $0.settings.options?[Setting.workers.name] == nil }
+            .compactMap {
+                ($0.figures["workerChoice"] as Choice?)?.cores ?? $0.identity?[.workers].flatMap { Int($0) }
+            }.max()
+        let mayBeCut =
+            purpose == .staleness && largest?.nonzeroBitCount == 1 && Set(stored.map(\.variantName)).count == 1
         let guesses = [
             mayBeCut ? nil : largest, cpus == machine.onlineCPUs.count ? own : nil, cpus, cpus.map { $0 / 2 }, largest,
             own,

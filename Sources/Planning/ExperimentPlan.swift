@@ -31,7 +31,7 @@ package struct ExperimentPlan {
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
         let stored = try resumed.map { try RunRecords.contents(of: $0) }
         var bases = DefaultsBasis.candidates(
-            for: stored?.runs ?? [], cpus: stored?.cpus, variesWorkers: first.variesWorkers, on: machine)
+            for: stored?.runs ?? [], cpus: stored?.cpus, purpose: first.purpose, on: machine)
         var isOfVersion4 = DefaultsBasis.areOfVersion4(stored?.runs ?? [])
         // Only process 0 has the record.
         if let group = first.processes?.group {
@@ -58,7 +58,7 @@ package struct ExperimentPlan {
 
     /// The workers of a single variant read, if the user has chosen them.
     private static func readers(of request: VariantRequest, on machine: Topology) throws(InputError) -> Placement {
-        if !request.isPart, !request.variesWorkers, !request.clock.hasWorkersElsewhere,
+        if !request.isPart, request.purpose == .training, !request.clock.hasWorkersElsewhere,
             let workers = request.workers?.first
         {
             return try Placement(request.placement, workers: workers, on: machine)
@@ -88,7 +88,7 @@ package struct ExperimentPlan {
             let (request, first) = (loaded.request, series.count)
             let ofRows = rowNotes[request.keys.rows] ?? loaded.rows.notes
             rowNotes[request.keys.rows] = ofRows
-            let own = try request.variesWorkers ? addRange(of: loaded) : addRuns(of: loaded, &lines)
+            let own = try request.purpose == .staleness ? addRange(of: loaded) : addRuns(of: loaded, &lines)
             // A limit on the cores has lowered the default.
             let usesCores =
                 request.workers == nil && !request.clock.hasWorkersElsewhere
@@ -171,7 +171,7 @@ package struct ExperimentPlan {
         for index in first..<series.count {
             for seed in series[index].runs.indices {
                 let run = series[index].runs[seed]
-                series[index].runs[seed].isStudied =
+                series[index].runs[seed].needsControlRuns =
                     run.options.needsStaleness && (run.workers == most || run.options.algorithm.facts.isSerial)
             }
         }

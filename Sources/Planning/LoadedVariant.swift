@@ -108,7 +108,7 @@ package struct LoadedVariant {
     /// Nil unless the variant asks for a good built-in model, and leaves the algorithm open.
     var plain: PlainDefaults? {
         let choice = request.algorithms
-        guard choice.named == nil, !choice.measuresStaleness, request.problem == nil, !basis.isFormer else {
+        guard choice.named == nil, choice.purpose == .training, request.problem == nil, !basis.isFormer else {
             return nil
         }
         // Sparse rows get minibatches only if an option rules out hogwild. The cores must not decide their size either.
@@ -144,7 +144,7 @@ package struct LoadedVariant {
         return try algorithms.map { algorithm throws(InputError) in
             var options = try request.options(of: algorithm, on: kind)
             defaults.fit(&options, rowsPerWorker: rowsPerWorker, epochs: epochs)
-            if request.variesWorkers { defaults.lengthenForStaleness(&options, workers: workers) }
+            if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
             // The large steps of a pilot leave noise in the model unless they fall.
             if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel,
                 algorithm.facts.batchSize > 1
@@ -192,9 +192,9 @@ package struct LoadedVariant {
         run.options.files = files
         run.options.rowGroups = groups
         run.options.mostComparedWorkers = largest ?? 1
-        if request.variesWorkers, request.workers?.contains(1) ?? true { run.options.probing = .forSpeedUp }
+        if request.purpose == .staleness, request.workers?.contains(1) ?? true { run.options.probing = .forSpeedUp }
         run.options.isOnlyRun =
-            algorithms.count == 1 && request.seeds.count == 1 && !request.variesWorkers && !request.isPart
+            algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training && !request.isPart
         run.problemIdentity = problemIdentity
         run.problemIdentity?["code"] = request.parts.fingerprint(of: options)
         (run.namedPlacement, run.placeOwnRanks) = (request.placement, request.placeOwnRanks)

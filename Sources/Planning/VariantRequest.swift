@@ -25,6 +25,7 @@ package struct VariantRequest {
         case theory
     }
 
+    package let purpose: RunPurpose
     package var data: DataPlan
     package var algorithms: AlgorithmChoice
     package let seeds: [UInt64]
@@ -39,10 +40,8 @@ package struct VariantRequest {
     /// The files of a saved model and of a recorded order.
     package var modelIn, replay: String?
 
-    /// One count, unless the request `variesWorkers`.
+    /// The given worker counts. Only a staleness study can have more than one.
     package var workers: [Int]?
-    /// Whether each algorithm runs with several worker counts, as in `staleness`.
-    package var variesWorkers = false
     /// Whether the user asks for the staleness of all workers, so that a faster, smaller N would not do.
     package var watchesWorkers = false
     package var placement = PlacementRule.policy(.physicalFirst)
@@ -78,7 +77,8 @@ package struct VariantRequest {
     /// Whether the variant resumes a sweep of version 0.4. See `DefaultsBasis.areOfVersion4`.
     var hasDefaultsOfVersion4 = false
 
-    package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64]) {
+    package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64], purpose: RunPurpose) {
+        self.purpose = purpose
         self.data = data
         self.algorithms = algorithms
         self.seeds = seeds
@@ -98,7 +98,8 @@ package struct VariantRequest {
     /// The request for sparse rows; nil if it needs no change. Weight decay changes all parameters in every step. For plain SGD it
     /// is the L2 penalty, which `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
-        guard algorithms.lacksOnlyWeightDecay, !variesWorkers, !data.hasFormerDefaults, !hasDefaultsOfVersion4 else {
+        guard algorithms.lacksOnlyWeightDecay, purpose == .training, !data.hasFormerDefaults, !hasDefaultsOfVersion4
+        else {
             return nil
         }
         var request = self
@@ -134,8 +135,10 @@ package struct VariantRequest {
         options.seed = seeds[0]
         options.partition = data.partition
         options.stepSize = schedule ?? algorithm.facts.stepSize
-        options.needsStaleness = variesWorkers && !algorithm.asksForFastestLayout
-        options.countsStalenessTogether = variesWorkers && epochs == nil
+        if purpose == .staleness {
+            options.needsStaleness = !algorithm.asksForFastestLayout
+            options.countsStalenessTogether = epochs == nil
+        }
         options.exchange = common.exchange.applying(
             to: algorithm, among: algorithms.named ?? [], own: algorithms.focus?.own ?? [])
         defaults(on: kind).fit(&options)

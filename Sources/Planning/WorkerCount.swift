@@ -42,7 +42,7 @@ extension LoadedVariant {
     /// The cores among which a trial may choose N for algorithms in shared memory. Nil if something else decides N.
     var coresToChooseFrom: Int? {
         let isFree =
-            request.workers == nil && !request.variesWorkers && listedCPUs == nil && groups == nil
+            request.workers == nil && request.purpose == .training && listedCPUs == nil && groups == nil
             && request.clock == .native
             && !request.watchesWorkers && !request.hasStragglers && !request.stepsByTheory
         return isFree ? withRows(request.problem == nil || basis.isFormer ? cores : min(cores, WorkerCount.usual)) : nil

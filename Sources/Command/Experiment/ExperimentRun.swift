@@ -54,7 +54,7 @@ final class ExperimentRun {
                 runs[index].formerIdentity(variants[series[index / seeds].loaded.number].given)
             }
         }
-        if kept == runs.count, let option = CheckedVariant.fileOptions(given).first, !plan.request.variesWorkers {
+        if kept == runs.count, let option = CheckedVariant.fileOptions(given).first, plan.request.purpose == .training {
             throw InputError(at: "\(option)", "needs a run, but \(Options.output.resume) has found it finished")
         }
         if kept > 0 && host == nil {
@@ -205,7 +205,7 @@ extension CheckedVariant {
             texts[Setting.algorithm.name] =
                 run.origin.defaults?.isPlain == true ? nil : run.options.algorithm.description
             if texts.removeValue(forKey: Setting.seeds.name) != nil { texts[Setting.seed.name] = "\(run.options.seed)" }
-            if request.variesWorkers { texts[Setting.workers.name] = "\(run.workers)" }
+            if request.purpose == .staleness { texts[Setting.workers.name] = "\(run.workers)" }
             if run.options.exchange.codec == nil { texts[Setting.codec.name] = nil }
         }
         run.origin.options = texts.isEmpty ? nil : texts

@@ -13,7 +13,7 @@ struct CheckedVariant {
     private(set) var request: VariantRequest
 
     /// The plans of all variants.
-    static func all(of grid: OptionGrid, data path: String?, variesWorkers: Bool) throws(InputError) -> [CheckedVariant]
+    static func all(of grid: OptionGrid, data path: String?, purpose: RunPurpose) throws(InputError) -> [CheckedVariant]
     {
         let count = grid.variants.count
         if count > 1, let option = fileOptions(grid.given).first {
@@ -23,40 +23,40 @@ struct CheckedVariant {
         }
         var plans = try grid.variants.enumerated().map { index, variant throws(InputError) in
             try CheckedVariant(
-                variant, data: path, variesWorkers: variesWorkers, isPart: !grid.isPlain, isFirst: index == 0)
+                variant, data: path, purpose: purpose, isPart: !grid.isPlain, isFirst: index == 0)
         }
         guard grid.given.withTrain != nil else { return plans }
         if !grid.isPlain { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
         plans.append(plans[0])
-        plans[1].request.algorithms = try grid.given.algorithmChoice(nil, focus: nil, measuresStaleness: false)
+        plans[1].request.algorithms = try grid.given.algorithmChoice(nil, focus: nil, purpose: .training)
         plans[1].request.algorithms.keepFastestLayout()
         return plans
     }
 
     /// The options of a command without a sweep.
     init(_ given: GivenOptions, data path: String?) throws(InputError) {
-        try self.init(OptionGrid.Variant(given: given), data: path, variesWorkers: false, isPart: false, isFirst: true)
+        try self.init(OptionGrid.Variant(given: given), data: path, purpose: .training, isPart: false, isFirst: true)
     }
 
     /// Throws if an option is invalid, as far as this can be checked without data. All variants write the same
     /// files, so only the first one checks that they are writable.
-    private init(_ variant: OptionGrid.Variant, data path: String?, variesWorkers: Bool, isPart: Bool, isFirst: Bool)
+    private init(_ variant: OptionGrid.Variant, data path: String?, purpose: RunPurpose, isPart: Bool, isFirst: Bool)
         throws(InputError)
     {
         let given = variant.given
         self.given = given
         let data = try DataPlan(
-            given, path: path, mayChoose: !variesWorkers && given.algorithm == nil || given.withTrain != nil)
+            given, path: path, mayChoose: purpose == .training && given.algorithm == nil || given.withTrain != nil)
         let named = try given.algorithm.map { text throws(InputError) in
             if let listed = variant.algorithms { listed } else { try Algorithm.list(parsing: text) }
         }
         let seeds = try Self.seeds(given)
         request = VariantRequest(
-            data, try given.algorithmChoice(named, focus: variant.focus, measuresStaleness: variesWorkers), seeds: seeds
-        )
-        (request.variesWorkers, request.isPart) = (variesWorkers, isPart || given.withTrain != nil)
+            data, try given.algorithmChoice(named, focus: variant.focus, purpose: purpose), seeds: seeds,
+            purpose: purpose)
+        request.isPart = isPart || given.withTrain != nil
         request.names = (variant.label, variant.swept, variant.own)
-        if !variesWorkers { try Self.checkFiles(named ?? [], given, seeds) }
+        if purpose == .training { try Self.checkFiles(named ?? [], given, seeds) }
         if given.nesterov != nil, given.momentum == 0 {
             throw InputError(at: "\(Options.run.nesterov)", "needs \(Options.run.momentum) above 0")
         }
@@ -134,11 +134,11 @@ extension GivenOptions {
         Set(texts(without: clockKind == .native ? [Options.clock.clock.facts] : []).keys.map { Setting($0) })
     }
 
-    fileprivate func algorithmChoice(_ named: [Algorithm]?, focus: AlgorithmChoice.Focus?, measuresStaleness: Bool)
+    fileprivate func algorithmChoice(_ named: [Algorithm]?, focus: AlgorithmChoice.Focus?, purpose: RunPurpose)
         throws(InputError) -> AlgorithmChoice
     {
         try AlgorithmChoice(
-            named, focus: focus, given: settings, clock: clockKind, measuresStaleness: measuresStaleness,
+            named, focus: focus, given: settings, clock: clockKind, purpose: purpose,
             isHosted: console.host?.problem != nil)
     }
 

@@ -41,11 +41,11 @@ extension VariantRequest {
     }
 
     private mutating func fillWorkers(from given: GivenOptions) throws(InputError) {
-        workers = try variesWorkers ? given.workerCounts() : given.workerCount().map { [$0] }
-        if variesWorkers && given.staleness == "off" {
+        workers = try purpose == .staleness ? given.workerCounts() : given.workerCount().map { [$0] }
+        if purpose == .staleness && given.staleness == "off" {
             throw InputError(at: .staleness, found: "off", expected: "sampled or exact")
         }
-        if variesWorkers && data.hasOwnFile && workers?.count != 1 {
+        if purpose == .staleness && data.hasOwnFile && workers?.count != 1 {
             throw InputError(
                 at: data.path ?? "", "needs one number of \(Options.run.workers): fewer workers would read fewer files")
         }

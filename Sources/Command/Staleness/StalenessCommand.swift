@@ -25,7 +25,7 @@ struct StalenessCommand: VerbCommand {
     func run() throws {
         if let log = given.log { return try show(log: log) }
         let grid = try arguments.grid()
-        let plans = try CheckedVariant.all(of: grid, data: data, variesWorkers: true)
+        let plans = try CheckedVariant.all(of: grid, data: data, purpose: .staleness)
         let (output, seeds) = (plans[0].output, plans[0].request.seeds)
         let environment = console.environment(seed: seeds[0])
         var plan = try Stage.preparing.time {

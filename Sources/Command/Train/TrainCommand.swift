@@ -32,7 +32,7 @@ struct TrainCommand: VerbCommand {
 
     func run() throws {
         let grid = try arguments.grid()
-        let plans = try CheckedVariant.all(of: grid, data: data, variesWorkers: false)
+        let plans = try CheckedVariant.all(of: grid, data: data, purpose: .training)
         let (output, seeds) = (plans[0].output, plans[0].request.seeds)
         let environment = console.environment(seed: seeds[0])
         var plan = try Stage.preparing.time {
