@@ -14,7 +14,7 @@ struct DefaultsBasis {
     /// Whether finished runs show that version 0.4 began their sweep. Its default training kept weight decay as it was
     /// given, and continued a saved model without a pilot.
     static func areOfVersion4(_ stored: [RunRecord]) -> Bool {
-        let plain = stored.filter { $0.defaults?.isPlain == true && $0.status != .interrupted }
+        let plain = stored.filter { $0.defaults?.hasAutomaticAlgorithm == true && $0.status != .interrupted }
         let keptDecay =
             plain.contains { $0.exchange?.weightDecay ?? 0 > 0 } && plain.allSatisfy { $0.exchange != nil }
         let hadNoPilot = plain.contains { run in

@@ -219,7 +219,7 @@ package struct LoadedVariant {
         run.origin.dataName = files == nil ? nil : request.data.path
         if basis.isFormer { return }
         run.origin.defaults = ChosenDefaults(
-            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, isPlain: plain != nil)
+            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: plain != nil)
         guard plain != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs
         {

@@ -203,7 +203,7 @@ extension CheckedVariant {
         if request.isPart {
             // A named algorithm would have other defaults.
             texts[Setting.algorithm.name] =
-                run.origin.defaults?.isPlain == true ? nil : run.options.algorithm.description
+                run.origin.defaults?.hasAutomaticAlgorithm == true ? nil : run.options.algorithm.description
             if texts.removeValue(forKey: Setting.seeds.name) != nil { texts[Setting.seed.name] = "\(run.options.seed)" }
             if request.purpose == .staleness { texts[Setting.workers.name] = "\(run.workers)" }
             if run.options.exchange.codec == nil { texts[Setting.codec.name] = nil }

@@ -35,7 +35,7 @@ struct OptionGrid {
     /// Nil without `--placement distances`.
     let compared: ComparedDistances?
     /// Whether there is neither a sweep nor an option for one algorithm.
-    let isPlain: Bool
+    let isSingleVariant: Bool
     private let verb: Verb
 
     /// `texts` has the values of the options by name, as for `GivenOptions`. Throws if any variant is invalid.
@@ -61,8 +61,8 @@ struct OptionGrid {
                 at: "\(Options.run.outerOptimizer)",
                 "needs an algorithm of " + takers.map(\.name).joined(separator: ", "))
         }
-        isPlain = axes.isEmpty && listed.allSatisfy(\.options.isEmpty)
-        if isPlain {
+        isSingleVariant = axes.isEmpty && listed.allSatisfy(\.options.isEmpty)
+        if isSingleVariant {
             variants = [
                 Variant(
                     given: try GivenOptions(texts, for: verb),

@@ -23,10 +23,10 @@ struct CheckedVariant {
         }
         var plans = try grid.variants.enumerated().map { index, variant throws(InputError) in
             try CheckedVariant(
-                variant, data: path, purpose: purpose, isPart: !grid.isPlain, isFirst: index == 0)
+                variant, data: path, purpose: purpose, isPart: !grid.isSingleVariant, isFirst: index == 0)
         }
         guard grid.given.withTrain != nil else { return plans }
-        if !grid.isPlain { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
+        if !grid.isSingleVariant { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
         plans.append(plans[0])
         plans[1].request.algorithms = try grid.given.algorithmChoice(nil, focus: nil, purpose: .training)
         plans[1].request.algorithms.keepFastestLayout()

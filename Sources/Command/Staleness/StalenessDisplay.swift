@@ -75,7 +75,7 @@ final class StalenessDisplay {
         // A serial algorithm has a single line, whatever counts the others have.
         guard shown.contains(first.settings.workers) || first.settings.workers == 1 else { return }
         var batch = first.varied?[Setting.batchSize.name] == nil ? ", batch size \(first.settings.batchSize)" : ""
-        if first.defaults?.isPlain == true { batch = " as in relaxed train" }
+        if first.defaults?.hasAutomaticAlgorithm == true { batch = " as in relaxed train" }
         if name != algorithm { add("\(name)\(batch)\(epochs(of: first))\n") }
         algorithm = name
         add(table?.line(runs) ?? "")

@@ -48,8 +48,8 @@ final class TrainingDisplay {
         given = grid.given
         (runs, seeds) = (series.map { $0[0] }, series[0].count)
         algorithms = runs.map(\.label)
-        let isPlain = grid.isPlain && given.tune == nil
-        isOneTable = !swept.isEmpty || algorithms.count > 1 && !(isDetailed && isPlain)
+        let isUntunedSingleVariant = grid.isSingleVariant && given.tune == nil
+        isOneTable = !swept.isEmpty || algorithms.count > 1 && !(isDetailed && isUntunedSingleVariant)
         kind = runs.allSatisfy(\.options.algorithm.facts.isDataParallel) ? .exchange : .shared
     }
 

@@ -5,9 +5,18 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
     /// The usable cores; nil if they have changed no default.
     package let cores: Int?
     /// Whether the run is what `relaxed train` makes of a built-in model if no algorithm is named.
-    package let isPlain: Bool
+    package let hasAutomaticAlgorithm: Bool
 
-    package init(cores: Int?, isPlain: Bool) { (self.cores, self.isPlain) = (cores, isPlain) }
+    /// Released records fix the keys.
+    private enum CodingKeys: String, CodingKey {
+        case cores
+        case hasAutomaticAlgorithm = "isPlain"
+    }
+
+    package init(cores: Int?, hasAutomaticAlgorithm: Bool) {
+        self.cores = cores
+        self.hasAutomaticAlgorithm = hasAutomaticAlgorithm
+    }
 }
 
 extension RunRecord {

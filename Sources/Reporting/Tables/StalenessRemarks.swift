@@ -57,7 +57,8 @@ package enum StalenessRemarks {
     /// A line for each algorithm whose batch size was not the same for all N.
     package static func batchSizes(of records: [RunRecord]) -> String {
         records.map(\.variantName).distinct.map { name in
-            let own = records.filter { $0.variantName == name && $0.defaults?.isPlain != true }.map(\.settings)
+            let own = records.filter { $0.variantName == name && $0.defaults?.hasAutomaticAlgorithm != true }.map(
+                \.settings)
             let others = own.filter { $0.batchSize != own[0].batchSize }.map { "\($0.batchSize) at N = \($0.workers)" }
             return others.isEmpty
                 ? "" : "\(name): a worker's rows limit the batch size to \(others.distinct.joined(separator: ", "))\n"

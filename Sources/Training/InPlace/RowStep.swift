@@ -12,7 +12,7 @@ internal import Objectives
 protocol RowStep {
     /// Whether the step is only used on single rows of a shared model, without checks for lost updates. The other loops are then not compiled
     /// for it. Default: false.
-    static var isPlain: Bool { get }
+    static var isSingleRowOnly: Bool { get }
     /// Floats stored for a row between reading and changing the parameters; the same for all rows.
     var outputCount: Int { get }
     /// The weight of the penalty (l2/2) norm(w)^2.
@@ -50,8 +50,8 @@ protocol RowStep {
 }
 
 extension RowStep {
-    @inline(__always) static var isPlain: Bool { false }
-    @inline(__always) var isPlain: Bool { Self.isPlain }
+    @inline(__always) static var isSingleRowOnly: Bool { false }
+    @inline(__always) var isSingleRowOnly: Bool { Self.isSingleRowOnly }
     @inline(__always) var prefetchesByRow: Bool { false }
     @inline(__always) func prefetchWeights(of row: Int) {}
     @inline(__always) var withoutPrefetchTests: Self? { nil }

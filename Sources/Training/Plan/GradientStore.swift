@@ -18,7 +18,7 @@ extension RunPlan {
         if let linear = capabilities.linear, hasLockedWindows, options.stepRule.clipNorm == nil {
             return .derivatives(linear)
         }
-        return servers.isPlain ? sparseRows.map(GradientStore.coordinates) ?? .vectors : .vectors
+        return servers.isSingleWindow ? sparseRows.map(GradientStore.coordinates) ?? .vectors : .vectors
     }
 
     /// The problem, if each gradient in `store` is that of one rating, and no probe needs the numbers of the rows.

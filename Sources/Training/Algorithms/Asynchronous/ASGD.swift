@@ -44,7 +44,7 @@ public struct ASGD: GradientServerAlgorithm, StatefulAlgorithm {
         }
         enum Moment: String, CaseIterable { case sent, asked }
         copiesWhenAsked = try settings.choice("read", Moment.self) == .asked
-        if copiesWhenAsked && !(layout.isPlain && run.hasPorts) {
+        if copiesWhenAsked && !(layout.isSingleWindow && run.hasPorts) {
             throw InputError(
                 at: settings.place, found: "read=asked",
                 expected:

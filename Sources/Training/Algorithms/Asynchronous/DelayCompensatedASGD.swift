@@ -46,7 +46,7 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         isAdaptive = try settings.choice("adaptive", Adaptive.self) == .yes
         delayed = try DelayedStep(&settings, workers: run.workers)
         optimizer = try ServerOptimizer(for: run)
-        let count = optimizer.isPlain ? 0 : run.problem.parameterCount
+        let count = optimizer.hasNoOptimizer ? 0 : run.problem.parameterCount
         (corrected, lag) = try (Vector(count: count), Vector(count: count))
         plan = run
     }
@@ -74,7 +74,9 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
     func apply(_ g: Vector, of read: Vector, to x: Vector, serverState: Vector, _ stepSize: Float, tau: UInt64) {
         let size = delayed.size(stepSize, tau: tau)
         let limit = limitsCorrection ? 1 / (size * Float(1 + tau)) : .infinity
-        if optimizer.isPlain { return descend(x, along: g, from: read, meanSquare: serverState, size, limit: limit) }
+        if optimizer.hasNoOptimizer {
+            return descend(x, along: g, from: read, meanSquare: serverState, size, limit: limit)
+        }
         // A step of size -1 from 0 is the corrected gradient.
         lag.copy(from: read)
         lag.add(-1, times: x)

@@ -60,7 +60,7 @@ public struct RennalaSGD: GradientServerAlgorithm, StatefulAlgorithm {
         sum.add(times: g, in: 0..<d)
         sum[d] += 1
         if sum[d] < Float(batch) { return }
-        if optimizer.isPlain {
+        if optimizer.hasNoOptimizer {
             x.add(-stepSize / Float(batch), times: sum, in: 0..<d)
         } else {
             optimizer.descend(x, along: sum, stepSize, share: 1 / Float(batch))

@@ -29,7 +29,7 @@ extension GradientServerAlgorithm {
     var layout: ModelServers { ModelServers() }
     var needsReadModel: Bool { false }
     /// A model in several windows has no single version at which a gradient is written.
-    var comparesGradients: Bool { layout.isPlain }
+    var comparesGradients: Bool { layout.isSingleWindow }
     func collectedGradients(in serverState: Vector) -> Int { 0 }
 
     /// A step size that falls with the staleness counts like a smaller staleness.
@@ -75,7 +75,7 @@ extension GradientServerAlgorithm {
         if let order = worker.schedule.replay { return ReplayLink(self, worker, gradients, order, over: communicator) }
         if let steps = gradients.steps { return SparseLink(self, worker, steps, over: communicator) }
         if let ratings = plan.singleRatings(in: store) { return RatingLink(self, worker, ratings, over: communicator) }
-        if !layout.isPlain { return StreamLink(self, worker, gradients, over: communicator) }
+        if !layout.isSingleWindow { return StreamLink(self, worker, gradients, over: communicator) }
         return communicator.spansProcesses
             ? RemoteLink(self, worker, gradients, over: communicator)
             : ServerLink(self, worker, gradients, over: communicator)

@@ -71,7 +71,7 @@ struct ModelServers: Sendable {
     }
 
     /// Whether this is the asgd of section 4.1: one server, atomic updates, and no pipelining.
-    var isPlain: Bool { servers == 1 && pipelined == 1 && pieces == 1 }
+    var isSingleWindow: Bool { servers == 1 && pipelined == 1 && pieces == 1 }
 
     /// The number of windows: one for each piece.
     var windowCount: Int { servers * pieces }

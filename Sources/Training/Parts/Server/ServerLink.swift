@@ -48,7 +48,7 @@ class ServerLink {
         group = algorithm.gradientsPerUpdate
         readsAhead = algorithm.plan.hasLockedWindows && worker.schedule.replay == nil
         // With dropped gradients, a read can be newer than the worker's last update.
-        readsBehindUpdates = readsAhead && algorithm.layout.isPlain && !algorithm.exchange.mayDrop
+        readsBehindUpdates = readsAhead && algorithm.layout.isSingleWindow && !algorithm.exchange.mayDrop
         gradientProbe = algorithm.plan.options.gradientProbe
         rows = gradients.rows
         count = worker.gradient.count
@@ -260,7 +260,7 @@ final class SparseLink: ServerLink {
     private let sampler: RowSampler
     private let windows: [Window]
     private let pipelined: Int
-    private let isPlain: Bool
+    private let isSingleWindow: Bool
     /// The versions at which the next gradient is computed, by window.
     private var reads: [UInt64]
     /// The versions that the minibatches in flight have read: a ring buffer of `pipelined` lists.
@@ -278,7 +278,7 @@ final class SparseLink: ServerLink {
             communicator.window(.parameters(chunk: index), on: worker.owner(of: chunk))
         }
         pipelined = algorithm.layout.pipelined
-        isPlain = algorithm.layout.isPlain
+        isSingleWindow = algorithm.layout.isSingleWindow
         reads = Array(repeating: 0, count: windows.count)
         oldReads = Array(repeating: 0, count: windows.count * pipelined)
         super.init(algorithm, worker, OutgoingGradients(), over: communicator)
@@ -316,7 +316,7 @@ final class SparseLink: ServerLink {
     }
 
     override func push(below bound: UInt64) throws {
-        if !isPlain { return try pushParts() }
+        if !isSingleWindow { return try pushParts() }
         let (read, hasCondition) = (read, mayRead != nil)
         var readsNow = true
         let wait = worker.beginWait(for: server)

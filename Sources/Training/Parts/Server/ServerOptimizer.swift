@@ -24,12 +24,12 @@ final class ServerOptimizer: @unchecked Sendable {
     }
 
     /// Whether a step is x -= gamma g.
-    var isPlain: Bool { optimizers.isEmpty }
+    var hasNoOptimizer: Bool { optimizers.isEmpty }
 
     /// Moves x, which is window `chunk`, along `share` times the gradient. That is as long as x, or covers the whole model.
     func descend(_ x: Vector, chunk: Int = 0, along gradient: Vector, _ stepSize: Float, share: Float = 1) {
         let place = gradient.count == x.count ? 0 : chunks[chunk].lowerBound
-        if isPlain { return x.descend(stepSize * share, along: gradient, from: place) }
+        if hasNoOptimizer { return x.descend(stepSize * share, along: gradient, from: place) }
         if x.count == 0 { return }
         var gradient = gradient
         if gradient.count != x.count {

@@ -199,7 +199,7 @@ final class LowPrecisionTrainer: RowStepTrainer, @unchecked Sendable {
 
 /// As for `LinearStep`. No coordinate can be checked for lost updates.
 extension LowPrecisionStep: @unsafe RowStep {
-    @inline(__always) static var isPlain: Bool { true }
+    @inline(__always) static var isSingleRowOnly: Bool { true }
     @inline(__always) var outputCount: Int { 1 }
     var l2: Float { unsafe floats.l2 }
 

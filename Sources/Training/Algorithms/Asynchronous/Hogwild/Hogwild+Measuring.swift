@@ -17,7 +17,7 @@ func runMeasuringStaleness(
     while hasRows {
         let untilLook = probe.updatesUntilLook(completed: worker.updates)
         switch probe.mode {
-        case .watching where !step.isPlain:
+        case .watching where !step.isSingleRowOnly:
             hasRows = updateCheckingLostWrites(worker, step, &cursor, stepSize, atMost: untilLook, interruption)
         case .away, .watching:
             hasRows = updateInPlace(worker, step, &cursor, stepSize, atMost: untilLook, interruption: interruption)
@@ -71,7 +71,7 @@ func runMeasuringStaleness(
         let gamma = stepSize.value(updates &* workers)
         let (readEnd, write): (UInt64, UInt64)
         var interruptionBits: UInt64?
-        if step.isPlain || isSingleRow && worker.updatesUntilWatched != 1 {
+        if step.isSingleRowOnly || isSingleRow && worker.updatesUntilWatched != 1 {
             guard let row = cursor.next(step) else {
                 hasRows = false
                 break

@@ -30,7 +30,7 @@ private struct SlowStep<Step: RowStep>: RowStep {
     let slowdown: Slowdown
     let batchSize: UInt64
 
-    static var isPlain: Bool { Step.isPlain }
+    static var isSingleRowOnly: Bool { Step.isSingleRowOnly }
     var outputCount: Int { step.outputCount }
     var l2: Float { step.l2 }
 

@@ -19,7 +19,7 @@ internal import Platform
         worker.interruptionBits &= interruptionBits
     }
     let workers = UInt64(worker.workers)
-    let isSingleRow = step.isPlain || worker.batchSize == 1
+    let isSingleRow = step.isSingleRowOnly || worker.batchSize == 1
     let derivatives = unsafe worker.batchDerivatives.pointer
     let curvature = worker.meter?.sums
     var isFinite = true

@@ -90,9 +90,9 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
     /// Trains on `blocks`, with the simplest loop that does what the run needs.
     func run(_ worker: SharedWorker, blocks: Range<Int>, stepSize: EpochStepSize, with step: some RowStep) {
         var rows = worker.cursor(blocks)
-        if !step.isPlain, let copy = worker.copy {
+        if !step.isSingleRowOnly, let copy = worker.copy {
             runOnCopy(worker, copy, step, &rows, stepSize)
-        } else if !step.isPlain, let gradientProbe {
+        } else if !step.isSingleRowOnly, let gradientProbe {
             runComparingGradients(worker, step, &rows, stepSize, gradientProbe)
         } else if let probe = worker.probe {
             runMeasuringStaleness(worker, step, &rows, stepSize, probe)
