@@ -137,7 +137,7 @@ extension HostedPart {
             self.init(name, .codec(isUnbiased: isUnbiased, hasMemory: hasMemory, largestError: error > 0 ? error : nil))
         case RELAXED_SCHEDULE: self.init(name, .schedule)
         case RELAXED_ALGORITHM:
-            let homes = HostedHome.allCases
+            let homes = HostedModelLocation.allCases
             let home = unsafe homes[try checked(given.home, in: 0...homes.count - 1, "home")]
             let lines = unsafe given.settings == nil ? "" : try text(given.settings, "settings")
             let settings = lines.split(separator: "\n").map { line in

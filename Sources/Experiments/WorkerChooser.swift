@@ -37,7 +37,7 @@ struct WorkerChooser {
         if let known = timed[Work(run, cores: first.cores)] { return known }
         guard
             run.hasPilotedStepSize && first.dependsOnStepSize
-                || WorkerCountTrial.pays(after: estimates, rows: run.problem.rowCount, run.options)
+                || WorkerCountTrial.isWorthwhile(after: estimates, rows: run.problem.rowCount, run.options)
         else { return nil }
         var trial = try WorkerCountTrial(for: run.problem, options: run.options, cores: first.cores) {
             [machine] count throws(InputError) in try Placement(run.placement.rule, workers: count, on: machine)

@@ -19,13 +19,13 @@ package struct AlgorithmChoice {
     package let named: [Algorithm]?
     let focus: Focus?
     /// A study of staleness runs all of these. Otherwise the one runs that suits the rows.
-    private var standard: [Algorithm]
+    private var defaultAlgorithms: [Algorithm]
     /// The purpose whose default algorithms apply. With `--with-train`, a staleness study adds those of `.training`.
     let purpose: RunPurpose
     /// Notes on the default algorithms that such a study leaves out.
-    let leftOut: [String]
+    let omissionNotes: [String]
     /// Whether only weight decay keeps the default training from using `hogwild`.
-    let lacksOnlyWeightDecay: Bool
+    let onlyWeightDecayExcludesHogwild: Bool
 
     /// `given` has the settings that differ from their defaults. Throws if the algorithms cannot use one of them.
     package init(
@@ -38,17 +38,17 @@ package struct AlgorithmChoice {
         let inPlace = isHosted ? [] : [Algorithm(Hogwild.self)]
         let all =
             purpose == .staleness ? [Algorithm(ASGD.self)] + inPlace : inPlace + [Algorithm(GradientAggregation.self)]
-        standard = all.filter { SettingUse.missing([$0], given) == nil }
-        leftOut = (purpose == .staleness && named == nil ? all : []).compactMap { algorithm in
-            SettingUse.missing([algorithm], given).map {
+        defaultAlgorithms = all.filter { SettingUse.firstUnsupported([$0], given) == nil }
+        omissionNotes = (purpose == .staleness && named == nil ? all : []).compactMap { algorithm in
+            SettingUse.firstUnsupported([algorithm], given).map {
                 "\(algorithm.name) is left out, because it cannot use \($0.setting)"
             }
         }
-        lacksOnlyWeightDecay =
+        onlyWeightDecayExcludesHogwild =
             named == nil && purpose == .training && !isHosted && given.contains(.weightDecay)
-            && SettingUse.missing(inPlace, given.subtracting([.weightDecay])) == nil
+            && SettingUse.firstUnsupported(inPlace, given.subtracting([.weightDecay])) == nil
         guard let named else {
-            guard standard.isEmpty, let use = SettingUse.missing(all.suffix(1), given) else { return }
+            guard defaultAlgorithms.isEmpty, let use = SettingUse.firstUnsupported(all.suffix(1), given) else { return }
             throw InputError(at: use.setting, "needs \(Setting.algorithm) \(use.algorithmNames)")
         }
         try SettingUse.check(named, given.subtracting(focus?.own ?? []), clock: clock)
@@ -66,23 +66,26 @@ package struct AlgorithmChoice {
     }
 
     func compared(on kind: RowKind) -> [Algorithm] {
-        named ?? (purpose == .staleness ? standard : [kind == .dense ? standard[standard.count - 1] : standard[0]])
+        named
+            ?? (purpose == .staleness
+                ? defaultAlgorithms
+                : [kind == .dense ? defaultAlgorithms[defaultAlgorithms.count - 1] : defaultAlgorithms[0]])
     }
 
     /// Makes `hogwild` the default on sparse rows again, once the weight decay has become a penalty.
-    mutating func restoreHogwild() { standard.insert(Algorithm(Hogwild.self), at: 0) }
+    mutating func restoreHogwild() { defaultAlgorithms.insert(Algorithm(Hogwild.self), at: 0) }
 
     /// Spells out the layout that `hogwild` has by default, which a study of staleness would replace by one shared model.
     package mutating func keepFastestLayout() {
-        for index in standard.indices where standard[index].name == Hogwild.facts.name {
-            standard[index].tree["layout"] = SettingValue(parsing: "auto")
+        for index in defaultAlgorithms.indices where defaultAlgorithms[index].name == Hogwild.facts.name {
+            defaultAlgorithms[index].tree["layout"] = SettingValue(parsing: "auto")
         }
     }
 }
 
 extension SettingUse {
     /// The first given setting that the algorithms cannot use; nil if they can use all.
-    fileprivate static func missing(_ algorithms: [Algorithm], _ given: Set<Setting>) -> SettingUse? {
+    fileprivate static func firstUnsupported(_ algorithms: [Algorithm], _ given: Set<Setting>) -> SettingUse? {
         all.first { given.contains($0.setting) && !$0.suits(algorithms) }
     }
 
@@ -91,7 +94,7 @@ extension SettingUse {
 
     /// Throws if the algorithms cannot use a given setting.
     package static func check(_ algorithms: [Algorithm], _ given: Set<Setting>, clock: ClockKind) throws(InputError) {
-        guard let use = missing(algorithms, given) else { return }
+        guard let use = firstUnsupported(algorithms, given) else { return }
         let other = (use.isForAll ? algorithms.filter { !use.suits($0.facts) }.prefix(1) : algorithms[...]).map(
             \.description)
         if use.setting == .clock && clock == .mpi {

@@ -9,19 +9,19 @@ internal import Reporting
 struct DefaultsBasis {
     let cores: Int
     /// Whether the defaults are those of version 0.3: a worker for each core on every clock, and no plain command.
-    var isFormer = false
+    var isVersion03 = false
 
     /// Whether finished runs show that version 0.4 began their sweep. Its default training kept weight decay as it was
     /// given, and continued a saved model without a pilot.
-    static func areOfVersion4(_ stored: [RunRecord]) -> Bool {
-        let plain = stored.filter { $0.defaults?.hasAutomaticAlgorithm == true && $0.status != .interrupted }
+    static func wereMadeByVersion04(_ stored: [RunRecord]) -> Bool {
+        let automatic = stored.filter { $0.defaults?.hasAutomaticAlgorithm == true && $0.status != .interrupted }
         let keptDecay =
-            plain.contains { $0.exchange?.weightDecay ?? 0 > 0 } && plain.allSatisfy { $0.exchange != nil }
-        let hadNoPilot = plain.contains { run in
+            automatic.contains { $0.exchange?.weightDecay ?? 0 > 0 } && automatic.allSatisfy { $0.exchange != nil }
+        let hadNoPilot = automatic.contains { run in
             let setsStep = [Setting.stepSize.name, "tune"].contains { run.settings.options?[$0] != nil }
             return run.modelIn != nil && run.pilot == nil && !setsStep
         }
-        return plain.allSatisfy { $0.modelIn == nil || $0.pilot == nil } && (keptDecay || hadNoPilot)
+        return automatic.allSatisfy { $0.modelIn == nil || $0.pilot == nil } && (keptDecay || hadNoPilot)
     }
 
     /// The bases that the runs of a record can have had, the most likely first. `cpus` is from the record's header.
@@ -40,12 +40,13 @@ struct DefaultsBasis {
             .compactMap {
                 ($0.figures["workerChoice"] as Choice?)?.cores ?? $0.identity?[.workers].flatMap { Int($0) }
             }.max()
-        let mayBeCut =
+        let mayBeIncomplete =
             purpose == .staleness && largest?.nonzeroBitCount == 1 && Set(stored.map(\.variantName)).count == 1
         let guesses = [
-            mayBeCut ? nil : largest, cpus == machine.onlineCPUs.count ? own : nil, cpus, cpus.map { $0 / 2 }, largest,
+            mayBeIncomplete ? nil : largest, cpus == machine.onlineCPUs.count ? own : nil, cpus, cpus.map { $0 / 2 },
+            largest,
             own,
         ]
-        return guesses.compactMap(\.self).filter(possible.contains).map { DefaultsBasis(cores: $0, isFormer: true) }
+        return guesses.compactMap(\.self).filter(possible.contains).map { DefaultsBasis(cores: $0, isVersion03: true) }
     }
 }

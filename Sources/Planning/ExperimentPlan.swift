@@ -32,18 +32,18 @@ package struct ExperimentPlan {
         let stored = try resumed.map { try RunRecords.contents(of: $0) }
         var bases = DefaultsBasis.candidates(
             for: stored?.runs ?? [], cpus: stored?.cpus, purpose: first.purpose, on: machine)
-        var isOfVersion4 = DefaultsBasis.areOfVersion4(stored?.runs ?? [])
+        var isVersion04 = DefaultsBasis.wereMadeByVersion04(stored?.runs ?? [])
         // Only process 0 has the record.
         if let group = first.processes?.group {
-            bases[0].isFormer = try group.share(ControlMessage(bases[0].isFormer))[0].first(Bool.self)
-            isOfVersion4 = try group.share(ControlMessage(isOfVersion4))[0].first(Bool.self)
+            bases[0].isVersion03 = try group.share(ControlMessage(bases[0].isVersion03))[0].first(Bool.self)
+            isVersion04 = try group.share(ControlMessage(isVersion04))[0].first(Bool.self)
         }
         var requests = requests
         for index in requests.indices {
-            requests[index].data.hasFormerDefaults = bases[0].isFormer
-            requests[index].hasDefaultsOfVersion4 = isOfVersion4
+            requests[index].data.hasFormerDefaults = bases[0].isVersion03
+            requests[index].hasVersion04Defaults = isVersion04
         }
-        (self.machine, team) = (machine, try WorkerTeam(placement: Self.readers(of: first, on: machine)))
+        (self.machine, team) = (machine, try WorkerTeam(placement: Self.readerPlacement(of: first, on: machine)))
         variants = try LoadedVariant.all(of: requests, on: machine, team: team)
         let finished = stored?.runs.filter { $0.status != .interrupted }.compactMap(\.identity) ?? []
         for basis in bases {
@@ -57,17 +57,21 @@ package struct ExperimentPlan {
     package var notes: [Note] { series.flatMap { $0.runs[0].origin.notes }.distinct }
 
     /// The workers of a single variant read, if the user has chosen them.
-    private static func readers(of request: VariantRequest, on machine: Topology) throws(InputError) -> Placement {
-        if !request.isPart, request.purpose == .training, !request.clock.hasWorkersElsewhere,
+    private static func readerPlacement(of request: VariantRequest, on machine: Topology) throws(InputError)
+        -> Placement
+    {
+        if !request.hasOtherVariants, request.purpose == .training, !request.clock.hasWorkersElsewhere,
             let workers = request.workers?.first
         {
             return try Placement(request.placement, workers: workers, on: machine)
         }
-        return try helpers(request.problem == nil ? request.data.readers(on: machine) : 1, for: request, on: machine)
+        return try helperPlacement(
+            request.problem == nil ? request.data.readers(on: machine) : 1, for: request, on: machine)
     }
 
     /// Places threads that only read or evaluate. Processes take few, because they may share their machine.
-    private static func helpers(_ count: Int, for request: VariantRequest, on machine: Topology) throws(InputError)
+    private static func helperPlacement(_ count: Int, for request: VariantRequest, on machine: Topology)
+        throws(InputError)
         -> Placement
     {
         let most = min(
@@ -86,21 +90,22 @@ package struct ExperimentPlan {
         var rowNotes: [AnyHashable: [String]] = [:]
         for loaded in variants {
             let (request, first) = (loaded.request, series.count)
-            let ofRows = rowNotes[request.keys.rows] ?? loaded.rows.notes
-            rowNotes[request.keys.rows] = ofRows
-            let own = try request.purpose == .staleness ? addRange(of: loaded) : addRuns(of: loaded, &lines)
+            let dataNotes = rowNotes[request.keys.rows] ?? loaded.rows.notes
+            rowNotes[request.keys.rows] = dataNotes
+            let runNotes =
+                try request.purpose == .staleness ? addStalenessRuns(of: loaded) : addTrainingRuns(of: loaded, &lines)
             // A limit on the cores has lowered the default.
-            let usesCores =
+            let isLimitedByCores =
                 request.workers == nil && !request.clock.hasWorkersElsewhere
                 && machine.defaultWorkerCount < machine.usableCoreCount
-            let limits = usesCores ? try Placement(request.placement, on: machine).notices : []
-            add((machine.notices + limits + ofRows + own).distinct, to: first..<series.count)
+            let limits = isLimitedByCores ? try Placement(request.placement, on: machine).notices : []
+            add((machine.notices + limits + dataNotes + runNotes).distinct, to: first..<series.count)
         }
         // A table of several variants shows the workers if they differ.
         head =
             Set(lines.filter { !$0.isEmpty }).count == 1 || variants[0].request.clock == .mpi
             ? lines.last { !$0.isEmpty } ?? "" : ""
-        removeRepetitions()
+        removeDuplicateRuns()
     }
 
     private mutating func add(_ notes: [String], to places: Range<Int>) {
@@ -116,7 +121,7 @@ package struct ExperimentPlan {
         let evaluators = request.problem == nil ? machine.threads(evaluating: loaded.rows.problem) : 1
         let placement =
             if request.clock.hasWorkersElsewhere {
-                try Self.helpers(evaluators, for: request, on: machine)
+                try Self.helperPlacement(evaluators, for: request, on: machine)
             } else if team.count == workers && team.placement.rule == request.placement { team.placement } else {
                 try Placement(request.placement, workers: workers, on: machine)
             }
@@ -124,43 +129,43 @@ package struct ExperimentPlan {
     }
 
     /// Adds the runs of `train`, and a line on their workers. Returns the notes on them.
-    private mutating func addRuns(of loaded: LoadedVariant, _ lines: inout [String]) throws -> [String] {
-        let (workers, own) = try loaded.chooseWorkers { try runs(of: loaded, workers: $0) }
-        series += own.map { (loaded, $0) }
+    private mutating func addTrainingRuns(of loaded: LoadedVariant, _ lines: inout [String]) throws -> [String] {
+        let (workers, runsByAlgorithm) = try loaded.chooseWorkers { try runs(of: loaded, workers: $0) }
+        series += runsByAlgorithm.map { (loaded, $0) }
         // A trial explains its own choice.
-        let isUsed = own.contains { $0[0].workerChoice == nil && !$0[0].options.algorithm.facts.isSerial }
+        let isUsed = runsByAlgorithm.contains { $0[0].workerChoice == nil && !$0[0].options.algorithm.facts.isSerial }
         let line = workers.reason.map {
             "N      \(Quantity.plural(workers.count, "worker")), \($0); \(Setting.workers) sets N\n"
         }
         lines.append((isUsed ? line : nil) ?? loaded.processLine(workers: workers.count))
-        return own.flatMap { $0[0].placement.notices } + loaded.notes(on: own.map { $0[0] })
+        return runsByAlgorithm.flatMap { $0[0].placement.notices } + loaded.notes(on: runsByAlgorithm.map { $0[0] })
     }
 
     /// Adds the runs of `staleness`, by algorithm, number of workers and seed. Returns the notes on them.
-    private mutating func addRange(of variant: LoadedVariant) throws -> [String] {
-        var (loaded, notes) = (variant, variant.request.algorithms.leftOut)
+    private mutating func addStalenessRuns(of variant: LoadedVariant) throws -> [String] {
+        var (loaded, notes) = (variant, variant.request.algorithms.omissionNotes)
         let request = variant.request
         var counts = request.workers ?? loaded.groups.map { [$0.count] } ?? WorkerCount.doubling(upTo: loaded.cores)
         if request.workers == nil, loaded.groups == nil, let most = try request.processes.map(loaded.mostWorkers) {
             counts = WorkerCount.doubling(upTo: most).filter { $0 <= most }
         }
-        if request.clock == .native { loaded.largest = counts.max() }
+        if request.clock == .native { loaded.largestWorkerCount = counts.max() }
         // A serial algorithm runs only once, because its result does not depend on the number of workers.
         if loaded.algorithms.allSatisfy(\.facts.isSerial) { counts = [counts[0]] }
-        var (byCount, refusals) = ([Int: [[PreparedRun]]](), [(count: Int, error: InputError)]())
+        var (byCount, failures) = ([Int: [[PreparedRun]]](), [(count: Int, error: InputError)]())
         // The largest run is the most likely to be impossible, so it is checked first.
         for count in counts.sorted(by: >) {
             do { byCount[count] = try runs(of: loaded, workers: count) } catch let error as InputError
                 where request.workers == nil
             {
-                refusals.append((count, error))
+                failures.append((count, error))
             }
         }
         let most = byCount.keys.max() ?? 0
-        if let first = refusals.first {
+        if let first = failures.first {
             if most < 2 { throw first.error }
             notes.append(
-                "the runs with N = \(refusals.reversed().map { "\($0.count)" }.listed("and")) are left out: \(first.error)"
+                "the runs with N = \(failures.reversed().map { "\($0.count)" }.listed("and")) are left out: \(first.error)"
             )
         }
         let all = counts.compactMap { byCount[$0] }
@@ -178,17 +183,17 @@ package struct ExperimentPlan {
         notes += all.flatMap { $0[0][0].placement.notices } + loaded.notes(on: byCount[most, default: []].map { $0[0] })
         guard request.clock == .native else { return notes }
         takesTurns = takesTurns || all.contains { $0[0][0].placement.oversubscription > 1 }
-        let areFew = most > 1 && loaded.rows.rowCount < 1_000 * most
-        return notes + (areFew ? ["with under 1,000 rows each, workers may barely overlap, which lowers tau"] : [])
+        let hasFewRows = most > 1 && loaded.rows.rowCount < 1_000 * most
+        return notes + (hasFewRows ? ["with under 1,000 rows each, workers may barely overlap, which lowers tau"] : [])
     }
 
     /// Removes the points of a sweep that repeat an earlier one, such as `1e-2` after `0.01`, and says so.
-    private mutating func removeRepetitions() {
-        var (firsts, notes) = ([String: [RunIdentity: [String: String]]](), [String]())
+    private mutating func removeDuplicateRuns() {
+        var (firstSwept, notes) = ([String: [RunIdentity: [String: String]]](), [String]())
         series.removeAll { _, runs in
             let (run, name) = (runs[0], "\(runs[0].label) \(runs[0].workers)")
-            let first = firsts[name]?[run.identity] ?? run.swept
-            firsts[name, default: [:]][run.identity] = first
+            let first = firstSwept[name]?[run.identity] ?? run.swept
+            firstSwept[name, default: [:]][run.identity] = first
             for (key, value) in run.swept.sorted(by: <) where first[key] != value {
                 notes.append("\(key) \(value) gives the same run as \(first[key] ?? ""), which is made once")
             }
@@ -200,7 +205,7 @@ package struct ExperimentPlan {
     /// Adds a note if a pilot finds that the default step size is far too small, which hides what staleness costs.
     package mutating func noteSmallSteps() throws {
         let request = variants[0].request
-        guard request.step == nil, request.tuning == nil, request.parts.isEmpty, request.modelIn == nil,
+        guard request.stepSizeChoice == nil, request.tuning == nil, request.parts.isEmpty, request.modelIn == nil,
             !variants.contains(where: \.hasPilot),
             let run = series.map({ $0.runs[0] }).min(by: {
                 ($0.needs.isInPlace ? 0 : $0.workers) < ($1.needs.isInPlace ? 0 : $1.workers)

@@ -70,7 +70,7 @@ extension LoadedVariant {
     /// Says that a falling default step size has started again with `--model-in`, and how to continue it instead. Nil
     /// if it has not, and for other rows than the model's: the end of the old schedule is far too small to learn them.
     package func restartNote(_ run: PreparedRun, _ record: RunRecord) -> Note? {
-        guard rows.continuation?.isRepeated == true, !hasPilot, request.step == nil, request.tuning == nil,
+        guard rows.continuation?.isRepeated == true, !hasPilot, request.stepSizeChoice == nil, request.tuning == nil,
             let last = record.points.last,
             last.epoch > 0,
             let start = (try? StepSize(parsing: record.settings.stepSize))?.start

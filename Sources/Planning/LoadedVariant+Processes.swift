@@ -11,7 +11,7 @@ internal import Training
 
 extension LoadedVariant {
     /// Throws on all processes unless their rows fit together. Returns each process's rows if it has a file of its own.
-    func filesOfProcesses() throws(InputError) -> [ProblemSummary.Rows]? {
+    func checkDataOfProcesses() throws(InputError) -> [ProblemSummary.Rows]? {
         guard let group = request.processes?.group else { return nil }
         let (problem, train) = (rows.problem, rows.problem.summary.train)
         let model = (
@@ -35,7 +35,7 @@ extension LoadedVariant {
         guard let layout = request.processes else { return [] }
         var notes = request.stop == nil ? [layout.bindingNote].compactMap(\.self) : []
         let used = layout.process(of: workers - 1) + 1
-        if files != nil, used < layout.group.count {
+        if rowsByProcess != nil, used < layout.group.count {
             let last = layout.group.count - 1
             notes.append(
                 "no worker runs in "
@@ -50,7 +50,7 @@ extension LoadedVariant {
     func processLine(workers: Int) -> String {
         guard let layout = request.processes else { return "" }
         let count = layout.group.count
-        let all = files.map { $0.prefix(layout.process(of: workers - 1) + 1).reduce(0) { $0 + $1.rows } }
+        let all = rowsByProcess.map { $0.prefix(layout.process(of: workers - 1) + 1).reduce(0) { $0 + $1.rows } }
         return "mpi    \(Quantity.plural(workers, "worker")) in \(count) process\(count == 1 ? "" : "es")"
             + (all.map { "; their files have \(Quantity.grouped($0)) rows in all" } ?? "") + "\n"
     }

@@ -18,11 +18,11 @@ package struct LoadedVariant {
     let machine: Topology
     var basis: DefaultsBasis
     /// The rows of each process, if each has a file of its own.
-    private(set) var files: [ProblemSummary.Rows]?
+    private(set) var rowsByProcess: [ProblemSummary.Rows]?
     /// With `--partition by:COLUMN`: the rows of each worker. They determine the number of workers.
     let groups: RowGroups?
     /// For `staleness`: the largest number of workers, if the defaults of all runs follow it.
-    var largest: Int?
+    var largestWorkerCount: Int?
     private var start: StartingModel?
     private var survey: ProblemSurvey?
     private var heldOut: (any MinibatchProblem)?
@@ -41,7 +41,7 @@ package struct LoadedVariant {
         self.rows = rows
         self.groups = groups
         basis = DefaultsBasis(cores: machine.defaultWorkerCount)
-        identify()
+        updateProblemIdentity()
     }
 
     /// Reads the rows with the threads of `team`. Checks that do not need the rows come first, because reading can take long.
@@ -57,8 +57,8 @@ package struct LoadedVariant {
         let rows = try request.data.read(input, like: start, team: team)
         try start?.check(rows)
         self.init(request, machine, rows, try rows.groups(of: request.data))
-        (self.start, files) = (start, try filesOfProcesses())
-        try prepareSteps(team: team)
+        (self.start, rowsByProcess) = (start, try checkDataOfProcesses())
+        try prepareStepSizeInputs(team: team)
     }
 
     /// Shares the rows of `other`, whose request reads the data in the same way.
@@ -70,12 +70,12 @@ package struct LoadedVariant {
             rows = try rows.withModel(of: request.data, like: start)
             survey = nil
             heldOut = nil
-            identify()
+            updateProblemIdentity()
         }
-        try prepareSteps(team: team)
+        try prepareStepSizeInputs(team: team)
     }
 
-    private mutating func identify() {
+    private mutating func updateProblemIdentity() {
         problemIdentity = RunIdentity(of: rows.problem, groups: groups?.checksum ?? 0, checksRows: request.checksRows)
         // The checksum covers these two, but errors and names of series can say more with them.
         problemIdentity[.label] = rows.format == .csv ? rows.networkRecord?.label : nil
@@ -88,9 +88,9 @@ package struct LoadedVariant {
     }
 
     /// Computes what the theorems or a search need, unless an earlier variant has.
-    private mutating func prepareSteps(team: WorkerTeam) throws {
+    private mutating func prepareStepSizeInputs(team: WorkerTeam) throws {
         let seed = request.seeds.min() ?? 1
-        if request.stepsByTheory && survey == nil {
+        if request.usesTheoreticalStepSize && survey == nil {
             survey = try ProblemSurvey(
                 rows.problem, team: team, start: start?.parameters(for: rows, seed: seed), seed: seed)
         }
@@ -103,43 +103,44 @@ package struct LoadedVariant {
 
     var kind: RowKind { RowKind(of: rows.problem) }
     var algorithms: [Algorithm] { request.algorithms.running(on: kind) }
-    private var rowsOfAllProcesses: Int { files?.reduce(0) { $0 + $1.rows } ?? rows.rowCount }
+    private var rowsOfAllProcesses: Int { rowsByProcess?.reduce(0) { $0 + $1.rows } ?? rows.rowCount }
 
     /// Nil unless the variant asks for a good built-in model, and leaves the algorithm open.
-    var plain: PlainDefaults? {
+    var automatic: AutomaticDefaults? {
         let choice = request.algorithms
-        guard choice.named == nil, choice.purpose == .training, request.problem == nil, !basis.isFormer else {
+        guard choice.named == nil, choice.purpose == .training, request.problem == nil, !basis.isVersion03 else {
             return nil
         }
         // Sparse rows get minibatches only if an option rules out hogwild. The cores must not decide their size either.
-        let fixesRows = kind == .dense || request.workers == nil && !request.clock.hasWorkersElsewhere
-        return PlainDefaults(
-            rows.problem, rows: rowsOfAllProcesses, dividesUpdates: fixesRows && algorithms[0].facts.isDataParallel)
+        let fixesGlobalBatch = kind == .dense || request.workers == nil && !request.clock.hasWorkersElsewhere
+        return AutomaticDefaults(
+            rows.problem, rows: rowsOfAllProcesses,
+            hasGlobalBatch: fixesGlobalBatch && algorithms[0].facts.isDataParallel)
     }
 
     var hasPilot: Bool {
-        if case .pilot = request.step { return true }
-        if start != nil && request.hasDefaultsOfVersion4 { return false }
-        return request.step == nil && plain != nil && request.tuning == nil && request.parts.isEmpty
+        if case .pilot = request.stepSizeChoice { return true }
+        if start != nil && request.hasVersion04Defaults { return false }
+        return request.stepSizeChoice == nil && automatic != nil && request.tuning == nil && request.parts.isEmpty
     }
 
     /// Nil unless the plain command chooses the step size for a saved model.
-    var pilotedContinuation: Continuation? { hasPilot && request.step == nil ? rows.continuation : nil }
+    var pilotedContinuation: Continuation? { hasPilot && request.stepSizeChoice == nil ? rows.continuation : nil }
 
     /// Momentum helps some networks, and makes others overfit. With the squared loss, it brings `auto` close to divergence.
     private var pilotsMomentum: Bool {
         let isNetworkForClasses = rows.networkRecord?.hidden.isEmpty == false && rows.mayPredictClasses
-        return isNetworkForClasses && plain != nil && hasPilot && !request.namesOptimizer
+        return isNetworkForClasses && automatic != nil && hasPilot && !request.hasGivenOptimizer
     }
 
     /// The options of each algorithm's first seed with N `workers`.
     func runOptions(workers: Int) throws(InputError) -> [TrainingOptions] {
         let replay = try request.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
         var defaults = request.defaults(on: kind)
-        if let rows = plain?.rowsPerUpdate {
+        if let rows = automatic?.globalBatchSize {
             defaults.batchSize = request.batchSize ?? max(1, (rows + workers / 2) / workers)
         }
-        let most = request.workers?.max() ?? largest ?? workers
+        let most = request.workers?.max() ?? largestWorkerCount ?? workers
         let rowsPerWorker = algorithms.allSatisfy(\.facts.isSerial) ? rows.rowCount : max(1, rowsOfAllProcesses / most)
         return try algorithms.map { algorithm throws(InputError) in
             var options = try request.options(of: algorithm, on: kind)
@@ -153,7 +154,7 @@ package struct LoadedVariant {
             }
             options.replay = replay
             if request.order == nil, let order = replay?.rowOrder { options.order = order }
-            if request.step == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
+            if request.stepSizeChoice == nil, let stepSize = replay?.stepSize { options.stepSize = stepSize }
             try request.addClock(&options, workers, rows.problem.parameterCount)
             try options.check()
             return options
@@ -161,8 +162,8 @@ package struct LoadedVariant {
     }
 
     private func epochs(usual: Int, batchSize: Int) -> Int {
-        if let plain { return hasPilot ? plain.epochs(usual: usual) : usual }
-        return largest.map {
+        if let automatic { return hasPilot ? automatic.epochs(usual: usual) : usual }
+        return largestWorkerCount.map {
             rows.problem.epochsForStaleness(workers: min($0, cores), batchSize: batchSize, usual: usual)
         } ?? usual
     }
@@ -172,7 +173,7 @@ package struct LoadedVariant {
     /// Returns the checked runs with N `workers`, by algorithm and seed. The threads of `team` evaluate.
     package func series(workers: Int, team: Placement) throws -> [[PreparedRun]] {
         try groups?.require(workers: workers)
-        if request.common.targetAccuracy != nil && !rows.mayPredictClasses {
+        if request.commonOptions.targetAccuracy != nil && !rows.mayPredictClasses {
             throw InputError(
                 at: Setting("target-accuracy"), "needs a model that predicts classes; use \(Setting.targetLoss)")
         }
@@ -181,7 +182,7 @@ package struct LoadedVariant {
                 of: runRequest(options, workers: workers, team: team), on: machine, stop: request.stop)
             for seed in runs.indices {
                 runs[seed].place = (number, workers, index * runs.count + seed)
-                describe(&runs[seed])
+                recordOrigin(&runs[seed])
             }
             return runs
         }
@@ -189,22 +190,23 @@ package struct LoadedVariant {
 
     private func runRequest(_ options: TrainingOptions, workers: Int, team: Placement) -> RunRequest {
         var run = RunRequest(problem: rows.problem, workers: workers, options: options, seeds: request.seeds)
-        run.options.files = files
+        run.options.files = rowsByProcess
         run.options.rowGroups = groups
-        run.options.mostComparedWorkers = largest ?? 1
+        run.options.mostComparedWorkers = largestWorkerCount ?? 1
         if request.purpose == .staleness, request.workers?.contains(1) ?? true { run.options.probing = .forSpeedUp }
         run.options.isOnlyRun =
-            algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training && !request.isPart
+            algorithms.count == 1 && request.seeds.count == 1 && request.purpose == .training
+            && !request.hasOtherVariants
         run.problemIdentity = problemIdentity
         run.problemIdentity?["code"] = request.parts.fingerprint(of: options)
         (run.namedPlacement, run.placeOwnRanks) = (request.placement, request.placeOwnRanks)
         (run.team, run.coresToChooseFrom) = (team, coresToChooseFrom)
         (run.tunesStepSize, run.tuningTrials) = (request.tuning != nil, request.tuning?.trials)
         (run.tunesByHeldOutRows, run.heldOut) = (request.tuning?.byHeldOutRows == true, heldOut)
-        run.namesSchedule = request.step != nil
+        run.namesSchedule = request.stepSizeChoice != nil
         run.pilotsStepSize = hasPilot
         run.pilotsMomentum = pilotsMomentum
-        run.survey = request.stepsByTheory ? survey : nil
+        run.survey = request.usesTheoreticalStepSize ? survey : nil
         run.shareOfPilot = pilotedContinuation?.stepShare
         if let start { run.startParameters = { start.parameters(for: rows, seed: $0) } }
         run.label = request.names.label
@@ -214,13 +216,13 @@ package struct LoadedVariant {
     }
 
     /// Adds what the record says about the origin of the run.
-    private func describe(_ run: inout PreparedRun) {
+    private func recordOrigin(_ run: inout PreparedRun) {
         (run.origin.modelIn, run.origin.network) = (start?.path, rows.networkRecord)
-        run.origin.dataName = files == nil ? nil : request.data.path
-        if basis.isFormer { return }
+        run.origin.dataName = rowsByProcess == nil ? nil : request.data.path
+        if basis.isVersion03 { return }
         run.origin.defaults = ChosenDefaults(
-            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: plain != nil)
-        guard plain != nil else { return }
+            cores: request.clock.hasWorkersElsewhere ? nil : basis.cores, hasAutomaticAlgorithm: automatic != nil)
+        guard automatic != nil else { return }
         if request.epochs == nil, run.options.steps == nil, run.options.epochs != request.defaults(on: kind).usualEpochs
         {
             run.origin.defaultsOfPilot.append((.epochs, "\(run.options.epochs)"))

@@ -18,7 +18,7 @@ package enum ClockKind: String, CaseIterable {
 
 /// One point of a sweep, in typed values. Nil stands for a default, which may depend on the data.
 package struct VariantRequest {
-    package enum Step {
+    package enum StepSizeChoice {
         case given(StepSize)
         /// Nil for the default schedule.
         case pilot(schedule: StepSize?)
@@ -30,11 +30,11 @@ package struct VariantRequest {
     package var algorithms: AlgorithmChoice
     package let seeds: [UInt64]
     /// What all algorithms share. The properties below replace its step size, batch size, epochs, order and clock.
-    package var common = TrainingOptions()
-    package var step: Step?
+    package var commonOptions = TrainingOptions()
+    package var stepSizeChoice: StepSizeChoice?
     package var tuning: (trials: Int?, byHeldOutRows: Bool)?
     /// Whether the user has chosen the optimizer or its momentum, even if that is plain SGD.
-    package var namesOptimizer = false
+    package var hasGivenOptimizer = false
     package var batchSize, epochs: Int?
     package var order: RowOrder?
     /// The files of a saved model and of a recorded order.
@@ -43,7 +43,7 @@ package struct VariantRequest {
     /// The given worker counts. Only a staleness study can have more than one.
     package var workers: [Int]?
     /// Whether the user asks for the staleness of all workers, so that a faster, smaller N would not do.
-    package var watchesWorkers = false
+    package var requestsStalenessRecording = false
     package var placement = PlacementRule.policy(.physicalFirst)
     /// Whether some workers are slow, which has a meaning only if there are others.
     package var hasStragglers = false
@@ -64,7 +64,7 @@ package struct VariantRequest {
     package var stop: StopRequest?
 
     /// Whether the experiment has other variants.
-    package var isPart = false
+    package var hasOtherVariants = false
     /// Whether these rows may be compared with others, so that the identity needs their checksum.
     package var checksRows = true
     /// Variants with equal keys share their rows, and also their problem.
@@ -74,8 +74,8 @@ package struct VariantRequest {
 
     /// Whether `withWeightDecayAsPenalty` has moved a weight decay into the L2 penalty.
     private(set) var hasWeightDecayAsPenalty = false
-    /// Whether the variant resumes a sweep of version 0.4. See `DefaultsBasis.areOfVersion4`.
-    var hasDefaultsOfVersion4 = false
+    /// Whether the variant resumes a sweep of version 0.4. See `DefaultsBasis.wereMadeByVersion04`.
+    var hasVersion04Defaults = false
 
     package init(_ data: DataPlan, _ algorithms: AlgorithmChoice, seeds: [UInt64], purpose: RunPurpose) {
         self.purpose = purpose
@@ -84,11 +84,11 @@ package struct VariantRequest {
         self.seeds = seeds
     }
 
-    var stepsByTheory: Bool { if case .theory = step { true } else { false } }
+    var usesTheoreticalStepSize: Bool { if case .theory = stepSizeChoice { true } else { false } }
 
     /// The schedule that the user has given, with or without its first number.
     var schedule: StepSize? {
-        switch step {
+        switch stepSizeChoice {
         case .given(let size): size
         case .pilot(let schedule): schedule
         case .theory, nil: nil
@@ -98,15 +98,16 @@ package struct VariantRequest {
     /// The request for sparse rows; nil if it needs no change. Weight decay changes all parameters in every step. For plain SGD it
     /// is the L2 penalty, which `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
-        guard algorithms.lacksOnlyWeightDecay, purpose == .training, !data.hasFormerDefaults, !hasDefaultsOfVersion4
+        guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !data.hasFormerDefaults,
+            !hasVersion04Defaults
         else {
             return nil
         }
         var request = self
         request.algorithms.restoreHogwild()
-        request.data.l2 = (data.l2 ?? 0) + common.stepRule.weightDecay
-        request.common.stepRule.weightDecay = 0
-        request.hasWeightDecayAsPenalty = common.stepRule.weightDecay > 0
+        request.data.l2 = (data.l2 ?? 0) + commonOptions.stepRule.weightDecay
+        request.commonOptions.stepRule.weightDecay = 0
+        request.hasWeightDecayAsPenalty = commonOptions.stepRule.weightDecay > 0
         return request
     }
 
@@ -120,17 +121,17 @@ package struct VariantRequest {
         defaults.batchSize = batchSize
         defaults.epochs = epochs
         defaults.order = order
-        defaults.keepsStepSize = schedule != nil || stepsByTheory
+        defaults.keepsStepSize = schedule != nil || usesTheoreticalStepSize
         return defaults
     }
 
     /// The options of a run of `algorithm`, without those that depend on the number of rows or of workers.
     func options(of algorithm: Algorithm, on kind: RowKind) throws(InputError) -> TrainingOptions {
-        if kind == .ratings && stepsByTheory {
+        if kind == .ratings && usesTheoreticalStepSize {
             throw InputError(
                 at: "\(Setting.stepSize) theory", "cannot be used for ratings: the book has no theorem for them")
         }
-        var options = common
+        var options = commonOptions
         options.algorithm = algorithm
         options.seed = seeds[0]
         options.partition = data.partition
@@ -139,7 +140,7 @@ package struct VariantRequest {
             options.needsStaleness = !algorithm.asksForFastestLayout
             options.countsStalenessTogether = epochs == nil
         }
-        options.exchange = common.exchange.applying(
+        options.exchange = commonOptions.exchange.applying(
             to: algorithm, among: algorithms.named ?? [], own: algorithms.focus?.own ?? [])
         defaults(on: kind).fit(&options)
         return options

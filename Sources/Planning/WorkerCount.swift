@@ -30,52 +30,53 @@ extension LoadedVariant {
     }
 
     /// The cores that the workers can use. The virtual clock has the same number on every machine.
-    var cores: Int { listedCPUs ?? (request.clock == .virtual && !basis.isFormer ? WorkerCount.usual : basis.cores) }
+    var cores: Int { listedCPUs ?? (request.clock == .virtual && !basis.isVersion03 ? WorkerCount.usual : basis.cores) }
 
     /// `most` workers, or fewer if a worker would not have the rows of a minibatch.
-    private func withRows(_ most: Int) -> Int {
+    private func limitedByRows(_ most: Int) -> Int {
         var defaults = request.defaults(on: kind)
-        if let rows = plain?.rowsPerUpdate { defaults.batchSize = request.batchSize ?? max(1, rows / most) }
+        if let rows = automatic?.globalBatchSize { defaults.batchSize = request.batchSize ?? max(1, rows / most) }
         return defaults.workers(of: algorithms, rows: rows.rowCount, most: most)
     }
 
     /// The cores among which a trial may choose N for algorithms in shared memory. Nil if something else decides N.
     var coresToChooseFrom: Int? {
-        let isFree =
+        let isUnconstrained =
             request.workers == nil && request.purpose == .training && listedCPUs == nil && groups == nil
             && request.clock == .native
-            && !request.watchesWorkers && !request.hasStragglers && !request.stepsByTheory
-        return isFree ? withRows(request.problem == nil || basis.isFormer ? cores : min(cores, WorkerCount.usual)) : nil
+            && !request.requestsStalenessRecording && !request.hasStragglers && !request.usesTheoreticalStepSize
+        return isUnconstrained
+            ? limitedByRows(request.problem == nil || basis.isVersion03 ? cores : min(cores, WorkerCount.usual)) : nil
     }
 
     /// The first rule that applies decides.
-    private func wantedWorkers() throws -> WorkerCount {
+    private func preferredWorkerCount() throws -> WorkerCount {
         if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each CPU of the placement") }
-        var wanted = WorkerCount(count: cores, reason: "one for each core")
-        if basis.isFormer {
-            wanted.reason = "as in the record"
+        var preferred = WorkerCount(count: cores, reason: "one for each core")
+        if basis.isVersion03 {
+            preferred.reason = "as in the record"
         } else if request.ranksOfNetwork > min(cores, WorkerCount.usual) {
             return WorkerCount(count: request.ranksOfNetwork, reason: "the ranks that the network names")
         } else if request.clock == .virtual {
-            wanted.reason = "the default in virtual time"
+            preferred.reason = "the default in virtual time"
         } else if algorithms.allSatisfy(\.facts.isSerial) {
             return WorkerCount(count: machine.threads(evaluating: rows.problem))
-        } else if !describesWorkers, let count = plain?.workers(cores: cores, batchSize: request.batchSize) {
-            let rows = request.batchSize.map { $0 * count } ?? plain?.rowsPerUpdate ?? 0
+        } else if !needsSeveralWorkers, let count = automatic?.workers(cores: cores, batchSize: request.batchSize) {
+            let rows = request.batchSize.map { $0 * count } ?? automatic?.globalBatchSize ?? 0
             return WorkerCount(count: count, reason: "enough for updates of \(Quantity.plural(rows, "row"))")
         } else if cores > WorkerCount.usual,
             request.problem != nil || !algorithms.allSatisfy({ $0.worksOnlyInPlace || $0.facts.isSerial })
         {
-            wanted = WorkerCount(count: WorkerCount.usual, reason: "because more may learn less per epoch")
+            preferred = WorkerCount(count: WorkerCount.usual, reason: "because more may learn less per epoch")
         }
-        let fitting = withRows(wanted.count)
-        return fitting < wanted.count
-            ? WorkerCount(count: fitting, reason: "because there are too few rows for \(wanted.count)") : wanted
+        let fitting = limitedByRows(preferred.count)
+        return fitting < preferred.count
+            ? WorkerCount(count: fitting, reason: "because there are too few rows for \(preferred.count)") : preferred
     }
 
     /// Whether a setting is about several workers, so that it would do nothing with one.
-    private var describesWorkers: Bool {
-        let exchange = request.common.exchange
+    private var needsSeveralWorkers: Bool {
+        let exchange = request.commonOptions.exchange
         return request.clock != .native || request.data.partition != nil || exchange.collective != nil
             || exchange.attack != nil || request.hasStragglers
             || exchange.aggregate != nil || exchange.layerwise != nil
@@ -86,12 +87,12 @@ extension LoadedVariant {
         if let count = try request.workers?.first ?? groups?.count ?? request.processes.map(mostWorkers) {
             return (WorkerCount(count: count), try prepare(count))
         }
-        let wanted = try wantedWorkers()
-        do { return (wanted, try prepare(wanted.count)) } catch let error as InputError where listedCPUs == nil {
-            for count in alternatives(to: wanted.count) where refusal(workers: count) == nil {
+        let preferred = try preferredWorkerCount()
+        do { return (preferred, try prepare(preferred.count)) } catch let error as InputError where listedCPUs == nil {
+            for count in alternatives(to: preferred.count) where checkError(workers: count) == nil {
                 guard let series = try? prepare(count) else { continue }
                 return (
-                    WorkerCount(count: count, reason: "because the run is not possible with \(wanted.count)"), series
+                    WorkerCount(count: count, reason: "because the run is not possible with \(preferred.count)"), series
                 )
             }
             throw error
@@ -99,18 +100,20 @@ extension LoadedVariant {
     }
 
     /// Fewer workers come first, and a worker for each core last.
-    private func alternatives(to wanted: Int) -> [Int] {
-        let (most, first) = (256, refusal(workers: wanted))
+    private func alternatives(to preferred: Int) -> [Int] {
+        let (most, first) = (256, checkError(workers: preferred))
         // More workers cannot help if there is too little memory, or if the refusal is not about N.
-        let needsMore = first != nil && first != refusal(workers: most)
+        let needsMore = first != nil && first != checkError(workers: most)
         let others =
-            Array(stride(from: min(wanted - 1, WorkerCount.usual), through: 2, by: -1))
-            + Array(stride(from: wanted + 1, through: needsMore ? most : 0, by: 1))
-        return (basis.isFormer ? [cores] : others + [withRows(basis.cores), basis.cores]).filter { $0 != wanted }
+            Array(stride(from: min(preferred - 1, WorkerCount.usual), through: 2, by: -1))
+            + Array(stride(from: preferred + 1, through: needsMore ? most : 0, by: 1))
+        return (basis.isVersion03 ? [cores] : others + [limitedByRows(basis.cores), basis.cores]).filter {
+            $0 != preferred
+        }
     }
 
     /// A quick check that takes no pass over the rows.
-    private func refusal(workers: Int) -> InputError? {
+    private func checkError(workers: Int) -> InputError? {
         do { _ = try ranks(workers: workers) } catch { return error }
         return nil
     }

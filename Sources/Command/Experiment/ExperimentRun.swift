@@ -200,7 +200,7 @@ extension CheckedVariant {
     /// The run with its options as if it had been typed alone, for its record.
     fileprivate func withTypedOptions(_ run: PreparedRun) -> PreparedRun {
         var (run, texts) = (run, given.texts(without: [Options.run.jobs.facts, Options.output.resume.facts]))
-        if request.isPart {
+        if request.hasOtherVariants {
             // A named algorithm would have other defaults.
             texts[Setting.algorithm.name] =
                 run.origin.defaults?.hasAutomaticAlgorithm == true ? nil : run.options.algorithm.description

@@ -21,32 +21,36 @@ struct CheckedVariant {
                 at: option.description,
                 grid.swept.isEmpty ? "needs one algorithm, not \(count)" : "cannot be combined with a sweep")
         }
-        var plans = try grid.variants.enumerated().map { index, variant throws(InputError) in
+        var variants = try grid.variants.enumerated().map { index, variant throws(InputError) in
             try CheckedVariant(
-                variant, data: path, purpose: purpose, isPart: !grid.isSingleVariant, isFirst: index == 0)
+                variant, data: path, purpose: purpose, hasOtherVariants: !grid.isSingleVariant, isFirst: index == 0)
         }
-        guard grid.given.withTrain != nil else { return plans }
+        guard grid.given.withTrain != nil else { return variants }
         if !grid.isSingleVariant { throw InputError(at: "\(Options.run.withTrain)", "cannot be combined with a sweep") }
-        plans.append(plans[0])
-        plans[1].request.algorithms = try grid.given.algorithmChoice(nil, focus: nil, purpose: .training)
-        plans[1].request.algorithms.keepFastestLayout()
-        return plans
+        variants.append(variants[0])
+        variants[1].request.algorithms = try grid.given.algorithmChoice(nil, focus: nil, purpose: .training)
+        variants[1].request.algorithms.keepFastestLayout()
+        return variants
     }
 
     /// The options of a command without a sweep.
     init(_ given: GivenOptions, data path: String?) throws(InputError) {
-        try self.init(OptionGrid.Variant(given: given), data: path, purpose: .training, isPart: false, isFirst: true)
+        try self.init(
+            OptionGrid.Variant(given: given), data: path, purpose: .training, hasOtherVariants: false, isFirst: true)
     }
 
     /// Throws if an option is invalid, as far as this can be checked without data. All variants write the same
     /// files, so only the first one checks that they are writable.
-    private init(_ variant: OptionGrid.Variant, data path: String?, purpose: RunPurpose, isPart: Bool, isFirst: Bool)
+    private init(
+        _ variant: OptionGrid.Variant, data path: String?, purpose: RunPurpose, hasOtherVariants: Bool, isFirst: Bool
+    )
         throws(InputError)
     {
         let given = variant.given
         self.given = given
         let data = try DataPlan(
-            given, path: path, mayChoose: purpose == .training && given.algorithm == nil || given.withTrain != nil)
+            given, path: path,
+            hasAutomaticAlgorithm: purpose == .training && given.algorithm == nil || given.withTrain != nil)
         let named = try given.algorithm.map { text throws(InputError) in
             if let listed = variant.algorithms { listed } else { try Algorithm.list(parsing: text) }
         }
@@ -54,7 +58,7 @@ struct CheckedVariant {
         request = VariantRequest(
             data, try given.algorithmChoice(named, focus: variant.focus, purpose: purpose), seeds: seeds,
             purpose: purpose)
-        request.isPart = isPart || given.withTrain != nil
+        request.hasOtherVariants = hasOtherVariants || given.withTrain != nil
         request.names = (variant.label, variant.swept, variant.own)
         if purpose == .training { try Self.checkFiles(named ?? [], given, seeds) }
         if given.nesterov != nil, given.momentum == 0 {
@@ -68,7 +72,8 @@ struct CheckedVariant {
         _ = try given.networkCost()
         _ = try given.codingTime()
         output = try OutputPlan(
-            given, inputs: data.inputs + (named ?? []).flatMap(\.tree.paths) + given.tracePaths, areWritable: !isFirst)
+            given, inputs: data.inputs + (named ?? []).flatMap(\.tree.paths) + given.tracePaths,
+            skipsWriteCheck: !isFirst)
         if given.modelIn == "-" && (path == "-" || given.test == "-") {
             throw InputError(
                 at: "\(Options.files.modelIn) -", "needs data from a file, because standard input has the model")
@@ -100,13 +105,13 @@ struct CheckedVariant {
         let first = given.seed ?? 1
         guard let text = given.seeds else { return [first] }
         let place = "\(Options.run.seeds)"
-        func refusal(_ found: String) -> InputError {
+        func invalid(_ found: String) -> InputError {
             InputError(at: place, found: found, expected: "a count from 1 to 10000, or a list of seeds such as 1,2,7")
         }
         if !text.contains(",") {
-            guard let count = UInt64(text), (1...10_000).contains(count) else { throw refusal("\"\(text)\"") }
+            guard let count = UInt64(text), (1...10_000).contains(count) else { throw invalid("\"\(text)\"") }
             let (last, isTooLarge) = first.addingReportingOverflow(count)
-            if isTooLarge { throw refusal("\"\(text)\"") }
+            if isTooLarge { throw invalid("\"\(text)\"") }
             return Array(first..<last)
         }
         if given.seed != nil {
@@ -114,8 +119,8 @@ struct CheckedVariant {
         }
         var list: [UInt64] = []
         for part in text.split(separator: ",", omittingEmptySubsequences: false) {
-            guard let seed = UInt64(part) else { throw refusal("\"\(text)\"") }
-            if list.contains(seed) { throw refusal("\(seed) twice") }
+            guard let seed = UInt64(part) else { throw invalid("\"\(text)\"") }
+            if list.contains(seed) { throw invalid("\(seed) twice") }
             list.append(seed)
         }
         return list

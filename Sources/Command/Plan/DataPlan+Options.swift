@@ -10,10 +10,10 @@ import Platform
 import Preparation
 
 extension DataPlan {
-    /// `mayChoose` is for the plain `train`, which asks for a good model unless options say how to train it.
+    /// `hasAutomaticAlgorithm` is for the plain `train`, which asks for a good model unless options say how to train it.
     ///
     /// Throws if an option is invalid, as far as this can be checked without data.
-    init(_ given: GivenOptions, path: String?, mayChoose: Bool = false) throws(InputError) {
+    init(_ given: GivenOptions, path: String?, hasAutomaticAlgorithm: Bool = false) throws(InputError) {
         self.init(path: path)
         func list(_ text: String?) -> [String]? { text?.split(separator: ",").map(String.init) }
         test = given.test
@@ -33,7 +33,7 @@ extension DataPlan {
         cache = given.cacheFile.map { .at($0) } ?? (given.cache == nil ? .none : .besideSource)
         intercept = given.noIntercept != nil ? false : given.intercept != nil ? true : nil
         scalesAsNeeded =
-            mayChoose && given.stepSize?.hasPrefix("pilot") != false && given.l2 == nil
+            hasAutomaticAlgorithm && given.stepSize?.hasPrefix("pilot") != false && given.l2 == nil
             && given.weightDecay == nil
         (format, header) = try (Self.choice(given.format, .format), Self.choice(given.header, .header))
         (decimal, scaling) = try (Self.choice(given.decimal, .decimal), Self.choice(given.standardise, .standardise))

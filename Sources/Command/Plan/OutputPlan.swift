@@ -27,15 +27,15 @@ struct OutputPlan {
     /// Throws if a file cannot be written, if two options write it, or if it is one of `inputs`.
     ///
     /// Only --model-out may write the file of --model-in: the trained model then replaces the initial one.
-    /// `areWritable` says that another plan has found the same files writable.
-    init(_ given: GivenOptions, inputs: [String?] = [], areWritable: Bool = false) throws(InputError) {
+    /// `skipsWriteCheck` says that another plan has found the same files writable.
+    init(_ given: GivenOptions, inputs: [String?] = [], skipsWriteCheck: Bool = false) throws(InputError) {
         self.given = given
         // Only process 0 writes. The folders need not exist on other machines.
         if Processes.isFollower { return }
         if given.quiet == nil, console.host == nil, let clock = StageClock.current { StageLine.follow(clock) }
         var named = Self.outputs.map { (option: $0.description, path: given.text(of: $0.facts)) }
         if given.out == nil { named.append((Options.tools.figure.description, given.figure.map { $0 + ".svg" })) }
-        for (option, path) in named where !areWritable {
+        for (option, path) in named where !skipsWriteCheck {
             guard let path else { continue }
             if option == Options.files.stalenessOut.description { try StalenessFile.check(path) }
             try AtomicFile.check(path, option: option)
@@ -50,7 +50,7 @@ struct OutputPlan {
         if given.modelIn != "-" {
             try OutputTargets.requireDistinct([(Options.files.modelIn.description, given.modelIn)] + others)
         }
-        if !areWritable { named.compactMap(\.path).forEach(given.noteIfNamedAsCompressed) }
+        if !skipsWriteCheck { named.compactMap(\.path).forEach(given.noteIfNamedAsCompressed) }
     }
 
     /// The file of --json, if it can be replaced again and again; nil for standard output, a pipe or a device.

@@ -12,8 +12,8 @@ import Training
 
 extension VariantRequest {
     /// Options that decide how rows are read, and those that decide the model.
-    private static let ofRows = Set(Options.data.options.map(\.facts.name) + [Setting.objective.name])
-    private static let ofModel = Set(Options.model.options.map(\.facts.name))
+    private static let dataOptions = Set(Options.data.options.map(\.facts.name) + [Setting.objective.name])
+    private static let modelOptions = Set(Options.model.options.map(\.facts.name))
 
     /// Sets all that the options say about the runs. Throws for values that cannot be read or combined.
     mutating func fill(from given: GivenOptions, _ output: OutputPlan) throws(InputError) {
@@ -23,21 +23,23 @@ extension VariantRequest {
         if given.earlyStop != nil && problem == nil && !data.hasTestRows {
             throw InputError(at: .earlyStop, "needs test rows: \(Options.data.test) or \(Options.data.holdOut)")
         }
-        (step, tuning) = (try Self.step(given), given.tune.map { ($0.trials, $0.byHeldOutRows) })
-        common = try Self.options(given, isQuiet: output.isQuiet, keptEvents: output.keptEvents)
+        (stepSizeChoice, tuning) = (try Self.stepSizeChoice(given), given.tune.map { ($0.trials, $0.byHeldOutRows) })
+        commonOptions = try Self.options(given, isQuiet: output.isQuiet, keptEvents: output.keptEvents)
         batchSize = given.batchSize
         epochs = given.epochs
         order = given.order.flatMap(RowOrder.init)
-        namesOptimizer = given.optimizer != nil || given.momentum != nil
+        hasGivenOptimizer = given.optimizer != nil || given.momentum != nil
         (modelIn, replay) = (given.modelIn, given.replay)
         try fillWorkers(from: given)
-        checksRows = given.json != nil || console.host != nil || isPart
+        checksRows = given.json != nil || console.host != nil || hasOtherVariants
         let texts = given.texts(without: [])
-        var rows = texts.filter { Self.ofRows.contains($0.key) }
+        var rows = texts.filter { Self.dataOptions.contains($0.key) }
         // The reader groups the rows by this column.
         rows[Setting.partition.name] = data.partition?.groupColumn
         rows["scales"] = data.scalesAsNeeded ? "as needed" : nil
-        keys = (AnyHashable(rows), AnyHashable(rows.merging(texts.filter { Self.ofModel.contains($0.key) }) { $1 }))
+        keys = (
+            AnyHashable(rows), AnyHashable(rows.merging(texts.filter { Self.modelOptions.contains($0.key) }) { $1 })
+        )
     }
 
     private mutating func fillWorkers(from given: GivenOptions) throws(InputError) {
@@ -49,7 +51,7 @@ extension VariantRequest {
             throw InputError(
                 at: data.path ?? "", "needs one number of \(Options.run.workers): fewer workers would read fewer files")
         }
-        watchesWorkers =
+        requestsStalenessRecording =
             given.staleness ?? "off" != "off" || given.stalenessEvery != nil || given.stalenessOut != nil
             || given.measureCost != nil
         hasStragglers = given.straggler ?? "none" != "none"
@@ -72,7 +74,7 @@ extension VariantRequest {
         }
     }
 
-    private static func step(_ given: GivenOptions) throws(InputError) -> Step? {
+    private static func stepSizeChoice(_ given: GivenOptions) throws(InputError) -> StepSizeChoice? {
         if given.tune != nil && given.clockKind == .mpi {
             throw InputError(
                 at: "\(Options.run.tune)",

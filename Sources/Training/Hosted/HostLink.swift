@@ -15,8 +15,8 @@ final class HostLink: Sendable {
 
         deinit {
             link.instances.withLock { [number] all in
-                all.living.remove(number)
-                while all.oldest < all.next && !all.living.contains(all.oldest) { all.oldest += 1 }
+                all.live.remove(number)
+                while all.oldest < all.next && !all.live.contains(all.oldest) { all.oldest += 1 }
             }
         }
 
@@ -34,7 +34,7 @@ final class HostLink: Sendable {
     private let part: Int
     private let queue: RequestQueue
     private let problem: HostedProblem?
-    private let instances = Locked((living: Set<UInt64>(), oldest: UInt64(0), next: UInt64(0)))
+    private let instances = Locked((live: Set<UInt64>(), oldest: UInt64(0), next: UInt64(0)))
 
     init(part: Int, queue: RequestQueue, problem: HostedProblem?) {
         self.part = part
@@ -44,7 +44,7 @@ final class HostLink: Sendable {
 
     func makeInstance() -> Instance {
         let number = instances.withLock { all in
-            all.living.insert(all.next)
+            all.live.insert(all.next)
             all.next += 1
             return all.next - 1
         }

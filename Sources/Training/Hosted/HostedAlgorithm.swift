@@ -14,30 +14,30 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     struct Program: Sendable {
         let facts: AlgorithmFacts
         let link: HostLink
-        let home: HostedHome
+        let location: HostedModelLocation
         let fingerprint: String?
         /// Whether the host has given its settings as values, which may hold any character.
         let hasValues: Bool
         private let defaults: [SettingTree.Entry]
 
-        init(_ part: HostedPart, _ link: HostLink, home: HostedHome, defaults: [SettingTree.Entry]) {
+        init(_ part: HostedPart, _ link: HostLink, location: HostedModelLocation, defaults: [SettingTree.Entry]) {
             self.link = link
-            self.home = home
+            self.location = location
             self.defaults = defaults
             (fingerprint, hasValues) = (part.fingerprint, part.settings != nil)
-            let hasRounds = home.hasServer || defaults.contains { $0.key == "period" }
+            let hasRounds = location.hasServer || defaults.contains { $0.key == "period" }
             facts = AlgorithmFacts(
                 name: part.shownName ?? part.name, summary: "your own algorithm", section: "",
-                settings: defaults.map { SettingFacts($0.key, default: $0.value?.text, "") }, options: home.options,
-                ownSettings: hasRounds ? [.rounds] : [], evaluates: home.evaluates, isRacing: home.hasWindow,
+                settings: defaults.map { SettingFacts($0.key, default: $0.value?.text, "") }, options: location.options,
+                ownSettings: hasRounds ? [.rounds] : [], evaluates: location.evaluates, isRacing: location.hasWindow,
                 underFaults: "such messages never arrive")
         }
 
         /// `tree` with the defaults of the settings that it lacks.
         func completed(_ tree: SettingTree) -> SettingTree {
-            var whole = tree
-            whole.entries += defaults.filter { tree[$0.key] == nil }
-            return whole
+            var result = tree
+            result.entries += defaults.filter { tree[$0.key] == nil }
+            return result
         }
     }
 
@@ -45,7 +45,7 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     static let facts = AlgorithmFacts(name: "own", summary: "your own algorithm", section: "")
 
     let plan: RunPlan
-    let home: HostedHome
+    let location: HostedModelLocation
     let host: HostLink.Instance
     /// As RELAXED_START has them.
     let settings: String
@@ -57,10 +57,10 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     let period: Int
     let count = WorkCount()
     let progress: any HostedProgress
-    let team: HostedTeam
-    let unread: UnreadOptions
+    let membership: HostedMembership
+    let unreadOptions: UnreadOptions
     /// Nil unless the host promises that all workers have the same x.
-    let sameModels: SameModels?
+    let consistencyCheck: ModelConsistencyCheck?
     /// Whether the run's length is given in the algorithm's own steps.
     let countsSteps: Bool
 
@@ -69,7 +69,7 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         guard let program = algorithm.hosted else { preconditionFailure("\(algorithm) has no host") }
         try run.requireClockOfHosts()
         plan = run
-        home = program.home
+        location = program.location
         host = program.link.makeInstance()
         let values = algorithm.values
         self.settings = values.map { "\($0.key)=\($0.value)" + (program.hasValues ? "\0" : "\n") }.joined()
@@ -82,23 +82,23 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         let (options, workers) = (run.options, run.workers)
         countsSteps = options.steps != nil || options.rounds != nil && program.facts.takesRounds
         progress =
-            if home.hasWindow {
-                PushedGradients(count, workers: workers, quota: options.rounds.map { [period] in $0 * period })
-            } else if home.hasLeader {
-                ServedGradients(count, perRound: countsSteps ? nil : draw.count * period)
+            if location.hasWindow {
+                WindowProgress(count, workers: workers, gradientLimit: options.rounds.map { [period] in $0 * period })
+            } else if location.hasServerProgram {
+                ServerProgress(count, perRound: countsSteps ? nil : draw.count * period)
             } else {
-                SteppedGradients(
+                SynchronousProgress(
                     count, workers: workers,
                     countsSteps: countsSteps,
-                    waitsForAll: home.hasOwnModels)
+                    waitsForAll: location.hasOwnModels)
             }
-        team = HostedTeam(workers: workers, faults: options.faults)
-        unread = UnreadOptions(options)
-        sameModels = home == .rankZero ? SameModels(of: algorithm.name) : nil
-        serverOptimizer = home.hasWindow ? try ServerOptimizer(for: run) : nil
+        membership = HostedMembership(workers: workers, faults: options.faults)
+        unreadOptions = UnreadOptions(options)
+        consistencyCheck = location == .rankZero ? ModelConsistencyCheck(of: algorithm.name) : nil
+        serverOptimizer = location.hasWindow ? try ServerOptimizer(for: run) : nil
         // The default is the same on every clock, so that real processes do what was simulated.
         let isDefault = options.exchange.collective == nil
-        collective = home.hasServer ? nil : isDefault ? PlainSum(.flat(.ring), for: run) : try run.plainSum()
+        collective = location.hasServer ? nil : isDefault ? PlainSum(.flat(.ring), for: run) : try run.plainSum()
         if let collective, collective.ranks(workers: run.workers) > run.workers {
             throw InputError(
                 at: .collective, found: "\(collective.name) for \(algorithm.name)",
@@ -106,44 +106,44 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
         }
     }
 
-    func ranks(workers: Int) -> Int { home.hasServer ? workers + 1 : workers }
-    var stepsPerRound: Int { home.hasWindow ? plan.workers * period : home.hasLeader ? 1 : period }
+    func ranks(workers: Int) -> Int { location.hasServer ? workers + 1 : workers }
+    var stepsPerRound: Int { location.hasWindow ? plan.workers * period : location.hasServerProgram ? 1 : period }
     /// Each lane has a stack, which takes two of the 65,530 mappings that Linux allows by default.
     var lanes: Int { max(0, min(8, 24_000 / plan.workers - 1)) }
-    var serverEnds: Bool { home.hasLeader }
-    var minibatchesPerRound: Int? { home.hasLeader ? draw.count * period : nil }
-    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: home.hasWindow ? Double(workers - 1) : 0) }
+    var serverEnds: Bool { location.hasServerProgram }
+    var minibatchesPerRound: Int? { location.hasServerProgram ? draw.count * period : nil }
+    func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: location.hasWindow ? Double(workers - 1) : 0) }
 
     /// Only a guess, which is right for the loops of the built-in algorithms: see `RankWorker.mayStrandPeers`.
-    var stopLatency: UInt64? { home.hasWindow ? nil : UInt64((graph?.diameter ?? 1) * period) }
+    var stopLatency: UInt64? { location.hasWindow ? nil : UInt64((graph?.diameter ?? 1) * period) }
 
     var exchange: ExchangeShape {
         var shape = ExchangeShape(name: collective == nil ? "server" : "own", bytes: 4 * plan.problem.parameterCount)
-        shape.isAsynchronous = home.hasWindow
+        shape.isAsynchronous = location.hasWindow
         if collective != nil { shape.period = period }
         return shape
     }
 
-    func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { unread.figures }
+    func figures(of workers: [RankWorker]) -> [AlgorithmFigure] { unreadOptions.figures }
 
-    func addFindings(to letter: inout ControlMessage) {
-        letter.add(count.hasRaced)
-        letter.add(unread.readers)
-        letter.add(all: sameModels?.takeSketches() ?? [])
+    func addFindings(to message: inout ControlMessage) {
+        message.add(count.hasRaced)
+        message.add(unreadOptions.readers)
+        message.add(all: consistencyCheck?.takeSketches() ?? [])
     }
 
-    func takeFindings(from letter: inout ControlMessage) throws(InputError) {
-        if letter.take(Bool.self) { count.hasRaced = true }
-        unread.merge(letter.take())
-        for sketch in letter.takeAll(SameModels.Sketch.self) { try sameModels?.check(sketch) }
+    func takeFindings(from message: inout ControlMessage) throws(InputError) {
+        if message.take(Bool.self) { count.hasRaced = true }
+        unreadOptions.merge(message.take())
+        for sketch in message.takeAll(ModelConsistencyCheck.Sketch.self) { try consistencyCheck?.check(sketch) }
     }
 
     func run(_ worker: RankWorker, over communicator: Communicator) throws {
-        let seat: any HostedRankBackend =
-            VirtualRank(communicator).map { VirtualSeat(algorithm: self, worker: worker, rank: $0) }
-            ?? ProcessSeat(self, worker, communicator)
-        let rank = HostedRank(self, worker, seat)
-        if home.hasLeader && !worker.isServer { return try communicator.withoutPauses(rank.run) }
+        let backend: any HostedRankBackend =
+            VirtualRank(communicator).map { VirtualRankBackend(algorithm: self, worker: worker, rank: $0) }
+            ?? ProcessRankBackend(self, worker, communicator)
+        let rank = HostedRank(self, worker, backend)
+        if location.hasServerProgram && !worker.isServer { return try communicator.withoutPauses(rank.run) }
         try rank.run()
     }
 }

@@ -79,12 +79,12 @@ final class HostedCodec: LayeredCodec {
 
     func decode(_ bytes: RawSpan, adding scale: Float, to vector: inout MutableSpan<Float>) throws(CodecError) {
         try check(vector)
-        var own: [Float] = []
-        swap(&own, &decoded)
-        if own.isEmpty { own = [Float](repeating: 0, count: count) }
-        var span = own.mutableSpan
+        var buffer: [Float] = []
+        swap(&buffer, &decoded)
+        if buffer.isEmpty { buffer = [Float](repeating: 0, count: count) }
+        var span = buffer.mutableSpan
         try decode(bytes, into: &span)
         for i in 0..<count { vector[i].addProduct(scale, span[i]) }
-        decoded = own
+        decoded = buffer
     }
 }

@@ -8,7 +8,7 @@ internal import Platform
 /// The operations that a rank's program and its tasks have in common.
 final class HostedExchange {
     /// What they share.
-    final class Rank {
+    final class RankState {
         let neighbourhood: Neighbourhood?
         /// The next round of the graph.
         var round: UInt64 = 0
@@ -16,7 +16,7 @@ final class HostedExchange {
         init(_ algorithm: HostedAlgorithm, rank: Int) {
             neighbourhood =
                 rank < algorithm.plan.workers
-                ? algorithm.graph.map { Neighbourhood($0.mixing, rank: rank, under: algorithm.team.faults) } : nil
+                ? algorithm.graph.map { Neighbourhood($0.mixing, rank: rank, under: algorithm.membership.faults) } : nil
         }
     }
 
@@ -24,7 +24,7 @@ final class HostedExchange {
     private let link: any RankLink
     private let task: Int
     private let asker = RequestQueue.Asker()
-    let shared: Rank
+    let shared: RankState
     /// The step whose faults apply.
     var step: UInt64
     private(set) var latestSender: Int?
@@ -34,7 +34,7 @@ final class HostedExchange {
     private var communicator: Communicator { link.communicator }
     private var rank: Int { communicator.rank }
 
-    init(_ algorithm: HostedAlgorithm, _ link: any RankLink, _ shared: Rank, task: Int = 0, step: UInt64 = 0) {
+    init(_ algorithm: HostedAlgorithm, _ link: any RankLink, _ shared: RankState, task: Int = 0, step: UInt64 = 0) {
         self.algorithm = algorithm
         self.link = link
         self.shared = shared
@@ -52,13 +52,13 @@ final class HostedExchange {
     /// Lets `perform` do the host's operations from `first` on, until it returns nil. Returns false if the job is cancelled.
     func serve(from first: HostAnswer?, _ perform: (HostOperation) throws -> HostResult?) throws -> Bool {
         var next = first
-        while let asked = next {
-            algorithm.unread.note(asked.operation)
-            if task == 0 && !asked.ignoresStepSize { algorithm.unread.noteStepSize() }
+        while let answer = next {
+            algorithm.unreadOptions.note(answer.operation)
+            if task == 0 && !answer.ignoresStepSize { algorithm.unreadOptions.noteStepSize() }
             var result: HostResult?
-            let factor = asked.hasFixedSize ? 1 / algorithm.plan.options.clock.messageScale : 1
-            let bytes = try link.exchange(sizeFactor: factor) { result = try perform(asked.operation) }
-            if asked.hasFixedSize && bytes > 0 { algorithm.count.fixedBytes += bytes }
+            let factor = answer.hasFixedSize ? 1 / algorithm.plan.options.clock.messageScale : 1
+            let bytes = try link.exchange(sizeFactor: factor) { result = try perform(answer.operation) }
+            if answer.hasFixedSize && bytes > 0 { algorithm.count.fixedBytes += bytes }
             guard let result else { return true }
             next = resume(with: result)
         }
@@ -73,7 +73,7 @@ final class HostedExchange {
         case .mix(let values): return try mix(values)
         case .barrier:
             _ = try required(algorithm.collective, "barrier", "no server")
-            try algorithm.team.require(0..<communicator.count, at: step, for: rank)
+            try algorithm.membership.require(0..<communicator.count, at: step, for: rank)
             try communicator.barrier()
             return .done
         case .neighbours:
@@ -83,7 +83,7 @@ final class HostedExchange {
                 sources: mixing.graph.sources(of: rank, round: place),
                 weights: mixing.incoming(of: rank, round: place))
         case .send(let bytes, let content, let peer):
-            let passage = algorithm.team.passage(from: rank, to: peer, at: step)
+            let passage = algorithm.membership.passage(from: rank, to: peer, at: step)
             try link.send(content, byteCount: bytes, to: peer, passage)
             return passage == .arrives ? .done : .absent
         case .receive(let peer, let deadline): return try receive(from: peer, until: deadline)
@@ -93,11 +93,11 @@ final class HostedExchange {
     }
 
     private func sum(_ vector: Vector) throws -> HostResult {
-        let (collective, team) = (try required(algorithm.collective, "sum", "no server"), algorithm.team)
-        try team.require(0..<communicator.count, at: step, for: rank)
+        let (collective, membership) = (try required(algorithm.collective, "sum", "no server"), algorithm.membership)
+        try membership.require(0..<communicator.count, at: step, for: rank)
         let senders = try link.senders { try collective.sum(vector, in: 0..<vector.count, over: communicator) }
-        if !team.faults.isNone,
-            let peer = senders.first(where: { team.passage(from: $0, to: rank, at: step) != .arrives })
+        if !membership.faults.isNone,
+            let peer = senders.first(where: { membership.passage(from: $0, to: rank, at: step) != .arrives })
         {
             throw MissedMessage(rank: rank, peer: peer, step: step)
         }
@@ -107,7 +107,7 @@ final class HostedExchange {
     private func mix(_ vector: Vector) throws -> HostResult {
         let round = shared.round
         let (mixing, place) = try nextRound("mix")
-        try algorithm.team.require(mixing.graph.sources(of: rank, round: place), at: step, for: rank)
+        try algorithm.membership.require(mixing.graph.sources(of: rank, round: place), at: step, for: rank)
         let result = if let mixed, mixed.count == vector.count { mixed } else { try Vector(count: vector.count) }
         mixed = result
         try shared.neighbourhood?.mix(vector, into: result, round: round, step: step, over: communicator)
@@ -122,7 +122,7 @@ final class HostedExchange {
     }
 
     private func receive(from peer: Int?, until deadline: Double?) throws -> HostResult {
-        let count = algorithm.home.hasLeader ? communicator.count : algorithm.plan.workers
+        let count = algorithm.location.hasServerProgram ? communicator.count : algorithm.plan.workers
         let peers = peer.map { [$0] } ?? (0..<count).filter { $0 != rank }
         if peers.count > 1 || deadline != nil { algorithm.count.hasRaced = true }
         guard let (sender, content) = try link.receive(from: peers, until: deadline) else { return .absent }
@@ -130,12 +130,12 @@ final class HostedExchange {
         return .message(sender: sender, content: content)
     }
 
-    func required<Part>(_ part: Part?, _ operation: String, _ what: String) throws(InputError) -> Part {
+    func required<Part>(_ part: Part?, _ operation: String, _ requirement: String) throws(InputError) -> Part {
         if let part { return part }
-        throw InputError(at: "the operation \(operation) of rank \(rank)", "needs \(what)")
+        throw InputError(at: "the operation \(operation) of rank \(rank)", "needs \(requirement)")
     }
 
-    func require(_ holds: Bool, _ operation: String, _ what: String) throws(InputError) {
-        _ = try required(holds ? true : nil, operation, what)
+    func require(_ holds: Bool, _ operation: String, _ requirement: String) throws(InputError) {
+        _ = try required(holds ? true : nil, operation, requirement)
     }
 }

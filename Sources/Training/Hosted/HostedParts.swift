@@ -12,7 +12,7 @@ package struct HostedPart: Sendable {
         /// `largestError` is that of an element between -1 and 1.
         case codec(isUnbiased: Bool, hasMemory: Bool, largestError: Double?)
         case schedule
-        case algorithm(HostedHome, settings: [SettingFacts])
+        case algorithm(HostedModelLocation, settings: [SettingFacts])
     }
 
     package let name: String
@@ -58,10 +58,10 @@ package struct HostedParts: Sendable {
                 }
             case .schedule:
                 stepSizes[name] = StepSize(1, annealing: StepSize.Annealing(HostedSchedule(name: name, link: link)))
-            case .algorithm(let home, let settings):
+            case .algorithm(let location, let settings):
                 let declared = settings.map { SettingTree.Entry($0.key, $0.standard.map { SettingValue(parsing: $0) }) }
                 let program = HostedAlgorithm.Program(
-                    part, link, home: home, defaults: part.settings?.map(\.entry) ?? declared)
+                    part, link, location: location, defaults: part.settings?.map(\.entry) ?? declared)
                 algorithms[name] = Algorithm(program, given: part.settings?.filter(\.isGiven).map(\.entry) ?? [])
             }
         }

@@ -10,26 +10,26 @@ protocol HostedProgress: AnyObject, Sendable {
     /// Returns the steps before and after the push.
     func push(of rank: Int, gradients: Int, apply: (UInt64) -> Bool) -> Range<UInt64>
     /// The most gradients of one worker; nil for no limit.
-    var quota: Int? { get }
+    var gradientLimit: Int? { get }
 }
 
 extension HostedProgress {
     func push(of rank: Int, gradients: Int, apply: (UInt64) -> Bool) -> Range<UInt64> {
         preconditionFailure("there is no window")
     }
-    var quota: Int? { nil }
+    var gradientLimit: Int? { nil }
 }
 
 /// For a window: a step of the schedule is a gradient whose worker has pushed since.
-final class PushedGradients: HostedProgress, @unchecked Sendable {
-    let quota: Int?
+final class WindowProgress: HostedProgress, @unchecked Sendable {
+    let gradientLimit: Int?
     private let count: WorkCount
     private var pushed: [Int]
     private var steps: UInt64 = 0
 
-    init(_ count: WorkCount, workers: Int, quota: Int?) {
+    init(_ count: WorkCount, workers: Int, gradientLimit: Int?) {
         self.count = count
-        self.quota = quota
+        self.gradientLimit = gradientLimit
         pushed = Array(repeating: 0, count: workers)
     }
 
@@ -46,7 +46,7 @@ final class PushedGradients: HostedProgress, @unchecked Sendable {
 }
 
 /// For a server: a step of the schedule has the gradients of a usual round.
-final class ServedGradients: HostedProgress, @unchecked Sendable {
+final class ServerProgress: HostedProgress, @unchecked Sendable {
     private let count: WorkCount
     /// Nil if the run's length is given in rounds or steps.
     private let perRound: Int?
@@ -69,13 +69,13 @@ final class ServedGradients: HostedProgress, @unchecked Sendable {
 ///
 /// All must end at the same step, so the first worker to reach one decides for all. It takes slower workers to continue as
 /// they have begun.
-final class SteppedGradients: HostedProgress, @unchecked Sendable {
+final class SynchronousProgress: HostedProgress, @unchecked Sendable {
     private let count: WorkCount
     private let countsSteps, waitsForAll: Bool
     /// For each worker: its latest step, and its gradients before it. `work` also counts steps without a gradient.
     private var workers: [(step: UInt64, gradients: Int, work: Int)]
     /// The steps that only some workers have reached.
-    private var open: [UInt64: (progress: UInt64, arrived: Int, gradients: Int)] = [:]
+    private var pendingSteps: [UInt64: (progress: UInt64, arrived: Int, gradients: Int)] = [:]
     private var latest: UInt64 = 0
 
     /// With `countsSteps`, the run's length is given in the algorithm's own steps. With `waitsForAll`, an evaluation sees
@@ -90,12 +90,12 @@ final class SteppedGradients: HostedProgress, @unchecked Sendable {
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64 {
         let new = gradients - workers[rank].gradients
         workers[rank] = (step, gradients, workers[rank].work + (step == 0 ? new : max(1, new)))
-        var entry = open[step] ?? (countsSteps ? step : estimate(at: step), 0, 0)
+        var entry = pendingSteps[step] ?? (countsSteps ? step : estimate(at: step), 0, 0)
         (entry.arrived, entry.gradients) = (entry.arrived + 1, entry.gradients + gradients)
-        open[step] = entry.arrived < workers.count ? entry : nil
+        pendingSteps[step] = entry.arrived < workers.count ? entry : nil
         if !waitsForAll {
             count.evaluated = count.computed
-        } else if open[step] == nil {
+        } else if pendingSteps[step] == nil {
             count.evaluated = entry.gradients
         }
         return entry.progress

@@ -7,28 +7,28 @@ internal import Platform
 final class HostedRank {
     private let algorithm: HostedAlgorithm
     private let worker: RankWorker
-    private let seat: any HostedRankBackend
+    private let backend: any HostedRankBackend
     private let exchange: HostedExchange
     /// The steps that it has begun, the host's number of the latest, and the version of the window at the latest pull.
-    private var begun = UInt64(0)
+    private var stepsBegun = UInt64(0)
     private var step = UInt64(0)
-    private var read = UInt64(0)
+    private var readVersion = UInt64(0)
     /// Its gradients so far, and those before its latest push.
-    private var (gradients, pushed) = (0, 0)
+    private var (gradients, pushedGradients) = (0, 0)
 
     private var communicator: Communicator { link.communicator }
-    private var link: any RankLink { seat.link }
+    private var link: any RankLink { backend.link }
     /// Whether it only answers a server, and has no steps of its own.
-    private var isClient: Bool { algorithm.home.hasLeader && !worker.isServer }
+    private var isClient: Bool { algorithm.location.hasServerProgram && !worker.isServer }
 
-    init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ seat: any HostedRankBackend) {
+    init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ backend: any HostedRankBackend) {
         self.algorithm = algorithm
         self.worker = worker
-        self.seat = seat
-        exchange = HostedExchange(algorithm, seat.link, HostedExchange.Rank(algorithm, rank: worker.rank))
+        self.backend = backend
+        exchange = HostedExchange(algorithm, backend.link, HostedExchange.RankState(algorithm, rank: worker.rank))
     }
 
-    func run() throws { try seat.run(serve) }
+    func run() throws { try backend.run(serve) }
 
     private func serve() throws {
         let start = HostCall.start(
@@ -42,7 +42,7 @@ final class HostedRank {
 
     /// Returns nil at the end of the program.
     private func perform(_ operation: HostOperation) throws -> HostResult? {
-        if isClient { exchange.step = algorithm.team.newestStep }
+        if isClient { exchange.step = algorithm.membership.newestStep }
         switch operation {
         case .nextStep:
             try exchange.require(!isClient, "nextStep", "the server")
@@ -54,8 +54,8 @@ final class HostedRank {
         case .descend(let stepSize): worker.descend(stepSize)
         case .compute(let seconds): try link.pass(seconds: seconds)
         case .pull:
-            read = try window("pull").pull(into: worker.x)
-            return .version(read)
+            readVersion = try window("pull").pull(into: worker.x)
+            return .version(readVersion)
         case .push(let gradient):
             try exchange.require(gradient.count == window("push").count, "push", "\(worker.x.count) floats")
             return try push(.gradient(gradient))
@@ -64,21 +64,21 @@ final class HostedRank {
         case .workerRows: return .numbers(worker.schedule.workerRows)
         case .recordStaleness(let tau):
             try exchange.require(
-                !algorithm.home.hasWindow && tau >= 0, "recordStaleness", "a tau from 0, and no window")
+                !algorithm.location.hasWindow && tau >= 0, "recordStaleness", "a tau from 0, and no window")
             if worker.isServer {
-                seat.record(
+                backend.record(
                     staleness: tau,
                     of: try exchange.required(
                         exchange.latestSender, "recordStaleness", "a message of a worker before it"))
             } else {
                 worker.recordStaleness(UInt64(tau))
             }
-        case .startTask: return .task(try seat.startTask(beside: exchange))
+        case .startTask: return .task(try backend.startTask(beside: exchange))
         case .awaitTask(let number): try link.awaitTask(number)
         case .leave:
             try exchange.require(!worker.isServer, "leave", "a worker")
-            try seat.leave(exchange)
-            if !algorithm.home.hasWindow { _ = try nextStep() }
+            try backend.leave(exchange)
+            if !algorithm.location.hasWindow { _ = try nextStep() }
             return nil
         default: return try exchange.perform(operation)
         }
@@ -88,23 +88,24 @@ final class HostedRank {
     /// Skips the steps in which this worker is absent.
     private func nextStep() throws -> HostResult {
         while true {
-            let progress = try seat.progress(at: begun, gradients: gradients)
+            let progress = try backend.progress(at: stepsBegun, gradients: gradients)
             let mayEvaluate = progress >= worker.pauses.next
             if mayEvaluate { try checkModel() }
             let next = try worker.nextStep(at: progress)
             if next == nil && !mayEvaluate { try checkModel() }
-            guard let next, gradients < algorithm.progress.quota ?? .max else { break }
-            (exchange.step, step) = (begun, algorithm.home.hasWindow ? communicator.newestVersion : begun)
-            begun += 1
-            if try seat.attend(exchange.step, exchange) { return .step(number: step, size: next.size) }
+            guard let next, gradients < algorithm.progress.gradientLimit ?? .max else { break }
+            (exchange.step, step) = (stepsBegun, algorithm.location.hasWindow ? communicator.newestVersion : stepsBegun)
+            stepsBegun += 1
+            if try backend.beginStep(exchange.step, exchange) { return .step(number: step, size: next.size) }
         }
         return .absent
     }
 
     /// A worker that has been absent cannot have the model of the others.
     private func checkModel() throws(InputError) {
-        guard worker.stoppedSteps == 0, algorithm.team.leavers[worker.rank] == nil else { return }
-        try algorithm.sameModels?.check(SameModels.Sketch(of: worker.x, rank: worker.rank, after: begun))
+        guard worker.stoppedSteps == 0, algorithm.membership.departureSteps[worker.rank] == nil else { return }
+        try algorithm.consistencyCheck?.check(
+            ModelConsistencyCheck.Sketch(of: worker.x, rank: worker.rank, after: stepsBegun))
     }
 
     /// Unlike `RankWorker.computeGradient`, this leaves the weight of the worker's rows to the host.
@@ -118,25 +119,25 @@ final class HostedRank {
             return minibatches.gradientOfChosenRows(by: minibatches.source!, at: worker.x, into: worker.gradient)
         }
         gradients += 1
-        seat.note(gradients: gradients)
+        backend.note(gradients: gradients)
     }
 
     private func push(_ message: HostedPush) throws -> HostResult {
-        defer { pushed = gradients }
-        switch try seat.push(message, to: window("push"), read: read, gradients: gradients, exchange) {
+        defer { pushedGradients = gradients }
+        switch try backend.push(message, to: window("push"), read: readVersion, gradients: gradients, exchange) {
         case .applied(let t):
-            worker.recordUpdate(read: read, t: t)
-            return .pushed(tau: t - read)
+            worker.recordUpdate(read: readVersion, t: t)
+            return .pushed(tau: t - readVersion)
         case .dropped:
-            for _ in pushed..<gradients { worker.recordDropped() }
-            algorithm.count.begun -= gradients - pushed
+            for _ in pushedGradients..<gradients { worker.recordDropped() }
+            algorithm.count.begun -= gradients - pushedGradients
             return .absent
         case .lost: return .absent
         }
     }
 
     private func window(_ operation: String) throws(InputError) -> Window {
-        try exchange.require(algorithm.home.hasWindow, operation, "a model in a window")
+        try exchange.require(algorithm.location.hasWindow, operation, "a model in a window")
         return communicator.window(.parameters, on: worker.server)
     }
 }

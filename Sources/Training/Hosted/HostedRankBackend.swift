@@ -31,7 +31,7 @@ protocol HostedRankBackend: AnyObject {
     /// The step of the schedule at the beginning of this rank's own `step`.
     func progress(at step: UInt64, gradients: Int) throws -> UInt64
     /// Begins a step. Returns false, after it has passed, if this worker is absent in it.
-    func attend(_ step: UInt64, _ exchange: HostedExchange) throws -> Bool
+    func beginStep(_ step: UInt64, _ exchange: HostedExchange) throws -> Bool
     /// Makes this worker absent from now on.
     func leave(_ exchange: HostedExchange) throws
     /// Returns the task's number.

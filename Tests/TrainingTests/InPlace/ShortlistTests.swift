@@ -29,7 +29,7 @@ import Testing
 
     @Test(arguments: [([40.0, 100, 110], 2), ([40, 100, 120], 3), ([40, 20, 45], 1)])
     func `the fewest workers win that no others are clearly faster than`(speeds: [Double], workers: Int) {
-        let candidates = speeds.enumerated().map { Candidate(workers: $0 + 1, rowsPerSecond: $1) }
+        let candidates = speeds.enumerated().map { WorkerCandidate(workers: $0 + 1, rowsPerSecond: $1) }
         #expect(Shortlist.winner(candidates)?.workers == workers)
     }
 
@@ -38,7 +38,7 @@ import Testing
         func speed(_ workers: Int, peak: Int) -> Double { Double(min(workers, peak)) / Double(max(workers, peak)) }
         let estimated = [2, 4, 8, 16, 32].flatMap { workers in
             [(HogwildLayout.shared, 0.2), (.frequent, 1), (.perCore, 1)].map { layout, factor in
-                Candidate(workers: workers, layout: layout, rowsPerSecond: factor * speed(workers, peak: 8))
+                WorkerCandidate(workers: workers, layout: layout, rowsPerSecond: factor * speed(workers, peak: 8))
             }
         }
         let timed = Shortlist(estimated: estimated).search {
@@ -52,7 +52,7 @@ import Testing
     @Test func `a trial finds all cores fastest although a few more than a cache are slow`() {
         let speeds = [4: 50.0, 8: 100, 16: 60, 32: 90, 64: 200]
         let estimated = speeds.keys.sorted().map {
-            Candidate(workers: $0, layout: .frequent, rowsPerSecond: $0 == 8 ? 100 : 50)
+            WorkerCandidate(workers: $0, layout: .frequent, rowsPerSecond: $0 == 8 ? 100 : 50)
         }
         #expect(Shortlist.winner(Shortlist(estimated: estimated).search { speeds[$0.workers] })?.workers == 64)
     }

@@ -30,10 +30,10 @@ struct CoreDistances {
     }
 
     /// The worker counts that fill a cache, a node or a socket, ascending. One more worker would be further away.
-    var fullCounts: [Int] { Set([perCache, perNode, perSocket]).sorted() }
+    var boundaryCounts: [Int] { Set([perCache, perNode, perSocket]).sorted() }
 
     /// The seconds to change a cache line that the farthest of N `workers` has. A worker reads it and then writes it, so it moves twice.
-    func moveSeconds(workers: Int) -> Double {
+    func lineTransferSeconds(workers: Int) -> Double {
         2 * (workers <= perCache ? Self.cacheSeconds : workers <= perSocket ? Self.socketSeconds : Self.remoteSeconds)
     }
 }

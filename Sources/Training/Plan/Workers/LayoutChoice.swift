@@ -87,13 +87,13 @@ extension LayoutChoice {
     /// Why `auto` keeps the shared model, whatever the rows are like; nil if it need not.
     private static func reasonToShare(_ run: RunPlan, _ problem: any InPlaceProblem, on placement: Placement) -> String?
     {
-        let looksAtUpdates =
+        let recordsSingleUpdates =
             switch run.options.staleness {
             case .exact, .sampled(every: _?): true
             case .off, .sampled: false
             }
         if placement.workers.count == 1 { return "there is one worker" }
-        if looksAtUpdates || run.options.needsStaleness { return "staleness is measured on one model" }
+        if recordsSingleUpdates || run.options.needsStaleness { return "staleness is measured on one model" }
         return LayoutEstimate.isShort(run, problem, on: placement) ? "the run is too short to gain from copies" : nil
     }
 }

@@ -11,9 +11,9 @@ internal import Platform
 /// The time of a run as a function of the layout and the number of workers, from a sample of rows.
 final class LayoutEstimate {
     /// Runs that take less than this many seconds gain nothing from more workers or from copies.
-    static let shortestSeconds = 0.004
+    static let minRunSeconds = 0.004
     /// The rows of the sample for a run that is only checked. The check needs the approximate memory of the copies, for every seed.
-    private static let rowsOfCheck = 256
+    private static let checkSampleRows = 256
     /// The seconds to fetch a cache line from memory.
     private static let memorySeconds = 100e-9
     /// How many moves of cache lines overlap: in the step along a row, and in a merge.
@@ -21,18 +21,18 @@ final class LayoutEstimate {
     /// The seconds to merge or copy one float that is in the cache.
     private static let floatSeconds = 2.5e-10
     /// The seconds to give one feature of a row its number in a worker's copy.
-    private static let renameSeconds = 1e-9
+    private static let remapSeconds = 1e-9
     /// The seconds that each worker costs the coordinator: to start its thread, and to wake it during an epoch.
     private static let (startSeconds, epochSeconds) = (30e-6, 12e-6)
     /// `stepShare` for the logistic loss and the step size `auto`.
     private static let usualStepShare = 1.0 / 16
     /// `auto` only makes replicas that take at most this much memory, or as much as the rows.
-    private static let mostBytes = 256 << 20
+    private static let maxReplicaBytes = 256 << 20
     /// Copies double the memory of a model. If it exceeds the cache, they must promise this many times the speed of one model.
-    private static let leastGainOfLargeCopies = 2.0
+    private static let minSpeedUpOfLargeCopies = 2.0
     /// The merges of many replicas are damped by the length of a row. So rows must have at most this many features, and each replica
     /// must update the average parameter this often in an epoch.
-    private static let (longestRowOfMany, fewestUpdatesOfMany) = (16.0, 32.0)
+    private static let (maxFeaturesPerRow, minUpdatesPerParameter) = (16.0, 32.0)
 
     private let problem: any InPlaceProblem
     private let distances: CoreDistances
@@ -50,7 +50,7 @@ final class LayoutEstimate {
     init?(_ run: RunPlan, _ problem: any InPlaceProblem, _ distances: CoreDistances) {
         guard let features = problem.sparseFeatures, run.options.order != .withReplacement else { return nil }
         let perRow = Double(problem.summary.train.nonzeros) / Double(max(1, problem.rowCount))
-        let seen = run.options.isCheck ? Self.rowsOfCheck : FeatureSample.usualRows
+        let seen = run.options.isCheck ? Self.checkSampleRows : FeatureSample.usualRows
         sample = FeatureSample(features, rows: problem.rowCount, entriesPerRow: perRow, mostRows: seen)
         (self.problem, self.distances) = (problem, distances)
         (epochs, hasDominantClass) = (run.options.epochs, problem.hasDominantClass)
@@ -75,14 +75,15 @@ final class LayoutEstimate {
     /// Whether the workers of `placement` on the shared model end so soon that nothing else pays.
     static func isShort(_ run: RunPlan, _ problem: any InPlaceProblem, on placement: Placement) -> Bool {
         // The steps of several workers pass through the line of the intercept one after the other.
-        let queueing = CoreDistances(placement).moveSeconds(workers: placement.workers.count) / rowSeconds(problem)
-        return serialSeconds(run, problem) * max(1, queueing) < shortestSeconds
+        let queueing =
+            CoreDistances(placement).lineTransferSeconds(workers: placement.workers.count) / rowSeconds(problem)
+        return serialSeconds(run, problem) * max(1, queueing) < minRunSeconds
     }
 
     /// Whether a replica for each worker fits into memory, and takes less time to merge than to train.
     static func suitsReplicas(_ problem: any InPlaceProblem, workers: Int) -> Bool {
         let bytes = problem.parameterCount.multiplied(by: 8 * workers)
-        guard bytes <= max(mostBytes, 8 * problem.summary.train.nonzeros) else { return false }
+        guard bytes <= max(maxReplicaBytes, 8 * problem.summary.train.nonzeros) else { return false }
         return !problem.hasSparseSteps || mergingSecondsPerRow(problem, workers: workers) < rowSeconds(problem)
     }
 
@@ -107,11 +108,11 @@ final class LayoutEstimate {
     }
 
     /// The layouts in which N `workers` learn as much as one, with the speed of their training.
-    func candidates(workers: Int) -> [Candidate] {
+    func candidates(workers: Int) -> [WorkerCandidate] {
         let (shared, frequent) = (sharedSeconds(workers: workers), frequentSeconds(workers: workers))
         var seconds: [(layout: HogwildLayout, perRow: Double)] = []
         if workers > 1 {
-            let most = uncachedShare > 0 ? shared / Self.leastGainOfLargeCopies : .infinity
+            let most = uncachedShare > 0 ? shared / Self.minSpeedUpOfLargeCopies : .infinity
             if let frequent, frequent < most { seconds.append((.frequent, frequent)) }
             if let replicas = replicaSeconds(workers: workers), replicas < most { seconds.append((.perCore, replicas)) }
         }
@@ -119,14 +120,14 @@ final class LayoutEstimate {
         if seconds.isEmpty || frequent == nil || workers <= MergePeriod.fewReplicas {
             seconds.append((.shared, shared))
         }
-        return seconds.map { Candidate(workers: workers, layout: $0.layout, rowsPerSecond: 1 / $0.perRow) }
+        return seconds.map { WorkerCandidate(workers: workers, layout: $0.layout, rowsPerSecond: 1 / $0.perRow) }
     }
 
     /// The candidates on `cores` cores, ascending by their workers, with the speed of the whole run.
-    func candidates(cores: Int) -> [Candidate] {
+    func candidates(cores: Int) -> [WorkerCandidate] {
         let most = max(1, min(cores, FrequentPeriod.mostWorkers(rows: problem.rowCount)))
         let doubling = Array(sequence(first: 1) { 2 * $0 }.prefix { $0 < most })
-        let counts = Set(doubling + distances.fullCounts.filter { $0 < most } + [most]).sorted()
+        let counts = Set(doubling + distances.boundaryCounts.filter { $0 < most } + [most]).sorted()
         let rows = Double(epochs) * Double(problem.rowCount)
         return counts.flatMap { candidates(workers: $0) }.map { candidate in
             let overhead = Double(candidate.workers - 1) * (Self.startSeconds + Double(epochs) * Self.epochSeconds)
@@ -146,18 +147,19 @@ final class LayoutEstimate {
             min(sharedFeatures, sample.split(period: period(workers: 1).typicalRows).rarePerRow) * uncachedShare
         let moved = (sharedFeatures - missed) * lines * (1 - 1 / Double(workers))
         return Self.rowSeconds(problem) + Self.memorySeconds * missed * lines / Self.overlapInStep
-            + distances.moveSeconds(workers: workers) * (min(1, moved) + moved / Self.overlapInStep)
+            + distances.lineTransferSeconds(workers: workers) * (min(1, moved) + moved / Self.overlapInStep)
     }
 
     /// The seconds to merge one float with a copy that another worker has changed.
     private func mergeSeconds(workers: Int) -> Double {
-        Self.floatSeconds + distances.moveSeconds(workers: workers) / (Self.overlapInMerge * Double(lineFloats))
+        Self.floatSeconds + distances.lineTransferSeconds(workers: workers) / (Self.overlapInMerge * Double(lineFloats))
     }
 
     private func sharedSeconds(workers: Int) -> Double {
         let parallel = stepSeconds(sharedFeatures: sample.featuresPerRow, workers: workers) / Double(workers)
         // Steps pass through the line of the most frequent feature one after the other.
-        return workers == 1 ? parallel : max(parallel, sample.largestShare * distances.moveSeconds(workers: workers))
+        return workers == 1
+            ? parallel : max(parallel, sample.largestShare * distances.lineTransferSeconds(workers: workers))
     }
 
     /// Nil if no feature is frequent.
@@ -168,12 +170,12 @@ final class LayoutEstimate {
         let rows = Double(period.rows(atShareOfFirstStep: 0.5))
         let merging = Double(frequent * sample.source.tables.width) * mergeSeconds(workers: workers) / rows
         // The features of all rows are renamed once, and the whole model is copied after each epoch.
-        let renaming = Self.renameSeconds * sample.featuresPerRow / Double(max(1, epochs))
+        let remapping = Self.remapSeconds * sample.featuresPerRow / Double(max(1, epochs))
         let settling = Self.floatSeconds * Double(problem.parameterCount) / Double(max(1, problem.rowCount))
         let step = stepSeconds(sharedFeatures: rarePerRow, workers: workers)
-        let parallel = (step + merging + renaming + settling) / Double(workers)
+        let parallel = (step + merging + remapping + settling) / Double(workers)
         // Merges pass through each line of the common copy one after the other.
-        return max(parallel, distances.moveSeconds(workers: workers) / rows)
+        return max(parallel, distances.lineTransferSeconds(workers: workers) / rows)
     }
 
     /// Nil if replicas would cost too much, or would learn less than one worker.
@@ -184,8 +186,8 @@ final class LayoutEstimate {
         if workers > MergePeriod.fewReplicas {
             let updates =
                 Double(problem.rowCount / workers) * sample.featuresPerRow / Double(sample.source.tables.features)
-            guard problem.capabilities.linearRows != nil, sample.featuresPerRow <= Self.longestRowOfMany,
-                updates >= Self.fewestUpdatesOfMany
+            guard problem.capabilities.linearRows != nil, sample.featuresPerRow <= Self.maxFeaturesPerRow,
+                updates >= Self.minUpdatesPerParameter
             else { return nil }
         }
         // A merge also moves the lines of the copy that it is merged into.

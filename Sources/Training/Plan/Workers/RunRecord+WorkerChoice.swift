@@ -45,7 +45,7 @@ extension RunRecord {
                 text += "\(index == 0 ? "" : ", ")\(.rate(speed.rowsPerSecond)) with \(speed.workers)\(layout ?? "")"
             }
             if trial.contains(where: { $0.workers > workers && $0.rowsPerSecond > chosenSpeed }) {
-                text += "; more workers must gain \(Int((100 * (Shortlist.worthwhile - 1)).rounded()))%"
+                text += "; more workers must gain \(Int((100 * (Shortlist.minSpeedUp - 1)).rounded()))%"
             }
             text += "); \(Setting.workers.description) sets their number"
             return AlgorithmFigure("workerChoice", self, text: text, isRemark: true)

@@ -1,7 +1,7 @@
 // Decides which worker counts and layouts a trial times, and which of them wins. Any thread may use these plain values.
 
 /// A number of workers with a layout, and its speed over a whole run.
-struct Candidate: Equatable {
+struct WorkerCandidate: Equatable {
     let workers: Int
     /// Nil if the algorithm has no layout to choose.
     var layout: HogwildLayout?
@@ -12,21 +12,21 @@ struct Candidate: Equatable {
 /// The candidates that a trial may time. It times the `starts`, and then changes the worker count of the winner for as long as that helps.
 struct Shortlist {
     /// The factor by which more workers must be faster. Their gradients are staler, and other programs lose the cores.
-    static let worthwhile = 1.15
+    static let minSpeedUp = 1.15
     /// The factor by which an estimate may be too low. Candidates that are even slower by their estimate are not timed.
     private static let estimateError = 4.0
     /// Without an estimate, each count has at most this many times the workers of the one before it.
-    private static let longestStride = 8
+    private static let maxGrowthFactor = 8
 
     /// Ascending by their workers.
-    let candidates: [Candidate]
-    let starts: [Candidate]
+    let candidates: [WorkerCandidate]
+    let starts: [WorkerCandidate]
     /// The promising candidate with the most workers, which is timed last. A few workers beyond a cache can be slower than
     /// a full cache, and many faster again.
-    private var largest: Candidate?
+    private var largest: WorkerCandidate?
 
     /// Starts with the best count of each layout. `estimated` is ascending by its workers.
-    init(estimated: [Candidate]) {
+    init(estimated: [WorkerCandidate]) {
         let least = (estimated.map(\.rowsPerSecond).max() ?? 0) / Self.estimateError
         let promising = estimated.filter { $0.rowsPerSecond >= least }
         candidates = promising
@@ -37,45 +37,46 @@ struct Shortlist {
     /// Starts with one worker, and goes through the counts that fill a cache, a node and a socket, up to `most`.
     init(upTo most: Int, _ distances: CoreDistances) {
         var counts = [1]
-        for full in distances.fullCounts.filter({ 3 * $0 <= 2 * most }) + [most] {
-            while case let next = Self.longestStride * counts[counts.count - 1], 3 * next <= 2 * full {
+        for full in distances.boundaryCounts.filter({ 3 * $0 <= 2 * most }) + [most] {
+            while case let next = Self.maxGrowthFactor * counts[counts.count - 1], 3 * next <= 2 * full {
                 counts.append(next)
             }
             if full > counts[counts.count - 1] { counts.append(full) }
         }
-        candidates = counts.map { Candidate(workers: $0) }
+        candidates = counts.map { WorkerCandidate(workers: $0) }
         starts = [candidates[0]]
     }
 
     /// The fastest candidate among those with the fewest workers that no other is clearly faster than.
-    static func winner(_ speeds: [Candidate]) -> Candidate? {
+    static func winner(_ speeds: [WorkerCandidate]) -> WorkerCandidate? {
         let best = speeds.map(\.rowsPerSecond).max() ?? 0
-        return speeds.filter { worthwhile * $0.rowsPerSecond >= best }.min {
+        return speeds.filter { minSpeedUp * $0.rowsPerSecond >= best }.min {
             ($0.workers, -$0.rowsPerSecond) < ($1.workers, -$1.rowsPerSecond)
         }
     }
 
     /// Returns the candidates that were timed, with their speeds. `speed` returns nil if a candidate cannot run.
-    func search(_ speed: (Candidate) -> Double?) -> [Candidate] {
-        var (asked, timed) = ([Candidate](), [Candidate]())
-        func time(_ candidate: Candidate) {
-            asked.append(candidate)
+    func search(_ speed: (WorkerCandidate) -> Double?) -> [WorkerCandidate] {
+        var (tried, timed) = ([WorkerCandidate](), [WorkerCandidate]())
+        func time(_ candidate: WorkerCandidate) {
+            tried.append(candidate)
             guard let rate = speed(candidate) else { return }
-            timed.append(Candidate(workers: candidate.workers, layout: candidate.layout, rowsPerSecond: rate))
+            timed.append(WorkerCandidate(workers: candidate.workers, layout: candidate.layout, rowsPerSecond: rate))
         }
         starts.forEach(time)
         while let best = Self.winner(timed) {
             let wanted = neighbours(of: best) + [largest].compactMap(\.self)
-            guard let next = wanted.first(where: { !asked.contains($0) }) else { break }
+            guard let next = wanted.first(where: { !tried.contains($0) }) else { break }
             time(next)
         }
         return timed
     }
 
     /// The next larger and the next smaller count with the same layout. A single worker belongs to every layout.
-    private func neighbours(of middle: Candidate) -> [Candidate] {
-        let alike = candidates.filter { $0.layout == middle.layout || $0.workers == 1 }
-        return [alike.first { $0.workers > middle.workers }, alike.last { $0.workers < middle.workers }].compactMap(
-            \.self)
+    private func neighbours(of middle: WorkerCandidate) -> [WorkerCandidate] {
+        let sameLayout = candidates.filter { $0.layout == middle.layout || $0.workers == 1 }
+        return [sameLayout.first { $0.workers > middle.workers }, sameLayout.last { $0.workers < middle.workers }]
+            .compactMap(
+                \.self)
     }
 }

@@ -11,7 +11,7 @@ package struct WorkerCountTrial {
     package typealias Timing = @Sendable (_ workers: Int, _ layout: String?) -> Double?
 
     /// The shortest run that pays for a trial of layouts. Each candidate takes several milliseconds, also to start its threads and fill its copies.
-    private static let shortestSeconds = 0.1
+    private static let minRunSeconds = 0.1
 
     /// The problem and the options as they were given.
     private let original: any MinibatchProblem
@@ -46,25 +46,27 @@ package struct WorkerCountTrial {
     }
 
     /// Whether a run that has these estimates is long enough to pay for a trial.
-    package static func pays(after estimates: [RunRecord.WorkerChoice.Trial], rows: Int, _ options: TrainingOptions)
+    package static func isWorthwhile(
+        after estimates: [RunRecord.WorkerChoice.Trial], rows: Int, _ options: TrainingOptions
+    )
         -> Bool
     {
         guard estimates.count > 1, let best = estimates.map(\.rowsPerSecond).max() else { return false }
-        return min(Double(options.epochs) * Double(rows) / best, options.maxSeconds ?? .infinity) >= shortestSeconds
+        return min(Double(options.epochs) * Double(rows) / best, options.maxSeconds ?? .infinity) >= minRunSeconds
     }
 
     /// The fastest number of workers. Without `timesLayouts`, an estimate decides if there is one.
     package func choose(timesLayouts: Bool) throws(InputError) -> RunRecord.WorkerChoice {
-        if LayoutEstimate.serialSeconds(plan, problem) < LayoutEstimate.shortestSeconds {
+        if LayoutEstimate.serialSeconds(plan, problem) < LayoutEstimate.minRunSeconds {
             return RunRecord.WorkerChoice(workers: 1, cores: cores, trial: [], trialSeconds: 0)
         }
         let start = monotonicNanoseconds()
         let distances = CoreDistances(try place(cores))
         let estimated = choosesLayout ? LayoutEstimate(plan, problem, distances)?.candidates(cores: cores) : nil
         let estimates = estimated.map(Self.bestOfEachCount)
-        var timed: [Candidate] = []
+        var timed: [WorkerCandidate] = []
         if let estimated, let estimates {
-            if timesLayouts, Self.pays(after: estimates, rows: problem.rowCount, plan.options) {
+            if timesLayouts, Self.isWorthwhile(after: estimates, rows: problem.rowCount, plan.options) {
                 let best = estimates.reduce(1) { max($0, $1.rowsPerSecond) }
                 timed = time(Shortlist(estimated: estimated), runSeconds: rows / best)
             }
@@ -73,7 +75,7 @@ package struct WorkerCountTrial {
             let most = max(1, min(cores, problem.rowCount / RowOrder.blockRows))
             timed = time(Shortlist(upTo: most, distances), runSeconds: LayoutEstimate.serialSeconds(plan, problem))
         }
-        let winner = Shortlist.winner(timed) ?? estimated.flatMap(Shortlist.winner) ?? Candidate(workers: 1)
+        let winner = Shortlist.winner(timed) ?? estimated.flatMap(Shortlist.winner) ?? WorkerCandidate(workers: 1)
         return RunRecord.WorkerChoice(
             workers: winner.workers, layout: winner.layout?.rawValue, cores: cores, trial: timed.map(Self.entry),
             estimates: estimates, trialSeconds: Double(monotonicNanoseconds() - start) / 1e9)
@@ -82,18 +84,18 @@ package struct WorkerCountTrial {
     /// The rows of all epochs.
     private var rows: Double { Double(plan.options.epochs) * Double(problem.rowCount) }
 
-    private static func entry(_ candidate: Candidate) -> RunRecord.WorkerChoice.Trial {
+    private static func entry(_ candidate: WorkerCandidate) -> RunRecord.WorkerChoice.Trial {
         .init(workers: candidate.workers, layout: candidate.layout?.rawValue, rowsPerSecond: candidate.rowsPerSecond)
     }
 
-    private static func bestOfEachCount(_ candidates: [Candidate]) -> [RunRecord.WorkerChoice.Trial] {
+    private static func bestOfEachCount(_ candidates: [WorkerCandidate]) -> [RunRecord.WorkerChoice.Trial] {
         Set(candidates.map(\.workers)).sorted().compactMap { count in
             Shortlist.winner(candidates.filter { $0.workers == count }).map(entry)
         }
     }
 
     /// Times candidates for a run of about `runSeconds`. Those that do not fit into memory are left out.
-    private func time(_ shortlist: Shortlist, runSeconds: Double) -> [Candidate] {
+    private func time(_ shortlist: Shortlist, runSeconds: Double) -> [WorkerCandidate] {
         shortlist.search { candidate in
             if let timing { return timing(candidate.workers, candidate.layout?.rawValue) }
             return try? rowsPerSecond(candidate, passSeconds: min(0.02, max(0.001, runSeconds / 200)))
@@ -102,7 +104,7 @@ package struct WorkerCountTrial {
 
     /// The speed of a whole run, from the best of three passes of at most an epoch and about `passSeconds`. Other programs and cold
     /// caches can only slow a pass down.
-    private func rowsPerSecond(_ candidate: Candidate, passSeconds: Double) throws(InputError) -> Double {
+    private func rowsPerSecond(_ candidate: WorkerCandidate, passSeconds: Double) throws(InputError) -> Double {
         var options = options
         (options.isTrial, options.staleness) = (true, .off)
         options.chosenLayout = candidate.layout.map { ChosenLayout(layout: $0, wasTimed: false) }

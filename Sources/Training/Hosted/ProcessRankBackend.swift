@@ -4,7 +4,7 @@ internal import Messaging
 internal import Platform
 
 /// Counts of gradients travel with messages here, because the ranks share no memory.
-final class ProcessSeat: HostedRankBackend {
+final class ProcessRankBackend: HostedRankBackend {
     fileprivate enum Kind: Int { case gradient, own }
 
     private let algorithm: HostedAlgorithm
@@ -36,8 +36,8 @@ final class ProcessSeat: HostedRankBackend {
     func note(gradients: Int) { rank.stamp = gradients }
 
     func progress(at step: UInt64, gradients: Int) throws -> UInt64 {
-        if algorithm.home.hasWindow { return progress }
-        if algorithm.home.hasLeader {
+        if algorithm.location.hasWindow { return progress }
+        if algorithm.location.hasServerProgram {
             algorithm.count.computed = rank.stamps.values.reduce(0, +)
             return algorithm.progress.begin(step, of: worker.rank, gradients: gradients)
         }
@@ -52,17 +52,18 @@ final class ProcessSeat: HostedRankBackend {
         return progress
     }
 
-    func attend(_ step: UInt64, _ exchange: HostedExchange) -> Bool { true }
+    func beginStep(_ step: UInt64, _ exchange: HostedExchange) -> Bool { true }
     func leave(_ exchange: HostedExchange) throws { try exchange.require(false, "leave", "the virtual clock") }
 
     func startTask(beside exchange: HostedExchange) throws -> Int {
         try rank.start { number, lane in
-            let own = HostedExchange(algorithm, lane, HostedExchange.Rank(algorithm, rank: worker.rank), task: number)
-            own.shared.round = exchange.shared.round
+            let taskExchange = HostedExchange(
+                algorithm, lane, HostedExchange.RankState(algorithm, rank: worker.rank), task: number)
+            taskExchange.shared.round = exchange.shared.round
             // The host cannot answer while it computes, so the first operation is fetched now.
-            let first = own.resume(with: .done)
+            let first = taskExchange.resume(with: .done)
             if case .mix = first?.operation { exchange.shared.round += 1 }
-            return { _ = try own.serve(from: first, own.perform) }
+            return { _ = try taskExchange.serve(from: first, taskExchange.perform) }
         }
     }
 
@@ -98,7 +99,7 @@ extension HostedAlgorithm: SubmittingAlgorithm {
             var outcome = Submission.Outcome()
             let steps = progress.push(of: push.sender, gradients: push.stamp) { step in
                 let size = schedule.stepSize(ofUpdate: step)
-                if ProcessSeat.Kind(rawValue: push.kind) == .gradient {
+                if ProcessRankBackend.Kind(rawValue: push.kind) == .gradient {
                     unsafe UnsafeMutableRawBufferPointer(gradient.floats).copyMemory(from: push.bytes)
                     serverOptimizer!.descend(push.x, along: gradient, size)
                 } else {

@@ -2,11 +2,11 @@
 
 internal import Messaging
 
-final class VirtualSeat: HostedRankBackend {
+final class VirtualRankBackend: HostedRankBackend {
     private let algorithm: HostedAlgorithm
     private let worker: RankWorker
     private let rank: VirtualRank
-    private var team: HostedTeam { algorithm.team }
+    private var membership: HostedMembership { algorithm.membership }
     var link: any RankLink { rank }
 
     init(algorithm: HostedAlgorithm, worker: RankWorker, rank: VirtualRank) {
@@ -16,8 +16,8 @@ final class VirtualSeat: HostedRankBackend {
     }
 
     func run(_ program: () throws -> Void) throws {
-        team.members[worker.rank] = worker
-        defer { team.end(on: rank) }
+        membership.members[worker.rank] = worker
+        defer { membership.end(on: rank) }
         try program()
     }
 
@@ -27,31 +27,34 @@ final class VirtualSeat: HostedRankBackend {
         algorithm.progress.begin(step, of: worker.rank, gradients: gradients)
     }
 
-    func attend(_ step: UInt64, _ exchange: HostedExchange) throws -> Bool {
-        guard worker.isStopped || team.leavers[worker.rank] != nil else {
-            team.begin(step, on: rank)
+    func beginStep(_ step: UInt64, _ exchange: HostedExchange) throws -> Bool {
+        guard worker.isStopped || membership.departureSteps[worker.rank] != nil else {
+            membership.begin(step, on: rank)
             return true
         }
         try exchange.require(
-            worker.rank > 0 || algorithm.home != .rankZero, "nextStep", "a model other than that of an absent worker")
+            worker.rank > 0 || algorithm.location != .rankZero, "nextStep",
+            "a model other than that of an absent worker")
         if !worker.isStopped { worker.noteAbsence(at: step) }
-        try team.skip(step, on: rank)
+        try membership.skip(step, on: rank)
         return false
     }
 
     func leave(_ exchange: HostedExchange) throws {
-        team.leavers[worker.rank] = exchange.step
+        membership.departureSteps[worker.rank] = exchange.step
         // The end of a client would end the run.
-        while algorithm.home.hasLeader { try rank.suspend() }
-        if algorithm.home.hasWindow { return }
-        try exchange.require(team.leavers.count < worker.workers, "leave", "another worker that stays")
+        while algorithm.location.hasServerProgram { try rank.suspend() }
+        if algorithm.location.hasWindow { return }
+        try exchange.require(membership.departureSteps.count < worker.workers, "leave", "another worker that stays")
         worker.pauses.absence.add(step: exchange.step)
     }
 
     func startTask(beside exchange: HostedExchange) throws -> Int {
         let number = rank.start { [algorithm, worker, shared = exchange.shared, step = exchange.step] number, lane in
-            let own = HostedExchange(algorithm, lane, shared, task: number, step: step)
-            if try !own.serve(from: own.resume(with: .done), own.perform) { worker.mayStrandPeers = true }
+            let taskExchange = HostedExchange(algorithm, lane, shared, task: number, step: step)
+            if try !taskExchange.serve(from: taskExchange.resume(with: .done), taskExchange.perform) {
+                worker.mayStrandPeers = true
+            }
         }
         return try exchange.required(number, "startTask", "at most 12,000 workers")
     }
@@ -59,7 +62,7 @@ final class VirtualSeat: HostedRankBackend {
     func push(_ message: HostedPush, to window: Window, read: UInt64, gradients: Int, _ exchange: HostedExchange) throws
         -> PushOutcome
     {
-        guard team.passage(from: worker.rank, to: worker.server, at: exchange.step) == .arrives else {
+        guard membership.passage(from: worker.rank, to: worker.server, at: exchange.step) == .arrives else {
             try rank.losePush(byteCount: message.bytes, to: worker.server)
             _ = algorithm.progress.push(of: worker.rank, gradients: gradients) { _ in true }
             return .lost
@@ -97,5 +100,5 @@ final class VirtualSeat: HostedRankBackend {
         }
     }
 
-    func record(staleness: Int, of client: Int) { team.members[client]?.recordStaleness(UInt64(staleness)) }
+    func record(staleness: Int, of client: Int) { membership.members[client]?.recordStaleness(UInt64(staleness)) }
 }

@@ -5,7 +5,7 @@ internal import Platform
 
 /// Compares the workers' models where the run may evaluate. Workers get there at different times, or in different
 /// processes, so each leaves a sketch of its x.
-final class SameModels: @unchecked Sendable {
+final class ModelConsistencyCheck: @unchecked Sendable {
     // Sendable: only one rank runs at a time, and the coordinator only in pauses.
 
     /// Sums of x with random signs. The distance of two sketches estimates that of their models.
@@ -37,14 +37,14 @@ final class SameModels: @unchecked Sendable {
 
     private let algorithm: String
     /// By step.
-    private var firsts: [UInt64: Sketch] = [:]
+    private var firstSketches: [UInt64: Sketch] = [:]
 
     init(of algorithm: String) { self.algorithm = algorithm }
 
     /// Throws if another worker had a different model after the same step.
     func check(_ sketch: Sketch) throws(InputError) {
-        guard let first = firsts[sketch.step] else {
-            firsts[sketch.step] = sketch
+        guard let first = firstSketches[sketch.step] else {
+            firstSketches[sketch.step] = sketch
             return
         }
         func norm(_ sums: SIMD8<Double>) -> Double { (sums * sums).sum().squareRoot() }
@@ -58,7 +58,7 @@ final class SameModels: @unchecked Sendable {
 
     /// Removes the sketches so far, for another process.
     func takeSketches() -> [Sketch] {
-        defer { firsts = [:] }
-        return firsts.values.sorted { $0.step < $1.step }
+        defer { firstSketches = [:] }
+        return firstSketches.values.sorted { $0.step < $1.step }
     }
 }

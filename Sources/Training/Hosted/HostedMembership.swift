@@ -13,14 +13,14 @@ struct MissedMessage: Error, CustomStringConvertible {
     }
 }
 
-final class HostedTeam: @unchecked Sendable {
+final class HostedMembership: @unchecked Sendable {
     // Sendable: only one rank runs at a time.
 
     let faults: Faults
     /// The ranks whose programs run.
     var members: [Int: RankWorker] = [:]
     /// The step from which each worker that has left is absent.
-    var leavers: [Int: UInt64] = [:]
+    var departureSteps: [Int: UInt64] = [:]
     /// The latest step that a rank has begun.
     private(set) var newestStep: UInt64 = 0
     /// The workers that neither wait in a skipped step nor have ended.
@@ -33,7 +33,7 @@ final class HostedTeam: @unchecked Sendable {
 
     /// What happens to the next message of a pair.
     func passage(from: Int, to: Int, at step: UInt64) -> Faults.Passage {
-        if leavers[to] != nil { return .missing }
+        if departureSteps[to] != nil { return .missing }
         if faults.isNone || to < 0 { return .arrives }
         defer { messages[SIMD2(from, to), default: 0] += 1 }
         return faults.passage(from: from, to: to, round: step, message: messages[SIMD2(from, to)] ?? 0)
@@ -41,8 +41,8 @@ final class HostedTeam: @unchecked Sendable {
 
     /// Throws if one of `peers` takes no part in this step.
     func require(_ peers: some Sequence<Int>, at step: UInt64, for rank: Int) throws(MissedMessage) {
-        if faults.isNone && leavers.isEmpty { return }
-        if let peer = peers.first(where: { leavers[$0] ?? .max < step || faults.isStopped($0, round: step) }) {
+        if faults.isNone && departureSteps.isEmpty { return }
+        if let peer = peers.first(where: { departureSteps[$0] ?? .max < step || faults.isStopped($0, round: step) }) {
             throw MissedMessage(rank: rank, peer: peer, step: step)
         }
     }
@@ -50,7 +50,7 @@ final class HostedTeam: @unchecked Sendable {
     func begin(_ step: UInt64, on link: VirtualRank) {
         guard step > newestStep else { return }
         newestStep = step
-        wakeSkippers(by: link)
+        wakeAbsentWorkers(by: link)
     }
 
     /// Waits until another worker has ended this step, so that an absence lasts as long as the others' steps.
@@ -67,10 +67,10 @@ final class HostedTeam: @unchecked Sendable {
     func end(on link: VirtualRank) {
         members[link.communicator.rank] = nil
         active -= 1
-        wakeSkippers(by: link)
+        wakeAbsentWorkers(by: link)
     }
 
-    private func wakeSkippers(by link: VirtualRank) {
+    private func wakeAbsentWorkers(by link: VirtualRank) {
         skipping.forEach(link.resume)
         (active, skipping) = (active + skipping.count, [])
     }
