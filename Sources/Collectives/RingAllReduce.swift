@@ -20,11 +20,11 @@ extension Communicator {
     ///   while it is still in a cache. At least 1, and the same on every rank. Default: what suits the caches, or 1 on a modelled clock, where more
     ///   rings would be another pattern with other costs.
     public func ringAllReduce(_ vector: FloatVector, rings: Int? = nil) throws {
-        let rings = unsafe rings ?? bestRings(for: vector)
+        let rings = unsafe rings ?? defaultRingCount(for: vector)
         precondition(rings > 0, "\(rings) rings")
         if count == 2 && sharesMemory { return try unsafe exchangeHalves(vector, rings) }
         let steps = 0..<2 * (count - 1)
-        if rings > 1 && count > 1 { try compareLengths(vector.count) }
+        if rings > 1 && count > 1 { try checkNeighbourLength(vector.count) }
         for ring in 0..<rings { try unsafe FloatPayload(vector, self).runRingSteps(steps, ring: ring, of: rings) }
         try completeAll()
     }
@@ -32,25 +32,30 @@ extension Communicator {
     /// The ring of two ranks that share memory. It sends no messages: after one rendezvous, each rank knows the address
     /// of the other's vector.
     private func exchangeHalves(_ vector: FloatVector, _ rings: Int) throws(FabricError) {
-        let (summed, copied) = (wholeLines(of: vector.count, for: 1 - rank), wholeLines(of: vector.count, for: rank))
-        func take(_ range: Range<Int>, of other: UnsafeRawPointer?, adding: Bool) {
+        // This rank sums one half of the vector, and then copies the sums of the other half from its peer.
+        let summed = wholeLines(of: vector.count, for: 1 - rank)
+        let copied = wholeLines(of: vector.count, for: rank)
+        func combine(_ range: Range<Int>, of other: UnsafeRawPointer?, adding: Bool) {
             unsafe FloatVector(rebasing: vector[range]).take(
                 other.map { unsafe $0 + 4 * range.lowerBound }, adding: adding)
         }
-        let (memory, name) = (UnsafeMutableRawBufferPointer(vector), "ring-allreduce" as StaticString)
+        let memory = UnsafeMutableRawBufferPointer(vector)
+        let name: StaticString = "ring-allreduce"
         // Short vectors are exchanged as copies, once before the sum and once after it. So no rank waits until the
         // other has read its vector.
-        if try unsafe withCopies(of: memory, operation: name, { unsafe take(summed, of: $0(1 - rank), adding: true) }) {
+        if try unsafe withCopies(
+            of: memory, operation: name, { unsafe combine(summed, of: $0(1 - rank), adding: true) })
+        {
             _ = try unsafe withCopies(of: memory, operation: name) {
-                unsafe take(copied, of: $0(1 - rank), adding: false)
+                unsafe combine(copied, of: $0(1 - rank), adding: false)
             }
         } else {
             let shared = try unsafe show(memory, operation: name)
             let other = unsafe UnsafeRawPointer(shared.memory(of: 1 - rank).baseAddress)
             for ring in 0..<rings {
-                unsafe take(summed.share(ring, of: rings), of: other, adding: true)
+                unsafe combine(summed.part(ring, of: rings), of: other, adding: true)
                 shared.finish()
-                unsafe take(copied.share(ring, of: rings), of: other, adding: false)
+                unsafe combine(copied.part(ring, of: rings), of: other, adding: false)
             }
             shared.finish()
         }
@@ -59,14 +64,15 @@ extension Communicator {
 
     /// The default number of rings. Vectors that exceed the caches use several, each with half a megabyte of every
     /// chunk. Several rings measured a fifth faster for vectors of 64 MB, but slower for 16 MB.
-    private func bestRings(for vector: FloatVector) -> Int {
-        let (bytes, shareBytes) = (4 * vector.count, 512 << 10)
-        return !sharesMemory || bytes <= 32 << 20 ? 1 : (bytes / count + shareBytes - 1) / shareBytes
+    private func defaultRingCount(for vector: FloatVector) -> Int {
+        let bytes = 4 * vector.count
+        let partBytes = 512 << 10
+        return !sharesMemory || bytes <= 32 << 20 ? 1 : (bytes / count + partBytes - 1) / partBytes
     }
 
     /// Throws if the left neighbour's vector has another length. The messages of the ring may not show this, because
     /// chunks of different vectors can be equally long.
-    private func compareLengths(_ elements: Int) throws(FabricError) {
+    private func checkNeighbourLength(_ elements: Int) throws(FabricError) {
         // Nine bytes, because no message of floats has this length.
         var message = (Int64(elements), UInt8(0))
         let byteCount = 9
@@ -97,41 +103,52 @@ extension Communicator {
 }
 
 extension Payload {
-    /// Runs some of the 2 (N - 1) steps. Each chunk is divided into `rings` parts, and only part `ring` is processed.
+    /// Runs the given steps of the ring. Steps 0 ..< N - 1 are the reduce-scatter, and the next N - 1 are the all-gather.
+    ///
+    /// Each chunk is divided into `rings` parts, and only part `ring` is processed.
     func runRingSteps(_ steps: Range<Int>, ring: Int = 0, of rings: Int = 1) throws {
         let count = communicator.count
         if steps.isEmpty {
+            // A single rank sends nothing, but a codec still compresses its vector once.
             try pack(whole)
             return try unpack(whole, as: .result)
         }
         let (left, right) = (communicator.left(), communicator.right())
-        var lent = InlineArray<4, Communicator.Posted?>(repeating: nil)
+        // The messages of the last four steps of the reduce-scatter, by step mod 4.
+        var recentPosts = InlineArray<4, Communicator.Posted?>(repeating: nil)
         var index = communicator.left(by: steps.lowerBound)
         // The chunk numbers go down, so each chunk ends where the previous one began.
         var start = elements * index / count
-        var chunk = Chunk(range: (start..<elements * (index + 1) / count).share(ring, of: rings), site: index)
+        var chunk = Chunk(range: (start..<elements * (index + 1) / count).part(ring, of: rings), site: index)
         for step in steps {
             let isGathering = step >= count - 1
+
+            // Sends the current chunk to the right. After step N - 1 it is a finished sum, which travels on unchanged.
             if step < count { try pack(chunk) }
             let posted = try post(chunk, to: right)
-            // Posts the message first, because the right neighbour is waiting for it.
+            // Releases the previous message only now, because the right neighbour was waiting for the post.
             if step > steps.lowerBound { try communicator.release(from: left) }
             if step == count - 1 { try unpack(chunk, as: .result) }
+
+            // Moves to the next lower chunk, which the left neighbour sends in this step.
             let end = index == 0 ? elements : start
             index = (index == 0 ? count : index) - 1
             start = elements * index / count
-            chunk = Chunk(range: (start..<end).share(ring, of: rings), site: index)
+            chunk = Chunk(range: (start..<end).part(ring, of: rings), site: index)
+
+            // Reduce-scatter: adds the neighbour's partial sum to this rank's chunk.
             if !isGathering {
-                lent[step & 3] = posted
+                recentPosts[step & 3] = posted
                 try receive(chunk, from: left, as: .term, releasing: false)
                 continue
             }
-            // This chunk was posted N - 1 steps ago, and its reader must be done before it is overwritten. With N > 4
-            // that is certain, because at most four messages may be unread. With N = 2 it is certain, too, because the
-            // peer reads this chunk before it posts the awaited message. With N = 3 or 4, wait for the reader.
-            let before = step - (count - 1)
-            if count > 2 && count <= Communicator.messagesUnderWay, steps.contains(before),
-                let posted = lent[before & 3]
+
+            // All-gather: overwrites the chunk with the finished sum. This rank posted the chunk N - 1 steps ago, and
+            // the right neighbour must have read it by now. With N > 4 it has, because at most four messages may be
+            // unread. With N = 2 it has, because it reads before it sends. Only N = 3 and N = 4 need to wait.
+            let postingStep = step - (count - 1)
+            if count > 2 && count <= Communicator.messagesUnderWay, steps.contains(postingStep),
+                let posted = recentPosts[postingStep & 3]
             {
                 try communicator.complete(posted)
             }
@@ -143,7 +160,8 @@ extension Payload {
 }
 
 extension Range<Int> {
-    fileprivate func share(_ index: Int, of count: Int) -> Range<Int> {
+    /// Part `index` of this range, if it is cut into `count` parts of nearly equal length.
+    fileprivate func part(_ index: Int, of count: Int) -> Range<Int> {
         if count == 1 { return self }
         return lowerBound + self.count * index / count..<lowerBound + self.count * (index + 1) / count
     }

@@ -21,26 +21,26 @@ public import Synchronization
     /// Whether the kernel can fence all threads of this process.
     private static let canFenceAll = relaxed_register_fence_all_threads() == 0
 
-    /// The waker's fence, between changing a condition and checking for sleepers. Pairs with `beforeLastLook`.
+    /// The waker's fence, between changing a condition and checking for sleepers. Pairs with `beforeFinalCheck`.
     func afterChange() {
         if idle != 0 { atomicMemoryFence(ordering: .sequentiallyConsistent) } else { relaxed_compiler_barrier() }
     }
 
     /// The sleeper's fence, between announcing its sleep and checking the condition a last time. Pairs with
     /// `afterChange`, and with the fence in `sleeper`.
-    func beforeLastLook() {
+    func beforeFinalCheck() {
         if idle != 0 { atomicMemoryFence(ordering: .sequentiallyConsistent) } else { relaxed_fence_all_threads() }
     }
 
     /// Reads a sleeper's word after a condition has changed. 0 means that no thread sleeps there; pass any other value
     /// to `sleeper`.
-    @inlinable @inline(__always) package func glance(at word: UnsafeMutablePointer<Atomic<UInt32>>) -> UInt32 {
+    @inlinable @inline(__always) package func loadSleeperWord(at word: UnsafeMutablePointer<Atomic<UInt32>>) -> UInt32 {
         relaxed_compiler_barrier()
         // Relaxed: the sleeper's fence orders it, or the one in `sleeper`.
         return unsafe word.pointee.load(ordering: .relaxed)
     }
 
-    /// The token of the thread that sleeps on `word`, or 0 if none does. `found` is the result of `glance`. Pairs with `beforeLastLook`.
+    /// The token of the thread that sleeps on `word`, or 0 if none does. `found` is the result of `loadSleeperWord`. Pairs with `beforeFinalCheck`.
     package func sleeper(at word: UnsafeMutablePointer<Atomic<UInt32>>, found: UInt32) -> UInt32 {
         if idle == 0 { return found }
         atomicMemoryFence(ordering: .sequentiallyConsistent)
@@ -88,7 +88,7 @@ public import Synchronization
         while !condition() {
             // Relaxed: the fence below orders it, and the kernel compares the word under its own lock.
             unsafe word.pointee.store(token | idle, ordering: .relaxed)
-            beforeLastLook()
+            beforeFinalCheck()
             if condition() { break }
             unsafe Futex.wait(on: word, while: token | idle)
         }

@@ -33,7 +33,7 @@ extension Communicator {
     @inline(__always) func unmodelled<Result>(_ body: () throws -> Result) rethrows -> Result {
         enter(.computing)
         guard let processes else { return try body() }
-        processes.driver.handOver()
+        processes.driver.delegateTransfers()
         return try processes.activity.compute(body)
     }
 

@@ -32,7 +32,7 @@ internal import SwitchModel
     /// A message that `post` has sent. The peer may still read it in the sender's memory.
     public struct Posted: Sendable {
         let peer: Int
-        /// The message's number in its channel; nil if the message was copied.
+        /// The message's number in its mailbox; nil if the message was copied.
         let number: UInt64?
     }
 
@@ -432,7 +432,7 @@ internal import SwitchModel
                     t = window.version
                     isClosed = window.isClosed
                     isUpdate = !isClosed && apply(window.vector, t)
-                    if isUpdate { window.note(updateBy: rank) }
+                    if isUpdate { window.advanceVersion(updatedBy: rank) }
                     return isUpdate
                 }
             }

@@ -56,7 +56,7 @@ public final class Fabric: Sendable {
     /// Whether ranks meet in shared memory by a `TreeRendezvous`.
     private let meetsByTree: Bool
     /// Nil unless the fabric spans processes.
-    let post: RankPost?
+    let processState: ProcessState?
     /// One for each rank of this process, if the fabric spans processes.
     package let activities: [RankActivity]
     /// By rank, on real threads in one process. All ranks have one for a timeline, and native stragglers always do.
@@ -73,7 +73,7 @@ public final class Fabric: Sendable {
         let owner: Int
     }
 
-    /// The channels to one receiver, in memory on its node.
+    /// The mailboxes to one receiver, in memory on its node.
     private final class Arena: Sendable {
         let block: PageBuffer<UInt8>
 
@@ -150,7 +150,7 @@ public final class Fabric: Sendable {
         sleepers = unsafe RankSleepers(cores, sleepsOften: clock.isModel, memory: memory + barrierBytes + sharedBytes)
         barrier = unsafe DisseminationBarrier(count: count, memory: memory, sleepers: sleepers)
         gate = PauseGate(count: local.count, oneStopsAll: arenas.isEmpty, resumesTogether: cores.mostHaveOwn)
-        post = processes.map { RankPost($0, count: count, hasTasks: lanes > 0) }
+        processState = processes.map { ProcessState($0, count: count, hasTasks: lanes > 0) }
         activities = processes == nil ? [] : local.map { _ in RankActivity(keptEvents: keptEvents / count) }
         let hasThreads = !clock.isVirtual && processes == nil
         let keepsAll = hasThreads && keptEvents > 0
@@ -203,7 +203,7 @@ public final class Fabric: Sendable {
     public func closeWindows() {
         for window in windows.withLock({ Array($0.values) }) {
             window.withLock {
-                if let wall { window.merge(postedUntil: wall.seconds) }
+                if let wall { window.applyPostedPushes(until: wall.seconds) }
                 window.close()
             }
         }
@@ -211,7 +211,7 @@ public final class Fabric: Sendable {
 
     /// If many ranks in shared memory all use one window, lines them up at its lock. Call this while no rank runs.
     func lineUpRanks() {
-        guard !clock.isModel, post == nil, activeCount > RankTree.span(1) else { return }
+        guard !clock.isModel, processState == nil, activeCount > RankTree.span(1) else { return }
         let opened = openedWindows
         if opened.count == 1 { opened[0].lineUp(ranks: activeCount) }
     }
@@ -291,7 +291,7 @@ public final class Fabric: Sendable {
 
     /// The shared-memory rendezvous, as seen by `rank`; nil on a modelled clock and across processes.
     func sharedMemory(of rank: Int) -> MemoryRendezvous? {
-        if clock.isModel || post != nil { return nil }
+        if clock.isModel || processState != nil { return nil }
         let memory = unsafe UnsafeMutableRawPointer(meetingPlace.pointer) + DisseminationBarrier.byteCount(ranks: count)
         return unsafe MemoryRendezvous(
             seenBy: rank, of: count, memory: memory, sleepers: sleepers, signals: failure.signals, byTree: meetsByTree)
@@ -300,21 +300,23 @@ public final class Fabric: Sendable {
     func makeTransport(rank: Int, lane: Int) -> any Transport {
         if let scheduler { return VirtualTransport(fabric: self, rank: rank, lane: lane, scheduler: scheduler) }
         if let wall { return WallTransport(fabric: self, rank: rank, wall: wall) }
-        if let post { return ProcessTransport(fabric: self, rank: rank, post: post, task: lane) }
+        if let processState {
+            return ProcessTransport(fabric: self, rank: rank, processState: processState, task: lane)
+        }
         return NativeTransport(fabric: self, rank: rank)
     }
 
-    /// The channels between ranks; there are none on the virtual clock.
-    var channels: ChannelTable { unsafe ChannelTable(blocks: UnsafePointer(blocks.pointer)) }
+    /// The mailboxes between ranks; there are none on the virtual clock.
+    var mailboxes: MailboxTable { unsafe MailboxTable(blocks: UnsafePointer(blocks.pointer)) }
 }
 
-/// The addresses of all channels. This is only a view. The fabric owns the memory, which outlives the view.
-@safe struct ChannelTable {
+/// The addresses of all mailboxes. This is only a view. The fabric owns the memory, which outlives the view.
+@safe struct MailboxTable {
     private let blocks: UnsafePointer<UInt>
 
     init(blocks: UnsafePointer<UInt>) { unsafe self.blocks = unsafe blocks }
 
-    func channel(from sender: Int, to receiver: Int) -> Mailbox {
+    func mailbox(from sender: Int, to receiver: Int) -> Mailbox {
         unsafe Mailbox(
             block: UnsafeMutableRawPointer(bitPattern: blocks[receiver])! + sender * Mailbox.blockBytes)
     }
@@ -332,10 +334,10 @@ extension Fabric {
             // full. Each message takes a header and a copy of its bytes.
             return ranks.multiplied(by: 8 << 10) + pairs.multiplied(by: 72) + messages.multiplied(by: 48) + bytes
         }
-        // Peers read posted messages in place, so only the channels take memory. If a receiver has few senders, count the pages that each channel
+        // Peers read posted messages in place, so only the mailboxes take memory. If a receiver has few senders, count the pages that each mailbox
         // touches.
-        let all = ranks.multiplied(by: PageBuffer<UInt8>.byteCount(of: ranks.multiplied(by: channelBytes)))
-        return min(all, pairs.multiplied(by: PageBuffer<UInt8>.byteCount(of: channelBytes)))
+        let all = ranks.multiplied(by: PageBuffer<UInt8>.byteCount(of: ranks.multiplied(by: mailboxBytes)))
+        return min(all, pairs.multiplied(by: PageBuffer<UInt8>.byteCount(of: mailboxBytes)))
     }
 
     /// The approximate bytes of extra address space that the ranks map on the virtual clock but never touch.
@@ -344,5 +346,5 @@ extension Fabric {
         clock.isVirtual ? ranks.multiplied(by: FiberRanks.bytesPerRank + (56 << 10)) : 0
     }
 
-    private static var channelBytes: Int { unsafe Mailbox.blockBytes }
+    private static var mailboxBytes: Int { unsafe Mailbox.blockBytes }
 }

@@ -1,5 +1,7 @@
-// Standalone mailboxes for threads outside a fabric. Ranks exchange messages through
-// `Communicator`. Each mailbox has one sender thread and one receiver thread.
+// Public mailboxes for a program's own threads. Each has one sender thread and one receiver thread.
+//
+// Training runs do not use them. The ranks of a run send through `Communicator`, which uses the internal `Mailbox` in
+// Transports/Mailbox.swift.
 
 public import Platform
 internal import Synchronization
@@ -201,7 +203,7 @@ struct WaitPoint: ~Copyable, Sendable {
     }
 
     func wake() {
-        let found = unsafe order.glance(at: futex.word)
+        let found = unsafe order.loadSleeperWord(at: futex.word)
         if found != 0, unsafe order.sleeper(at: futex.word, found: found) != 0 { unsafe order.wake(at: futex.word) }
     }
 

@@ -91,14 +91,14 @@ internal import Synchronization
         let token = awaited.token | order.idle
         // Relaxed: as in `AsymmetricFence.keepWaiting`.
         unsafe word(rank).pointee.store(token, ordering: .relaxed)
-        order.beforeLastLook()
+        order.beforeFinalCheck()
         if !isOver() { unsafe Futex.wait(on: word(rank), while: token, nanoseconds: nanoseconds) }
         unsafe word(rank).pointee.store(order.idle, ordering: .relaxed)
     }
 
     /// Wakes `rank` if it is asleep waiting for `awaited`, the event that the calling thread has just caused.
     @inline(__always) func wake(_ rank: Int, from awaited: @autoclosure () -> Awaited) {
-        let found = unsafe order.glance(at: word(rank))
+        let found = unsafe order.loadSleeperWord(at: word(rank))
         if found != 0 { wake(rank, found, from: awaited()) }
     }
 

@@ -144,8 +144,8 @@ public struct Window {
             isClosed = memory.isClosed || own.memory.isClosed
             if isClosed { return }
             memory.vector.average(with: own.memory.vector)
-            memory.note(updateBy: communicator.rank)
-            own.memory.note(updateBy: communicator.rank)
+            memory.advanceVersion(updatedBy: communicator.rank)
+            own.memory.advanceVersion(updatedBy: communicator.rank)
         }
         if isClosed { throw .windowClosed }
         return version
@@ -215,7 +215,7 @@ extension Communicator {
                     if isOfThisThread { note(version: version, of: window) }
                     return
                 }
-                window.note(updateBy: rank)
+                window.advanceVersion(updatedBy: rank)
                 // This comes before `apply`, because `apply` may pause the run. On the wall clock another rank's thread
                 // may run this closure, and must not use the communicator.
                 if isOfThisThread { note(version: version + 1, of: window) }

@@ -17,9 +17,9 @@ internal import Synchronization
 
     /// The data that the lock protects. It shares a cache line with the lock, so that one transfer between cores brings
     /// both.
-    private let held: UnsafeMutablePointer<Held>
+    private let guarded: UnsafeMutablePointer<Guarded>
 
-    private struct Held: ~Copyable {
+    private struct Guarded: ~Copyable {
         /// Updates so far. Relaxed: only the holder of the lock writes it, and readers without the lock need no other data.
         let version = Atomic<UInt64>(0)
         /// The smallest `endsBefore` of all ranks that have used this window.
@@ -49,7 +49,7 @@ internal import Synchronization
     /// The time of the last update on the wall clock.
     var changedSeconds = 0.0
     /// On the wall clock, the posted pushes that are in flight, in the order in which they arrive.
-    private var posted: [PostedPush] = []
+    private var pendingPushes: [PostedPush] = []
     /// On the virtual clock: the waiting ranks with their conditions, and whether the scheduler knows that there are
     /// any.
     var waiting: [(rank: Int, condition: (WindowState) -> Bool)] = []
@@ -70,9 +70,9 @@ internal import Synchronization
         self.vector = vector
         self.serverState = serverState
         self.signals = signals
-        precondition(MemoryLayout<Held>.size <= FairLock.heldByteCount, "\(MemoryLayout<Held>.size) bytes held")
-        unsafe held = lock.held.assumingMemoryBound(to: Held.self)
-        unsafe held.initialize(to: Held(lastVersion: lastVersion))
+        precondition(MemoryLayout<Guarded>.size <= FairLock.heldByteCount, "\(MemoryLayout<Guarded>.size) bytes held")
+        unsafe guarded = lock.held.assumingMemoryBound(to: Guarded.self)
+        unsafe guarded.initialize(to: Guarded(lastVersion: lastVersion))
         self.lock = lock
         unsafe tracked = UnsafeMutableRawPointer.allocate(byteCount: 128, alignment: 128)
             .bindMemory(to: TrackedState?.self, capacity: 1)
@@ -91,12 +91,12 @@ internal import Synchronization
     /// Like `withLock`, but uses the turn that `lineUp` has drawn for `rank`. Only the thread of `rank` may call this.
     @inline(__always) func withLock<Result>(for rank: Int, _ body: () -> Result) -> Result {
         // Relaxed: a turn is only a number.
-        let turn = unsafe drawnTurn(of: rank).pointee.load(ordering: .relaxed)
-        if turn == 0 {
+        let ticket = unsafe reservedTicket(of: rank).pointee.load(ordering: .relaxed)
+        if ticket == 0 {
             lock.lock()
         } else {
-            unsafe drawnTurn(of: rank).pointee.store(0, ordering: .relaxed)
-            lock.lock(at: turn)
+            unsafe reservedTicket(of: rank).pointee.store(0, ordering: .relaxed)
+            lock.lock(at: ticket)
         }
         defer { lock.unlock() }
         return body()
@@ -105,65 +105,67 @@ internal import Synchronization
     /// Lets the first `ranks` ranks, for which the lock was made, have it in the order of their numbers. Neighbouring
     /// ranks share a cache, so most hand-overs then stay within one. Call this while no rank runs.
     func lineUp(ranks: Int) {
-        guard let first = lock.drawForAll() else { return }
+        guard let first = lock.drawTicketsForAll() else { return }
         // Relaxed: the ranks acquire it when they start or resume.
-        for rank in 0..<ranks { unsafe drawnTurn(of: rank).pointee.store(first + UInt64(rank), ordering: .relaxed) }
+        for rank in 0..<ranks {
+            unsafe reservedTicket(of: rank).pointee.store(first + UInt64(rank), ordering: .relaxed)
+        }
     }
 
     /// The turn that waits for a rank, or 0. It follows the rank's count of updates.
-    @inline(__always) private func drawnTurn(of rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
+    @inline(__always) private func reservedTicket(of rank: Int) -> UnsafeMutablePointer<Atomic<UInt64>> {
         unsafe UnsafeMutableRawPointer(updates.pointer + rank &* Self.stride + 1)
             .assumingMemoryBound(to: Atomic<UInt64>.self)
     }
 
     /// Lowers both the rank's `endsBefore` and the window's to the smaller of the two.
-    @inline(__always) func merge(_ endsBefore: inout UInt64) {
-        let here = unsafe held.pointee.endsBefore
-        if here == endsBefore { return }
-        if here < endsBefore { endsBefore = here } else { unsafe held.pointee.endsBefore = endsBefore }
+    @inline(__always) func synchronize(endsBefore: inout UInt64) {
+        let stored = unsafe guarded.pointee.endsBefore
+        if stored == endsBefore { return }
+        if stored < endsBefore { endsBefore = stored } else { unsafe guarded.pointee.endsBefore = endsBefore }
     }
 
     func post(_ push: PostedPush) {
-        let place = posted.firstIndex { push < $0 } ?? posted.count
-        posted.insert(push, at: place)
+        let position = pendingPushes.firstIndex { push < $0 } ?? pendingPushes.count
+        pendingPushes.insert(push, at: position)
     }
 
     /// Merges the posted pushes that have arrived by `seconds`.
-    func merge(postedUntil seconds: Double) {
-        while let first = posted.first, first.seconds <= seconds {
-            posted.removeFirst()
+    func applyPostedPushes(until seconds: Double) {
+        while let first = pendingPushes.first, first.seconds <= seconds {
+            pendingPushes.removeFirst()
             first.apply(first.seconds)
             changedSeconds = max(changedSeconds, first.seconds)
         }
     }
 
-    var version: UInt64 { unsafe held.pointee.version.load(ordering: .relaxed) }
+    var version: UInt64 { unsafe guarded.pointee.version.load(ordering: .relaxed) }
 
-    var isClosed: Bool { unsafe version >= held.pointee.lastVersion }
+    var isClosed: Bool { unsafe version >= guarded.pointee.lastVersion }
 
-    func close() { unsafe held.pointee.lastVersion = min(held.pointee.lastVersion, version) }
+    func close() { unsafe guarded.pointee.lastVersion = min(guarded.pointee.lastVersion, version) }
 
     /// Takes over the counts of the window that this one mirrors.
     func mirror(version: UInt64, isClosed: Bool) {
-        unsafe held.pointee.version.store(version, ordering: .relaxed)
-        unsafe held.pointee.lastVersion = isClosed ? version : .max
+        unsafe guarded.pointee.version.store(version, ordering: .relaxed)
+        unsafe guarded.pointee.lastVersion = isClosed ? version : .max
     }
 
-    @inline(__always) func note(updateBy rank: Int) {
-        unsafe held.pointee.version.store(version &+ 1, ordering: .relaxed)
+    @inline(__always) func advanceVersion(updatedBy rank: Int) {
+        unsafe guarded.pointee.version.store(version &+ 1, ordering: .relaxed)
         // Writes through a pointer, because ThreadSanitizer takes a change of `updates.pointer[...]` for a change of
         // `updates` itself. All ranks would make that change at the same time.
-        let own = unsafe updates.pointer + rank &* Self.stride
-        unsafe own.pointee &+= 1
-        if unsafe held.pointee.isTracked { track(updateBy: rank) }
+        let rankUpdates = unsafe updates.pointer + rank &* Self.stride
+        unsafe rankUpdates.pointee &+= 1
+        if unsafe guarded.pointee.isTracked { track(updateBy: rank) }
     }
 
-    @inline(never) private func track(updateBy rank: Int) { unsafe tracked.pointee?.note(updateBy: rank) }
+    @inline(never) private func track(updateBy rank: Int) { unsafe tracked.pointee?.countUpdate(by: rank) }
 
     /// The state for a condition. From the first call on, every update keeps it up to date.
     var state: WindowState {
-        if unsafe !held.pointee.isTracked {
-            unsafe held.pointee.isTracked = true
+        if unsafe !guarded.pointee.isTracked {
+            unsafe guarded.pointee.isTracked = true
             unsafe tracked.pointee = TrackedState(updates: counts)
         }
         return unsafe state(of: &tracked.pointee!)
@@ -174,15 +176,15 @@ internal import Synchronization
 
     /// Like `state`, for a rare caller. It takes time in proportion to the number of ranks, but adds none to the updates.
     var snapshot: WindowState {
-        var own = TrackedState(updates: counts)
-        return state(of: &own)
+        var temporary = TrackedState(updates: counts)
+        return state(of: &temporary)
     }
 
     private var counts: [UInt64] { (0..<updates.count / Self.stride).map { unsafe updates.pointer[$0 &* Self.stride] } }
 
     private func state(of tracked: inout TrackedState) -> WindowState {
         if tracked.leavers < signals.leaverCount { tracked.noteLeavers(signals.hasLeft) }
-        tracked.note(version: version)
+        tracked.setVersion(version)
         return tracked.state
     }
 }

@@ -37,11 +37,11 @@ struct TrackedState {
         findSlowest()
     }
 
-    mutating func note(version: UInt64) { state.version = version }
+    mutating func setVersion(_ version: UInt64) { state.version = version }
 
     /// `slowest` is the first rank with the fewest updates, and counts only rise. So the search continues behind it, and
     /// begins again only when every running rank has made an update.
-    mutating func note(updateBy rank: Int) {
+    mutating func countUpdate(by rank: Int) {
         let before = state.updates[rank]
         state.updates[rank] = before + 1
         guard rank == state.slowest else { return }

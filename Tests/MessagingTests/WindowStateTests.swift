@@ -16,7 +16,7 @@ import Testing
                 tracked.noteLeavers { ended[$0] }
             } else {
                 updates[rank] += 1
-                tracked.note(updateBy: rank)
+                tracked.countUpdate(by: rank)
             }
             let fewest = updates.indices.filter { !ended[$0] }.map { updates[$0] }.min() ?? .max
             #expect(tracked.state.fewestUpdates(by: 0..<ranks) == fewest)

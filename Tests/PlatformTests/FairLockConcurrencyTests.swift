@@ -18,7 +18,7 @@ import Testing
         [(nil, 0), (.long, 64), (.briefly, 1), (.never, 64), (.briefly, 0)] as [(Spinning?, Int)])
     func `a contended fair lock loses no update`(workers: Int, limits: (turns: Spinning?, patience: Int)) throws {
         let team = try WorkerTeam(placement: .unpinned(workers: workers))
-        let lock = FairLock(threads: workers, turns: limits.turns, patience: limits.patience)
+        let lock = FairLock(threads: workers, ticketSpinning: limits.turns, patience: limits.patience)
         let shared = Unprotected()
         team.run { rank in
             for _ in 0..<1_000 {
@@ -36,16 +36,16 @@ import Testing
 
     @Test func `turns that were drawn for all threads are taken in order, or passed over`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 5))
-        let lock = FairLock(threads: 5, turns: .never, patience: 0)
-        let (drawn, again) = (lock.drawForAll(), lock.drawForAll())
+        let lock = FairLock(threads: 5, ticketSpinning: .never, patience: 0)
+        let (drawn, again) = (lock.drawTicketsForAll(), lock.drawTicketsForAll())
         let first = try #require(drawn)
         #expect(again == nil, "the lock is no longer free")
         #expect(lock.waiting == 4)
         let shared = Unprotected()
         // One thread stands for all, so that none is absent at its turn.
-        for turn in 0..<4 {
-            lock.lock(at: first + UInt64(turn))
-            shared.turns.append(turn)
+        for ticket in 0..<4 {
+            lock.lock(at: first + UInt64(ticket))
+            shared.turns.append(ticket)
             lock.unlock()
         }
         // The last turn is never used. It is passed over.
@@ -55,7 +55,7 @@ import Testing
             lock.unlock()
         }
         #expect(shared.turns == [0, 1, 2, 3, 9, 9, 9, 9, 9])
-        let last = lock.drawForAll()
+        let last = lock.drawTicketsForAll()
         #expect(last != nil)
     }
 
@@ -63,7 +63,7 @@ import Testing
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         var orders: [[Int]] = []
         for _ in 0..<20 {
-            let lock = FairLock(threads: 2, turns: .long, patience: .max)
+            let lock = FairLock(threads: 2, ticketSpinning: .long, patience: .max)
             let isHeld = Atomic(false)
             let shared = Unprotected()
             team.run { rank in
@@ -96,7 +96,7 @@ import Testing
     @Test(arguments: [2, 3, 32])
     func `after one stall of the holder, all waiters sleep, and each still gets every turn`(workers: Int) throws {
         let team = try WorkerTeam(placement: .unpinned(workers: workers))
-        let lock = FairLock(threads: workers, turns: .briefly, patience: 64)
+        let lock = FairLock(threads: workers, ticketSpinning: .briefly, patience: 64)
         let isHeld = Atomic(false)
         let shared = Unprotected()
         team.run { rank in
@@ -120,8 +120,8 @@ import Testing
     @Test func `a thread that sleeps behind unused turns gets the lock`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         for threads in [4, 5, 32] {
-            let lock = FairLock(threads: threads, turns: .never, patience: 0)
-            let drawn = lock.drawForAll()
+            let lock = FairLock(threads: threads, ticketSpinning: .never, patience: 0)
+            let drawn = lock.drawTicketsForAll()
             let first = try #require(drawn)
             lock.lock(at: first)
             let shared = Unprotected()
@@ -135,18 +135,18 @@ import Testing
     }
 
     @Test func `a late ring does not hide a newer one`() {
-        let lock = FairLock(threads: 3, turns: .never, patience: 0)
-        let turn = lock.draw()
-        lock.lock(at: turn)
+        let lock = FairLock(threads: 3, ticketSpinning: .never, patience: 0)
+        let ticket = lock.drawTicket()
+        lock.lock(at: ticket)
         lock.unlock()
-        // The thread that made `turn` the current one was off its core until now.
-        lock.ring(turn)
-        #expect((0...2).map { lock.lastRing(of: turn + $0) } == [turn, turn + 1, turn + 1])
+        // The thread that made `ticket` the current one was off its core until now.
+        lock.ring(ticket)
+        #expect((0...2).map { lock.lastRing(of: ticket + $0) } == [ticket, ticket + 1, ticket + 1])
     }
 
     @Test func `a thread that sleeps keeps its place in the queue`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
-        let lock = FairLock(threads: 3, turns: .never, patience: 0)
+        let lock = FairLock(threads: 3, ticketSpinning: .never, patience: 0)
         let isHeld = Atomic(false)
         let drawn = Atomic<UInt64>(0)
         team.run { rank in
@@ -155,7 +155,7 @@ import Testing
                 lock.lock()
                 return lock.unlock()
             }
-            let first = lock.draw()
+            let first = lock.drawTicket()
             lock.lock(at: first)
             isHeld.store(true, ordering: .releasing)
             Self.awaitSleepers(1, of: lock)
@@ -163,17 +163,17 @@ import Testing
             drawn.store(first, ordering: .relaxed)
         }
         // The sleeper has drawn no second turn.
-        #expect(lock.draw() == drawn.load(ordering: .relaxed) + 2)
+        #expect(lock.drawTicket() == drawn.load(ordering: .relaxed) + 2)
     }
 
     @Test func `a thread that was passed over gets the lock before those that wait`() throws {
         let team = try WorkerTeam(placement: .unpinned(workers: 2))
         // A request can end just before the holder releases the lock, so one of several tries must show the order.
         let isFirst = (0..<200).contains { _ in
-            let lock = FairLock(threads: 3, turns: .long, patience: 100_000)
-            let away = lock.draw()
+            let lock = FairLock(threads: 3, ticketSpinning: .long, patience: 100_000)
+            let away = lock.drawTicket()
             lock.lock()
-            let behind = lock.draw()
+            let behind = lock.drawTicket()
             let shared = Unprotected()
             team.run { rank in
                 if rank == 0 {
@@ -189,11 +189,11 @@ import Testing
         #expect(isFirst)
     }
 
-    @Test func `a thread that is away when its turn comes is passed over, and comes again`() {
-        let lock = FairLock(threads: 2, turns: .briefly, patience: 1)
+    @Test func `a thread that is away when its ticket is served is skipped, and comes again`() {
+        let lock = FairLock(threads: 2, ticketSpinning: .briefly, patience: 1)
         for _ in 0..<100 {
             // This thread simulates one that took a ticket and was then preempted.
-            let away = lock.draw()
+            let away = lock.drawTicket()
             lock.lock()
             lock.unlock()
             lock.lock(at: away)
@@ -201,25 +201,25 @@ import Testing
             lock.unlock()
         }
         // Later tickets are served as if no thread had been preempted.
-        let turn = lock.draw()
-        lock.lock(at: turn)
+        let ticket = lock.drawTicket()
+        lock.lock(at: ticket)
         lock.unlock()
-        #expect(lock.draw() == turn + 1)
+        #expect(lock.drawTicket() == ticket + 1)
     }
 
     @Test(arguments: [29, 30, 31, 32, 33])
     func `a thread that was away for billions of turns finds that it was passed over`(bits: UInt64) {
-        let lock = FairLock(threads: 2, turns: .briefly, patience: 1, turnsBefore: 1 << 40)
+        let lock = FairLock(threads: 2, ticketSpinning: .briefly, patience: 1, ticketsBefore: 1 << 40)
         for _ in 0..<8 {
             lock.lock()
             lock.unlock()
         }
-        let next = lock.draw()
+        let next = lock.drawTicket()
         lock.lock(at: next)
         lock.unlock()
         lock.lock(at: next - (1 << bits))
         #expect(lock.waiting == 0)
         lock.unlock()
-        #expect(lock.draw() == next + 2)
+        #expect(lock.drawTicket() == next + 2)
     }
 }

@@ -12,34 +12,37 @@ final class Dispatcher {
     /// The first error of another process.
     private(set) var failure: GroupFailure?
     /// The processes that have said goodbye, which may include this one.
-    private(set) var gone: Set<Int> = []
-    let coordinator: Doorbell
+    private(set) var closedProcesses: Set<Int> = []
+    let coordinatorBell: Doorbell
     /// The number of runs that have begun. All processes begin the same runs.
-    private var runs: UInt32 = 0
+    private var currentRun: UInt32 = 0
     /// Packets of a run that has not begun in this process.
-    private var early: [Packet] = []
+    private var earlyPackets: [Packet] = []
 
-    init(_ link: any ProcessLink, coordinator: Doorbell) { (wire, self.coordinator) = (Wire(link), coordinator) }
+    init(_ link: any ProcessLink, coordinatorBell: Doorbell) {
+        (wire, self.coordinatorBell) = (Wire(link), coordinatorBell)
+    }
 
-    var hasEnded: Bool { gone.count == wire.count && !wire.isSending }
+    var hasEnded: Bool { closedProcesses.count == wire.count && !wire.isSending }
 
-    /// Whether other processes may wait for answers that no rank of this process gives.
+    /// Whether other processes may wait for replies that no rank of this process gives.
     var servesRequests: Bool { bridge?.servesRequests == true }
 
     /// Returns whether there was work. Several `attempts` to find a header cost less than several polls.
     func poll(attempts: Int = 1) -> Bool {
-        bridge?.tellNews()
+        bridge?.announceFailureOrStop()
         return unsafe wire.poll(
-            attempts: attempts, place: { unsafe $0.run == runs ? bridge?.place(for: $0) : nil }, deliver: deliver)
+            attempts: attempts, destination: { unsafe $0.run == currentRun ? bridge?.destination(for: $0) : nil },
+            deliver: deliver)
     }
 
     /// If this process only fails because another one has failed, it passes on the original error.
     func sayGoodbye(error: String?) {
         let failure = failure ?? GroupFailure(process: wire.process, text: error ?? "")
         var header = PacketHeader(.goodbye, from: failure.process)
-        header.detail = error == nil ? 0 : 1
-        wire.tellAll(header, failure.text)
-        gone.insert(wire.process)
+        header.hasError = error != nil
+        wire.sendToAll(header, failure.text)
+        closedProcesses.insert(wire.process)
     }
 
     private func deliver(_ packet: Packet) {
@@ -47,28 +50,32 @@ final class Dispatcher {
         switch header.kind {
         case .control:
             messages[Int(header.process), default: []].append(ControlMessage(bytes: packet.bytes))
-            coordinator.ring()
+            coordinatorBell.ring()
         case .goodbye:
-            gone.insert(Int(header.process))
-            if header.detail == 1 && failure == nil {
+            closedProcesses.insert(Int(header.process))
+            if header.hasError && failure == nil {
                 failure = GroupFailure(process: Int(header.from), text: packet.text)
                 bridge?.fail(with: failure!.error)
             }
-            coordinator.ring()
+            coordinatorBell.ring()
         default:
             // Packets of a run that has ended in this process are dropped.
-            if header.run > runs { early.append(packet) } else if header.run == runs { bridge?.deliver(packet) }
+            if header.run > currentRun {
+                earlyPackets.append(packet)
+            } else if header.run == currentRun {
+                bridge?.deliver(packet)
+            }
         }
     }
 
     /// Begins to serve the ranks of a run.
-    func attach(_ fabric: Fabric, post: RankPost) {
-        runs += 1
-        let bridge = RunBridge(fabric, post: post, run: runs, wire: wire)
+    func attach(_ fabric: Fabric, processState: ProcessState) {
+        currentRun += 1
+        let bridge = RunBridge(fabric, processState: processState, run: currentRun, wire: wire)
         self.bridge = bridge
         if let failure { bridge.fail(with: failure.error) }
-        let packets = early
-        early = []
+        let packets = earlyPackets
+        earlyPackets = []
         packets.forEach(deliver)
     }
 

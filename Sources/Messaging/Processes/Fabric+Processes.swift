@@ -10,10 +10,10 @@ package protocol SharedStop: Sendable {
 
 extension Fabric {
     /// Passes a stop request of any process on to all others while the fabric runs. Call this before the run.
-    package func share(_ stop: any SharedStop) { post?.stop.withLock { $0 = stop } }
+    package func share(_ stop: any SharedStop) { processState?.stop.withLock { $0 = stop } }
 
     /// The ranks that this process runs.
-    package var localRanks: Range<Int> { post?.ranks ?? 0..<count }
+    package var localRanks: Range<Int> { processState?.ranks ?? 0..<count }
 
     /// Lets ranks of other processes update a window with `Window.send`. Call this before the run.
     package func setRule(_ rule: any WindowRule, of name: WindowName, on owner: Int) throws(InputError) {
@@ -50,9 +50,9 @@ final class ServedRun {
 
     /// Nil if the fabric has only one process. All processes must begin the same runs, in the same order.
     init?(_ fabric: Fabric) {
-        guard let post = fabric.post else { return nil }
-        (self.fabric, group) = (fabric, post.layout.group)
-        group.driver.withLock { $0.attach(fabric, post: post) }
+        guard let processState = fabric.processState else { return nil }
+        (self.fabric, group) = (fabric, processState.layout.group)
+        group.driver.withLock { $0.attach(fabric, processState: processState) }
         group.driver.wakeService()
     }
 

@@ -12,17 +12,19 @@ final class LinkDriver: @unchecked Sendable {
 
     /// The longest sleeps of a polling thread, and those of a service thread that nothing needs, in nanoseconds. Even
     /// then it must notice failures, and accept long messages for ranks that compute.
-    private static let naps: (inRun: UInt64, unneeded: UInt64, betweenRuns: UInt64) = (500_000, 5_000_000, 20_000_000)
+    private static let sleepLimits: (inRun: UInt64, unneeded: UInt64, betweenRuns: UInt64) = (
+        500_000, 5_000_000, 20_000_000
+    )
 
     private let lock = FutexLock()
     private let dispatcher: Dispatcher
     let stalls: StallWatch
     /// The bell of each waiting thread. The first thread drives.
-    private var waiters: [(ticket: Int, bell: Doorbell)] = []
+    private var waiters: [(waitID: Int, bell: Doorbell)] = []
     private let serviceBell = Doorbell()
     /// The number of waits so far, and whether transfers are in flight. Both change under the lock. Relaxed: without
     /// the lock, they only tell whether it is worth taking.
-    private let tickets = Atomic(0)
+    private let waitCount = Atomic(0)
     private let isTransferring = Atomic(false)
 
     init(_ dispatcher: Dispatcher, stalls: StallWatch) { (self.dispatcher, self.stalls) = (dispatcher, stalls) }
@@ -37,47 +39,48 @@ final class LinkDriver: @unchecked Sendable {
     }
 
     /// Takes in what has arrived, without waiting. The limit keeps fast senders from holding the caller here.
-    func catchUp() {
+    func drainLink() {
         withLock { for _ in 0..<256 where !$0.poll() { break } }
-        handOver()
+        delegateTransfers()
     }
 
     /// Lets the service thread finish the transfers in flight, because the caller will not poll soon.
-    func handOver() { if isTransferring.load(ordering: .relaxed) { wakeService() } }
+    func delegateTransfers() { if isTransferring.load(ordering: .relaxed) { wakeService() } }
 
     func wakeService() { serviceBell.ring() }
 
     // MARK: Waiting
 
-    /// Waits until `isDone`, which runs under the lock. `bell` should ring when its answer may have changed.
+    /// Waits until `isDone`, which runs under the lock. `bell` should ring when its reply may have changed.
     ///
     /// `stall` is for a `StallWatch`. For the coordinator, every packet is progress, because it waits for whole epochs.
     @inline(__always) func wait(on bell: Doorbell, stall: () -> String?, until isDone: (Dispatcher) -> Bool) {
-        var pace = PollPace()
-        var ticket = 0
-        var nap = Self.naps.inRun
+        var backoff = PollBackoff()
+        var waitID = 0
+        var sleepLimit = Self.sleepLimits.inRun
         var hasRung = true
         var (watch, rounds) = (StallWatch?.none, 0)
         while true {
             let seen = bell.rings
-            var (drives, hasWorked) = (false, false)
+            var (isPoller, hasWorked) = (false, false)
             let hasEnded = withLock { dispatcher in
                 if !isDone(dispatcher) {
-                    if ticket == 0 { (ticket, nap) = (join(bell), longestNap) }
-                    drives = waiters[0].ticket == ticket
-                    hasWorked = drives && dispatcher.poll(attempts: 8)
+                    if waitID == 0 { (waitID, sleepLimit) = (addWaiter(bell), currentSleepLimit) }
+                    isPoller = waiters[0].waitID == waitID
+                    hasWorked = isPoller && dispatcher.poll(attempts: 8)
                     guard hasWorked && isDone(dispatcher) else { return false }
                 }
-                if ticket != 0 { leave(ticket) }
+                if waitID != 0 { removeWaiter(waitID) }
                 return true
             }
             if hasEnded { return }
             if hasWorked {
-                pace.noteWork()
-                if bell === dispatcher.coordinator { watch = nil }
-            } else if drives {
-                pace.rest(
-                    on: bell, after: seen, isTransferring: isTransferring.load(ordering: .relaxed), longestNap: nap)
+                backoff.reset()
+                if bell === dispatcher.coordinatorBell { watch = nil }
+            } else if isPoller {
+                backoff.pause(
+                    on: bell, after: seen, isTransferring: isTransferring.load(ordering: .relaxed),
+                    longestSleep: sleepLimit)
             } else {
                 // The sleep is short, because deadlines ring no bell.
                 hasRung = bell.wait(
@@ -91,19 +94,21 @@ final class LinkDriver: @unchecked Sendable {
         }
     }
 
-    private var longestNap: UInt64 { dispatcher.bridge == nil ? Self.naps.betweenRuns : Self.naps.inRun }
-
-    private func join(_ bell: Doorbell) -> Int {
-        let ticket = tickets.load(ordering: .relaxed) + 1
-        tickets.store(ticket, ordering: .relaxed)
-        waiters.append((ticket, bell))
-        return ticket
+    private var currentSleepLimit: UInt64 {
+        dispatcher.bridge == nil ? Self.sleepLimits.betweenRuns : Self.sleepLimits.inRun
     }
 
-    private func leave(_ ticket: Int) {
-        let place = waiters.firstIndex { $0.ticket == ticket }!
-        waiters.remove(at: place)
-        if place == 0 { waiters.first?.bell.ring() }
+    private func addWaiter(_ bell: Doorbell) -> Int {
+        let waitID = waitCount.load(ordering: .relaxed) + 1
+        waitCount.store(waitID, ordering: .relaxed)
+        waiters.append((waitID, bell))
+        return waitID
+    }
+
+    private func removeWaiter(_ waitID: Int) {
+        let index = waiters.firstIndex { $0.waitID == waitID }!
+        waiters.remove(at: index)
+        if index == 0 { waiters.first?.bell.ring() }
         if waiters.isEmpty && dispatcher.servesRequests { wakeService() }
     }
 
@@ -111,33 +116,35 @@ final class LinkDriver: @unchecked Sendable {
 
     /// Polls whenever the link needs it and no other thread does. Closes the link once all processes have said goodbye.
     func serve() {
-        var pace = PollPace()
+        var backoff = PollBackoff()
         var isNeeded = true
-        var nap = Self.naps.betweenRuns
+        var sleepLimit = Self.sleepLimits.betweenRuns
         var seen = serviceBell.rings
         while true {
-            let known = tickets.load(ordering: .relaxed)
+            let knownWaitCount = waitCount.load(ordering: .relaxed)
             if !isNeeded {
-                let end = monotonicNanoseconds() + max(nap, Self.naps.unneeded)
-                if !serviceBell.wait(after: seen, deadline: end), known != tickets.load(ordering: .relaxed) { continue }
-                pace.noteWork()
+                let end = monotonicNanoseconds() + max(sleepLimit, Self.sleepLimits.unneeded)
+                if !serviceBell.wait(after: seen, deadline: end), knownWaitCount != waitCount.load(ordering: .relaxed) {
+                    continue
+                }
+                backoff.reset()
             }
             seen = serviceBell.rings
             var hasWorked = false
             let hasEnded = withLock { dispatcher in
                 hasWorked = waiters.isEmpty && dispatcher.poll()
                 isNeeded = waiters.isEmpty && (hasWorked || dispatcher.wire.isTransferring || dispatcher.servesRequests)
-                nap = longestNap
+                sleepLimit = currentSleepLimit
                 if dispatcher.hasEnded { dispatcher.wire.close() }
                 return dispatcher.hasEnded
             }
             if hasEnded { return }
             if hasWorked {
-                pace.noteWork()
+                backoff.reset()
             } else if isNeeded {
-                pace.rest(
+                backoff.pause(
                     on: serviceBell, after: seen, isTransferring: isTransferring.load(ordering: .relaxed),
-                    longestNap: nap)
+                    longestSleep: sleepLimit)
             }
         }
     }

@@ -2,79 +2,14 @@
 
 internal import Platform
 
-/// What a packet is, and the numbers that go with it.
-struct PacketHeader: BitwiseCopyable {
-    enum Kind: UInt8, BitwiseCopyable {
-        /// From one coordinator to another.
-        case control
-        /// The last packet of a process. The payload is its error, if `detail` is 1.
-        case goodbye
-        /// A message from rank `from` to rank `to`, on the lane `number`: see `Inbox`. `version` is its stamp.
-        case letter
-        /// Rank `from` has read letters of rank `to` with the weight `detail`.
-        case credit
-        /// `detail` ranks have arrived at barrier number `version`.
-        case barrier
-        /// Rank `from` has ended, after `version` barriers.
-        case left
-        /// The run has failed. The payload is the reason.
-        case failed
-        /// The user has asked a process to stop.
-        case stop
-        /// A rank has begun pause number `version`.
-        case pausing
-        /// Asks process 0 to count an update: see `Communicator.countUpdate`.
-        case count
-        /// Requests to the owner of `window`: see `WindowOwner`.
-        case read, borrow, giveBack, update, submit
-        /// The answer to request `number` of rank `to`.
-        case answer
-    }
-
-    // The widest fields come first, so that the header fits into `Packet.headerBytes`.
-    var byteCount = 0
-    /// The sender's `Communicator.endsBefore`.
-    var endsBefore = UInt64.max
-    var version: UInt64 = 0
-    /// An update is dropped if its staleness is at least this. For `submit`: the stamp, and in its answer the progress.
-    var bound = UInt64.max
-    /// The sending process.
-    var process: Int32 = 0
-    /// The run that the packet belongs to, counted from 1.
-    var run: UInt32 = 0
-    var from: Int32 = 0
-    var to: Int32 = 0
-    /// The index of a window, in the order in which the windows were opened.
-    var window: Int32 = 0
-    var detail: Int32 = 0
-    /// The number of a rank's request.
-    var number: UInt32 = 0
-    var kind: Kind
-    var isClosed = false
-    var isUpdate = false
-
-    init(_ kind: Kind, from: Int = 0, to: Int = 0) {
-        self.kind = kind
-        self.from = Int32(from)
-        self.to = Int32(to)
-    }
-
-    /// The header of the answer to this request.
-    var answer: PacketHeader {
-        var answer = PacketHeader(.answer, to: Int(from))
-        answer.number = number
-        return answer
-    }
-}
-
 /// A header, and a payload that lies right behind it, or in the memory of a rank.
 @safe final class Packet: @unchecked Sendable {
     // Sendable: a thread that hands a packet on does not use it again.
 
     static let headerBytes = 64
     /// The size from which memory is reused. The kernel would otherwise have to clear new pages for each packet.
-    private static let leastReused = 64 << 10
-    private static let spare = Locked<[(address: UInt, capacity: Int)]>([])
+    private static let minPooledBytes = 64 << 10
+    private static let pool = Locked<[(address: UInt, capacity: Int)]>([])
 
     private let memory: UnsafeMutableRawPointer
     private let capacity: Int
@@ -85,10 +20,10 @@ struct PacketHeader: BitwiseCopyable {
         precondition(MemoryLayout<PacketHeader>.size <= Self.headerBytes, "the header would overlap the payload")
         let needed = Self.headerBytes + byteCount
         let reused =
-            needed < Self.leastReused
+            needed < Self.minPooledBytes
             ? nil
-            : Self.spare.withLock { spare in
-                spare.lastIndex { (needed...2 * needed).contains($0.capacity) }.map { spare.remove(at: $0) }
+            : Self.pool.withLock { pool in
+                pool.lastIndex { (needed...2 * needed).contains($0.capacity) }.map { pool.remove(at: $0) }
             }
         capacity = reused?.capacity ?? needed
         unsafe memory =
@@ -116,14 +51,14 @@ struct PacketHeader: BitwiseCopyable {
     }
 
     deinit {
-        guard capacity >= Self.leastReused else {
+        guard capacity >= Self.minPooledBytes else {
             unsafe memory.deallocate()
             return
         }
-        let own = (address: UInt(bitPattern: unsafe memory), capacity: capacity)
-        let oldest = Self.spare.withLock { spare in
-            spare.append(own)
-            return spare.count > 8 ? spare.removeFirst().address : 0
+        let block = (address: UInt(bitPattern: unsafe memory), capacity: capacity)
+        let oldest = Self.pool.withLock { pool in
+            pool.append(block)
+            return pool.count > 8 ? pool.removeFirst().address : 0
         }
         unsafe UnsafeMutableRawPointer(bitPattern: oldest)?.deallocate()
     }

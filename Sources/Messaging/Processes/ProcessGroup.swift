@@ -16,7 +16,7 @@ package final class ProcessGroup: Sendable {
     let driver: LinkDriver
     /// The coordinator's bell.
     let bell = Doorbell()
-    private let thread: WorkerTeam
+    private let serviceThread: WorkerTeam
     private let serviceClock: clockid_t
 
     /// Starts the service thread, which calls `connect`, and in the end closes the link.
@@ -26,16 +26,16 @@ package final class ProcessGroup: Sendable {
         throws(InputError)
     {
         let (bell, connection) = (bell, Connection())
-        thread = try WorkerTeam(placement: .unpinned(workers: 1))
-        thread.start { _ in
-            let made = Result { () throws(InputError) in
+        serviceThread = try WorkerTeam(placement: .unpinned(workers: 1))
+        serviceThread.start { _ in
+            let result = Result { () throws(InputError) in
                 var clock = clockid_t()
                 unsafe pthread_getcpuclockid(pthread_self(), &clock)
-                return (LinkDriver(Dispatcher(try connect(), coordinator: bell), stalls: stalls), clock)
+                return (LinkDriver(Dispatcher(try connect(), coordinatorBell: bell), stalls: stalls), clock)
             }
-            connection.result.withLock { $0 = made }
+            connection.result.withLock { $0 = result }
             bell.ring()
-            try? made.get().0.serve()
+            try? result.get().0.serve()
         }
         bell.wait(after: 0)
         (driver, serviceClock) = try connection.result.withLock { $0! }.get()
@@ -63,7 +63,7 @@ package final class ProcessGroup: Sendable {
     package func send(_ message: ControlMessage, to process: Int) {
         let packet = Packet(PacketHeader(.control), bytes: message.bytes)
         driver.withLock { $0.wire.send(packet, to: process) }
-        driver.handOver()
+        driver.delegateTransfers()
     }
 
     /// Waits for the next message from `other`. Throws the error of any process that has failed.
@@ -73,9 +73,9 @@ package final class ProcessGroup: Sendable {
             isIdle ? nil : "process \(process) still waits for process \(other)"
         } until: {
             (message, failure) = ($0.messages[other]?.popFirst(), $0.failure)
-            return message != nil || failure != nil || $0.gone.contains(other)
+            return message != nil || failure != nil || $0.closedProcesses.contains(other)
         }
-        driver.handOver()
+        driver.delegateTransfers()
         guard let message else { throw failure?.error ?? InputError(at: "process \(other)", "has ended early") }
         return message
     }
@@ -116,7 +116,7 @@ package final class ProcessGroup: Sendable {
         driver.withLock { $0.sayGoodbye(error: error) }
         driver.wait(on: bell, stall: { nil }, until: \.hasEnded)
         driver.wakeService()
-        _ = thread.awaitEnd()
+        _ = serviceThread.awaitEnd()
     }
 }
 
@@ -126,52 +126,4 @@ struct GroupFailure: Sendable {
     let text: String
 
     var error: InputError { InputError(at: "process \(process):", text) }
-}
-
-/// Which process runs which ranks: process p has the ranks p K ..< (p + 1) K, as far as they exist.
-package struct RankLayout: Sendable {
-    package let group: ProcessGroup
-    /// K.
-    package let ranksPerProcess: Int
-
-    package init(_ group: ProcessGroup, ranksPerProcess: Int) {
-        self.group = group
-        self.ranksPerProcess = ranksPerProcess
-    }
-
-    /// The most ranks that a run can have.
-    package var capacity: Int { group.count * ranksPerProcess }
-
-    package func process(of rank: Int) -> Int { rank / ranksPerProcess }
-
-    /// The ranks of a process, by default of this one, in a run of `count` ranks. The last processes may have none.
-    package func ranks(of process: Int? = nil, among count: Int) -> Range<Int> {
-        let first = (process ?? group.process) * ranksPerProcess
-        return min(first, count)..<min(first + ranksPerProcess, count)
-    }
-
-    /// The CPUs of each process, if a launcher or a host has bound those of any machine to different ones. All
-    /// processes must call this, each with the `cpus` that it may use.
-    package func bindings(on cpus: [Int]) throws(InputError) -> [[Int]]? {
-        let all = try allCPUs(cpus)
-        let differs = all.indices.contains { all[$0] != cpus && group.isOnThisMachine($0) }
-        return try group.share(ControlMessage(differs)).contains { $0.first(Bool.self) } ? all : nil
-    }
-
-    private func allCPUs(_ cpus: [Int]) throws(InputError) -> [[Int]] {
-        var own = ControlMessage()
-        own.add(all: cpus)
-        var all = try group.share(own)
-        return all.indices.map { all[$0].takeAll(Int.self) }
-    }
-
-    /// The most workers for each CPU on any machine. All processes must call this, each with the `cpus` that it may use.
-    package func workersPerCPU(among workers: Int, on cpus: [Int]) throws(InputError) -> Double {
-        let all = try allCPUs(cpus)
-        let near = all.indices.filter { !ranks(of: $0, among: workers).isEmpty && group.isOnThisMachine($0) }
-        let count = near.reduce(0) { $0 + ranks(of: $1, among: workers).count }
-        let usable = Set(near.flatMap { all[$0] })
-        let shares = try group.share(ControlMessage(Double(count) / Double(max(1, usable.count))))
-        return shares.map { $0.first(Double.self) }.max() ?? 0
-    }
 }

@@ -21,7 +21,7 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
 
     /// Nil unless the fabric spans processes and has lanes. `now` counts from the communicator's time `origin`.
     package init?(_ communicator: Communicator, origin: Double) {
-        guard let transport = communicator.processes, transport.post.hasTasks else { return nil }
+        guard let transport = communicator.processes, transport.processState.hasTasks else { return nil }
         self.communicator = communicator
         self.transport = transport
         self.origin = origin
@@ -44,23 +44,23 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
         try transport.followPause()
         communicator.count(&communicator.traffic.sent, byteCount)
         let content = content ?? Array(repeating: 0, count: byteCount)
-        try transport.send(.messages, to: peer, stamp: stamp, byteCount: content.count) { letter in
-            letter.header.bound = UInt64(byteCount)
-            unsafe content.withUnsafeBytes(letter.payload.copyMemory)
+        try transport.send(.messages, to: peer, stamp: stamp, byteCount: content.count) { message in
+            message.header.countedBytes = UInt64(byteCount)
+            unsafe content.withUnsafeBytes(message.payload.copyMemory)
         }
-        transport.driver.handOver()
+        transport.driver.delegateTransfers()
     }
 
     package func receive(from peers: [Int], until deadline: Double?) throws(FabricError) -> (
         sender: Int, content: [UInt8]
     )? {
         for peer in peers { try communicator.check(peer) }
-        guard let letter = try transport.receive(.messages, from: peers, until: deadline.map { $0 + origin }) else {
+        guard let message = try transport.receive(.messages, from: peers, until: deadline.map { $0 + origin }) else {
             return nil
         }
-        communicator.count(&communicator.traffic.received, Int(letter.header.bound))
-        stamps[Int(letter.header.from)] = Int(letter.header.version)
-        return (Int(letter.header.from), letter.bytes)
+        communicator.count(&communicator.traffic.received, Int(message.header.countedBytes))
+        stamps[Int(message.header.from)] = Int(message.header.stamp)
+        return (Int(message.header.from), message.bytes)
     }
 
     package func exchange(sizeFactor factor: Double, _ body: () throws -> Void) rethrows -> Int {
@@ -74,7 +74,7 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
     }
 
     /// The values of all ranks. Like notes, they do not count as traffic.
-    package func share(_ value: Int) throws(FabricError) -> [Int] { try transport.share(value) }
+    package func share(_ value: Int) throws(FabricError) -> [Int] { try transport.allGather(value) }
 
     /// This cannot fail, because no sender waits for credit here.
     package func send(note: Int, to peer: Int) { try? transport.send(.notes, to: peer, stamp: note) }
@@ -96,7 +96,8 @@ package final class ProcessRank: RankLink, @unchecked Sendable {
         let link = ProcessRank(own, origin: origin)!
         let thread = try idleThreads.popLast() ?? WorkerTeam(placement: .unpinned(workers: 1))
         own.end(before: communicator.endsBefore)
-        (link.body, tasks[started]) = (prepare(started, link), (link, thread))
+        link.body = prepare(started, link)
+        tasks[started] = (link, thread)
         thread.start { _ in
             do { try link.body.take()?() } catch { link.communicator.withdraw(because: error) }
             link.hasEnded.withLock { $0 = true }

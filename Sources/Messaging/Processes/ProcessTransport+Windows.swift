@@ -1,22 +1,23 @@
 // The window operations of a rank whose windows may be in other processes. Only the rank's own thread uses them.
 //
-// Every process opens all windows. Its copy of a window of another process is a mirror: a rank puts the owner's answer
+// Every process opens all windows. Its copy of a window of another process is a mirror: a rank puts the owner's reply
 // there, and runs its closure on it, both under the mirror's lock.
 
 internal import DequeModule
 internal import Platform
 
 extension ProcessTransport {
-    func request(_ kind: PacketHeader.Kind, _ window: WindowMemory, detail: Int32 = 0) -> PacketHeader {
+    func requestHeader(_ kind: PacketHeader.Kind, _ window: WindowMemory, detail: Int32 = 0) -> PacketHeader {
         var header = PacketHeader(kind, to: window.owner)
-        (header.window, header.detail) = (Int32(window.index), detail)
+        header.window = Int32(window.index)
+        header.detail = detail
         return header
     }
 
     /// Waits until the owners have applied everything that this rank has sent.
-    func settle() throws(FabricError) {
+    func flush() throws(FabricError) {
         try awaitPosted(atMost: 0)
-        while let number = returns.popFirst() { _ = try answer(to: number) }
+        while let number = unconfirmedReturns.popFirst() { _ = try awaitReply(to: number) }
     }
 
     // MARK: Reading
@@ -27,17 +28,17 @@ extension ProcessTransport {
     ) throws(FabricError) {
         if try tryRead(window, .vector, when: condition, read) { return }
         var backoff = Backoff(threads: .max)
-        var isHopeless = false
+        var isDeadlocked = false
         var (watch, version) = (driver.stalls, UInt64(0))
         func holds(_ state: WindowState) -> Bool {
             if Swift.exchange(&version, with: state.version) != state.version { watch.noteProgress() }
             // Only the owner's state can tell: this process may hear that a rank has ended before the owner does.
-            isHopeless = state.ended.indices.allSatisfy { $0 == rank || state.ended[$0] }
+            isDeadlocked = state.ended.indices.allSatisfy { $0 == rank || state.ended[$0] }
             return condition?(state) ?? true
         }
         while true {
             if try tryRead(window, [], when: holds, {}), try tryRead(window, .vector, when: holds, read) { return }
-            if isHopeless { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
+            if isDeadlocked { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
             watch.check { "rank \(rank) still waits for an update of the window of rank \(window.owner)" }
             // The ranks that could make the condition true may have paused.
             if isPauseDue {
@@ -56,7 +57,7 @@ extension ProcessTransport {
     ) throws(FabricError) -> Bool {
         if isLocal(window.owner) {
             var holds = false
-            try change([window]) {
+            try modifyAtomically([window]) {
                 holds = condition?(window.state) ?? true
                 guard holds, parts.contains(.vector) else { return }
                 window.rule?.rule.noteRead(of: window.vector, by: rank)
@@ -65,18 +66,18 @@ extension ProcessTransport {
             return holds
         }
         let (start, all) = (activity.eventTime, condition == nil ? parts : parts.union(.state))
-        let answer = try answer(to: ask(Packet(request(.read, window, detail: all.rawValue))))
+        let reply = try awaitReply(to: sendRequest(Packet(requestHeader(.read, window, detail: all.rawValue))))
         let bytes = parts.contains(.vector) ? 4 * window.vector.count : 0
-        guard condition?(WindowState(answer, at: bytes)) ?? true else { return false }
-        if parts.contains(.vector) { mirror(answer, in: window, askedAt: start, read) }
+        guard condition?(WindowState(reply, at: bytes)) ?? true else { return false }
+        if parts.contains(.vector) { mirror(reply, in: window, askedAt: start, read) }
         return true
     }
 
-    private func mirror(_ answer: Packet, in window: WindowMemory, askedAt start: Double, _ read: () -> Void) {
+    private func mirror(_ reply: Packet, in window: WindowMemory, askedAt start: Double, _ read: () -> Void) {
         activity.note(.pulled, peer: window.owner, byteCount: 4 * window.vector.count, since: start)
         window.withLock {
-            answer.load(into: window.vector)
-            window.mirror(version: answer.header.version, isClosed: answer.header.isClosed)
+            reply.load(into: window.vector)
+            window.mirror(version: reply.header.version, isClosed: reply.header.isClosed)
             read()
         }
     }
@@ -84,12 +85,13 @@ extension ProcessTransport {
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
         let (start, detail) = (activity.eventTime, WindowParts.vector.rawValue)
         let numbers =
-            isLocal(stream.owner) ? [] : stream.windows.map { ask(Packet(request(.read, $0, detail: detail))) }
-        for (place, window) in stream.windows.enumerated() {
+            isLocal(stream.owner)
+            ? [] : stream.windows.map { sendRequest(Packet(requestHeader(.read, $0, detail: detail))) }
+        for (index, window) in stream.windows.enumerated() {
             if numbers.isEmpty {
-                _ = try tryRead(window, .vector, when: nil) { read(place) }
+                _ = try tryRead(window, .vector, when: nil) { read(index) }
             } else {
-                mirror(try answer(to: numbers[place]), in: window, askedAt: start) { read(place) }
+                mirror(try awaitReply(to: numbers[index]), in: window, askedAt: start) { read(index) }
             }
         }
     }
@@ -99,98 +101,98 @@ extension ProcessTransport {
     // MARK: Closures
 
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) throws(FabricError) {
-        try change([window]) { _ = apply() }
+        try modifyAtomically([window]) { _ = apply() }
     }
 
     func post(_ stream: WindowStream, _ apply: @escaping (_ place: Int, _ seconds: Double) -> Void) throws(FabricError)
     {
-        for (place, window) in stream.windows.enumerated() { try change([window]) { apply(place, now) } }
+        for (index, window) in stream.windows.enumerated() { try modifyAtomically([window]) { apply(index, now) } }
     }
 
     func exchange(
         _ window: WindowMemory, with own: WindowMemory, byteCount: Int, _ apply: () -> Void
     ) throws(FabricError) {
         // Takes the windows in the order of their owners, so that ranks cannot wait for each other in a circle.
-        try change(own.owner < window.owner ? [own, window] : [window, own], apply)
+        try modifyAtomically(own.owner < window.owner ? [own, window] : [window, own], apply)
     }
 
     /// Runs `body` atomically on the windows: at once if all are here and free, otherwise after borrowing them.
-    private func change(_ windows: [WindowMemory], _ body: () -> Void) throws(FabricError) {
+    private func modifyAtomically(_ windows: [WindowMemory], _ body: () -> Void) throws(FabricError) {
         let isDone =
             windows.allSatisfy { isLocal($0.owner) }
-            && locking(windows[...]) {
+            && withLocks(of: windows[...]) {
                 if windows.contains(where: \.isLent) { return false }
                 body()
-                for window in windows + windows { window.merge(&endsBefore) }
+                for window in windows + windows { window.synchronize(endsBefore: &endsBefore) }
                 return true
             }
         if isDone { return }
         let start = activity.eventTime
         let loans = try windows.map { window throws(FabricError) in
-            try answer(to: ask(Packet(request(.borrow, window, detail: isLocal(window.owner) ? 0 : 1))))
+            try awaitReply(
+                to: sendRequest(Packet(requestHeader(.borrow, window, detail: isLocal(window.owner) ? 0 : 1))))
         }
-        let packets = locking(windows[...]) {
+        let packets = withLocks(of: windows[...]) {
             for (window, loan) in zip(windows, loans) where !isLocal(window.owner) {
                 activity.note(.pulled, peer: window.owner, byteCount: window.lentBytes, since: start)
                 window.load(from: loan)
                 window.mirror(version: loan.header.version, isClosed: loan.header.isClosed)
             }
             body()
-            return windows.map(returned)
+            return windows.map(giveBackRequest)
         }
-        for packet in packets { returns.append(ask(packet)) }
-        defer { driver.handOver() }
+        for packet in packets { unconfirmedReturns.append(sendRequest(packet)) }
+        defer { driver.delegateTransfers() }
         // The confirmations of earlier returns have usually arrived by now.
-        while returns.count > packets.count { _ = try answer(to: returns.removeFirst()) }
+        while unconfirmedReturns.count > packets.count { _ = try awaitReply(to: unconfirmedReturns.removeFirst()) }
     }
 
     /// The request that gives a window back. It has the new contents, unless the window is in this process.
-    private func returned(_ window: WindowMemory) -> Packet {
-        var header = request(.giveBack, window)
+    private func giveBackRequest(_ window: WindowMemory) -> Packet {
+        var header = requestHeader(.giveBack, window)
         if isLocal(window.owner) { return Packet(header) }
-        (header.isUpdate, header.version) = (true, window.version)
+        header.isUpdate = true
+        header.version = window.version
         let packet = Packet(header, byteCount: window.lentBytes)
         window.store(in: packet)
         return packet
     }
 
-    private func locking<Result>(_ windows: ArraySlice<WindowMemory>, _ body: () -> Result) -> Result {
+    private func withLocks<Result>(of windows: ArraySlice<WindowMemory>, _ body: () -> Result) -> Result {
         guard let first = windows.first else { return body() }
-        return first.withLock { locking(windows.dropFirst(), body) }
+        return first.withLock { withLocks(of: windows.dropFirst(), body) }
     }
 
     // MARK: Updates by the window's rule
 
     func send(
         _ payload: Vector, from place: Int, to window: WindowMemory, read: UInt64, bound: UInt64,
-        whenAnswered: @escaping (PacketHeader) -> Void
+        onReply: @escaping (PacketHeader) -> Void
     ) {
-        var header = request(.update, window)
-        (header.version, header.bound) = (read, bound)
+        var header = requestHeader(.update, window)
+        header.version = read
+        header.bound = bound
         let (packet, start) = (Packet(header, byteCount: 4 * window.vector.count), activity.eventTime)
         packet.store(payload, place..<place + window.vector.count)
-        if isLocal(window.owner), updates.isEmpty {
-            _ = sign(packet)
-            if let answer = window.withLock({ window.isLent ? nil : window.answer(packet).header }) {
-                endsBefore = min(endsBefore, answer.endsBefore)
-                return whenAnswered(answer)
+        if isLocal(window.owner), pendingUpdates.isEmpty {
+            _ = assignNumber(to: packet)
+            if let reply = window.withLock({ window.isLent ? nil : window.execute(packet).header }) {
+                endsBefore = min(endsBefore, reply.endsBefore)
+                return onReply(reply)
             }
         }
-        let number = ask(packet)
-        updates.append(
-            (
-                number,
-                { [activity] in
-                    activity.note(.pushed, peer: window.owner, byteCount: 4 * window.vector.count, since: start)
-                    whenAnswered($0)
-                }
-            ))
+        let number = sendRequest(packet)
+        let finish: (PacketHeader) -> Void = { [activity] reply in
+            activity.note(.pushed, peer: window.owner, byteCount: 4 * window.vector.count, since: start)
+            onReply(reply)
+        }
+        pendingUpdates.append((number, finish))
     }
 
     func awaitPosted(atMost count: Int) throws(FabricError) {
-        while updates.count > count {
-            let (number, whenAnswered) = updates.removeFirst()
-            whenAnswered(try answer(to: number).header)
+        while pendingUpdates.count > count {
+            let (number, onReply) = pendingUpdates.removeFirst()
+            onReply(try awaitReply(to: number).header)
         }
     }
 }
@@ -208,19 +210,19 @@ extension Window {
     /// Sends the floats of `payload` from `place` on, which the owner applies by its `WindowRule`. It drops them if the
     /// window has had `bound` or more updates since version `read`. Only for fabrics that span processes.
     ///
-    /// Returns at once. `whenAnswered` runs on this rank's thread, at the latest in `Communicator.awaitPosted`. It gets
+    /// Returns at once. `onReply` runs on this rank's thread, at the latest in `Communicator.awaitPosted`. It gets
     /// nil if the window is closed.
     package func send(
         _ payload: Vector, from place: Int = 0, read: UInt64, below bound: UInt64 = .max,
-        whenAnswered: @escaping (Receipt?) -> Void
+        onReply: @escaping (Receipt?) -> Void
     ) {
         guard let transport = communicator.processes else { preconditionFailure("the fabric has only one process") }
         communicator.countPushed(4 * count)
         transport.send(payload, from: place, to: memory, read: read, bound: bound) {
-            [unowned communicator, memory] answer in
-            communicator.note(version: answer.version + (answer.isUpdate ? 1 : 0), of: memory)
-            whenAnswered(
-                answer.isClosed ? nil : Receipt(t: answer.version, isUpdate: answer.isUpdate, part: Int(answer.detail)))
+            [unowned communicator, memory] reply in
+            communicator.note(version: reply.version + (reply.isUpdate ? 1 : 0), of: memory)
+            onReply(
+                reply.isClosed ? nil : Receipt(t: reply.version, isUpdate: reply.isUpdate, part: Int(reply.detail)))
         }
     }
 }

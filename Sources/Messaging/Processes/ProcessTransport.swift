@@ -4,53 +4,53 @@ internal import DequeModule
 internal import Platform
 internal import Synchronization
 
-/// Real time, letters to the ranks of other processes, and requests for barriers and remote windows.
+/// Real time, messages to the ranks of other processes, and requests for barriers and remote windows.
 final class ProcessTransport: Transport {
     let context: RankContext
-    let post: RankPost
+    let processState: ProcessState
     let activity: RankActivity
     let native: NativeTransport
     let driver: LinkDriver
-    let mail: Inbox
+    let inbox: Inbox
     /// 0 for the rank's program: see `ProcessRank`.
     let task: Int
-    /// The letters that the link still reads in this rank's memory. Any thread changes this, under the driver's lock.
-    var lent: [(peer: Int, number: UInt64)] = []
-    /// How many such letters there have been, and how many are known to be complete.
-    var posts: (begun: UInt64, complete: UInt64) = (0, 0)
-    /// The letters that `peek` has shown and that are not released.
-    var opened: [Packet] = []
-    /// Carries each short letter, unless the link still reads the last one.
-    var envelope = Packet.reusable()
-    /// A released letter, until it becomes `Wire.spare`.
+    /// The messages that the link still reads in this rank's memory. Any thread changes this, under the driver's lock.
+    var zeroCopySends: [(peer: Int, number: UInt64)] = []
+    /// How many such messages there have been, and how many are known to be complete.
+    var zeroCopyCounts: (begun: UInt64, complete: UInt64) = (0, 0)
+    /// The messages that `peek` has shown and that are not released.
+    var peekedMessages: [Packet] = []
+    /// Carries each short message, unless the link still reads the last one.
+    var shortPacket = Packet.reusable()
+    /// A released message, until it becomes `Wire.spare`.
     var spare: Packet? = .reusable()
-    var nextLanding: PostedReceive?
+    var nextPostedReceive: PostedReceive?
     /// The index at which `firstToArrive` last began to look.
-    var firstPeer = 0
+    var searchStart = 0
     /// The rank that each unanswered request has gone to.
-    private var asked: [UInt32: Int] = [:]
-    private var requests: UInt32 = 0
-    private var barriers: UInt64 = 0
+    private var requestOwners: [UInt32: Int] = [:]
+    private var requestCount: UInt32 = 0
+    private var barrierCount: UInt64 = 0
     /// Updates in flight, with what to do when they are answered; the oldest first.
-    var updates: Deque<(number: UInt32, whenAnswered: (PacketHeader) -> Void)> = []
+    var pendingUpdates: Deque<(number: UInt32, onReply: (PacketHeader) -> Void)> = []
     /// Windows that were given back, and whose owners have not confirmed that yet.
-    var returns: Deque<UInt32> = []
+    var unconfirmedReturns: Deque<UInt32> = []
     /// Whether this rank has no steps of its own, and pauses while it waits for a message.
     var followsPauses = false
     var beforePause = {}
 
-    init(fabric: Fabric, rank: Int, post: RankPost, task: Int) {
+    init(fabric: Fabric, rank: Int, processState: ProcessState, task: Int) {
         context = RankContext(fabric: fabric, rank: rank)
-        self.post = post
+        self.processState = processState
         self.task = task
-        driver = post.layout.group.driver
-        mail = post.mail(of: rank)
-        activity = fabric.activities[rank - post.ranks.lowerBound]
+        driver = processState.layout.group.driver
+        inbox = processState.inbox(of: rank)
+        activity = fabric.activities[rank - processState.ranks.lowerBound]
         native = NativeTransport(fabric: fabric, rank: rank)
     }
 
     var rank: Int { context.rank }
-    func isLocal(_ rank: Int) -> Bool { post.ranks.contains(rank) }
+    func isLocal(_ rank: Int) -> Bool { processState.ranks.contains(rank) }
 
     // MARK: Time
 
@@ -71,10 +71,10 @@ final class ProcessTransport: Transport {
     /// Polls the link until `isDone`, which runs under the driver's lock.
     @inline(__always) func wait(for awaited: @autoclosure () -> String, until isDone: (RunBridge) -> Bool) {
         driver.wait(
-            on: mail.bell, stall: { "rank \(rank) still waits for \(awaited())" }, until: { isDone($0.bridge!) })
+            on: inbox.bell, stall: { "rank \(rank) still waits for \(awaited())" }, until: { isDone($0.bridge!) })
     }
 
-    static func names(_ ranks: [Int]) -> String {
+    static func describeRanks(_ ranks: [Int]) -> String {
         let ranks = Set(ranks).sorted()
         return (ranks.count == 1 ? "rank " : "ranks ") + ranks.prefix(8).map(String.init).joined(separator: ", ")
             + (ranks.count > 8 ? " and \(ranks.count - 8) more" : "")
@@ -83,54 +83,54 @@ final class ProcessTransport: Transport {
     // MARK: Requests
 
     /// Fills in the sender of a request, and returns its number.
-    func sign(_ request: Packet) -> UInt32 {
-        requests &+= 1
+    func assignNumber(to request: Packet) -> UInt32 {
+        requestCount &+= 1
         var header = request.header
         header.from = Int32(rank)
-        header.number = requests
+        header.number = requestCount
         header.endsBefore = endsBefore
         request.header = header
-        return requests
+        return requestCount
     }
 
     private func send(_ packet: Packet) { driver.withLock { $0.bridge!.send(packet) } }
 
     /// Sends a request to the process of rank `to`, and returns its number.
-    func ask(_ request: Packet) -> UInt32 {
-        let number = sign(request)
-        if request.header.kind != .barrier { asked[number] = Int(request.header.to) }
+    func sendRequest(_ request: Packet) -> UInt32 {
+        let number = assignNumber(to: request)
+        if request.header.kind != .barrier { requestOwners[number] = Int(request.header.to) }
         send(request)
         return number
     }
 
-    func answer(to number: UInt32) throws(FabricError) -> Packet {
-        var answer: Packet?
-        let owner = asked.removeValue(forKey: number)
+    func awaitReply(to number: UInt32) throws(FabricError) -> Packet {
+        var reply: Packet?
+        let owner = requestOwners.removeValue(forKey: number)
         func awaited() -> String {
             owner.map { "an answer from rank \($0)" }
-                ?? Self.names(driver.withLock { $0.bridge!.lateRanks }) + " at a barrier"
+                ?? Self.describeRanks(driver.withLock { $0.bridge!.missingRanks }) + " at a barrier"
         }
         wait(for: awaited()) { _ in
-            answer = mail.answers.removeValue(forKey: number)
-            return answer != nil || context.signals.isOver
+            reply = inbox.replies.removeValue(forKey: number)
+            return reply != nil || context.signals.isOver
         }
-        guard let answer else { throw context.failure.forPeers }
-        endsBefore = min(endsBefore, answer.header.endsBefore)
-        return answer
+        guard let reply else { throw context.failure.forPeers }
+        endsBefore = min(endsBefore, reply.header.endsBefore)
+        return reply
     }
 
     // MARK: All ranks
 
     func barrier() throws(FabricError) {
         // Several tasks of a rank can be at different barriers.
-        if post.hasTasks {
-            _ = try share(0)
+        if processState.hasTasks {
+            _ = try allGather(0)
             return
         }
-        barriers += 1
+        barrierCount += 1
         var header = PacketHeader(.barrier)
-        header.version = barriers
-        let missing = try answer(to: ask(Packet(header))).header.detail
+        header.barrierNumber = barrierCount
+        let missing = try awaitReply(to: sendRequest(Packet(header))).header.missingRank
         if missing >= 0 { throw context.lost(Int(missing)) }
     }
 
@@ -141,36 +141,37 @@ final class ProcessTransport: Transport {
     }
 
     func countUpdate() throws(FabricError) -> UInt64 {
-        try answer(to: ask(Packet(PacketHeader(.count)))).header.version
+        try awaitReply(to: sendRequest(Packet(PacketHeader(.countUpdate)))).header.version
     }
 
     /// Whether a rank of any process has begun a pause in which this process has not taken part yet.
-    var isPauseDue: Bool { post.latestPause.load(ordering: .relaxed) > context.gate.openings }
+    var isPauseDue: Bool { processState.latestPause.load(ordering: .relaxed) > context.gate.openings }
 
     func followPause() throws(FabricError) { if followsPauses && isPauseDue { try pause() } }
 
     func pause() throws(FabricError) {
         beforePause()
         // The coordinators compare the windows with what the ranks have recorded.
-        try settle()
+        try flush()
         activity.endEvents()
-        var header = PacketHeader(.pausing)
-        header.version = UInt64(context.gate.openings) + 1
-        if post.latestPause.max(header.version, ordering: .relaxed).oldValue < header.version {
+        var header = PacketHeader(.pauseBegan)
+        header.pauseNumber = UInt64(context.gate.openings) + 1
+        if processState.latestPause.max(header.pauseNumber, ordering: .relaxed).oldValue < header.pauseNumber {
             send(Packet(header))
         }
-        driver.handOver()
+        driver.delegateTransfers()
         try context.pause()
     }
 
     /// Tells the other processes that this rank's program has ended.
     func end() {
         // This only fails if the run has failed already.
-        try? settle()
-        var header = PacketHeader(.left, from: rank)
-        (header.version, header.endsBefore) = (barriers, endsBefore)
+        try? flush()
+        var header = PacketHeader(.rankEnded, from: rank)
+        header.barrierNumber = barrierCount
+        header.endsBefore = endsBefore
         send(Packet(header))
-        driver.handOver()
+        driver.delegateTransfers()
     }
 
     /// See `Communicator.libraryAllReduce`.
@@ -187,7 +188,7 @@ extension Communicator {
     /// Replaces every rank's floats by the sum of all with `MPI_Allreduce`, and returns the seconds that this call took.
     /// Each process must run exactly one rank.
     package func libraryAllReduce(_ floats: UnsafeMutableBufferPointer<Float>) -> Double {
-        guard let processes, processes.post.layout.group.count == count else {
+        guard let processes, processes.processState.layout.group.count == count else {
             preconditionFailure("MPI_Allreduce needs one rank in each process")
         }
         return unsafe processes.libraryAllReduce(floats)

@@ -18,31 +18,31 @@ package final class RankActivity: @unchecked Sendable {
         let end: Double
     }
 
-    /// Reading the processor time is a system call. So of shorter computations, only one in `sparsePeriod` is measured.
+    /// Reading the processor time is a system call. So of shorter computations, only one in `samplingPeriod` is measured.
     private static let shortNanoseconds: UInt64 = 50_000
-    private static let sparsePeriod = 16
+    private static let samplingPeriod = 16
 
     /// The real time of all computations, and the part of it in which the rank had a core.
     package private(set) var seconds = (real: 0.0, onCore: 0.0)
     package private(set) var events: [Event] = []
-    private var room: Int
+    private var eventLimit: Int
     private var origin: UInt64 = 0
     /// The number of computations that the next measured one stands for, and how many of them have been made.
     private var period = 1
     private var unmeasured = 0
 
-    init(keptEvents: Int) { room = keptEvents }
+    init(keptEvents: Int) { eventLimit = keptEvents }
 
     func begin() { if origin == 0 { origin = monotonicNanoseconds() } }
 
     /// Each process continues after a pause at another time, so later events would not be aligned.
-    func endEvents() { room = 0 }
+    func endEvents() { eventLimit = 0 }
 
     /// The time now, if events are still recorded.
-    var eventTime: Double { events.count < room ? Double(monotonicNanoseconds() - origin) / 1e9 : 0 }
+    var eventTime: Double { events.count < eventLimit ? Double(monotonicNanoseconds() - origin) / 1e9 : 0 }
 
     func note(_ kind: Event.Kind, peer: Int = 0, byteCount: Int = 0, since start: Double? = nil) {
-        guard events.count < room else { return }
+        guard events.count < eventLimit else { return }
         let end = eventTime
         events.append(Event(kind: kind, peer: peer, byteCount: byteCount, start: start ?? end, end: end))
     }
@@ -59,7 +59,7 @@ package final class RankActivity: @unchecked Sendable {
         let real = Double(nanoseconds) / 1e9
         seconds.real += Double(period) * real
         seconds.onCore += Double(period) * min(real, threadSeconds() - core)
-        (period, unmeasured) = (nanoseconds < Self.shortNanoseconds ? Self.sparsePeriod : 1, 0)
+        (period, unmeasured) = (nanoseconds < Self.shortNanoseconds ? Self.samplingPeriod : 1, 0)
         return result
     }
 

@@ -26,18 +26,19 @@
 }
 
 extension WindowMemory {
-    func handle(_ request: Packet, answer: inout PacketHeader) {
+    func handle(_ request: Packet, reply: inout PacketHeader) {
         guard let handler else { preconditionFailure("a message for a window without a handler") }
-        let asked = request.header
+        let requestHeader = request.header
         let outcome = handler(
             unsafe Submission(
-                bytes: UnsafeRawBufferPointer(request.payload), sender: Int(asked.from), kind: Int(asked.detail),
-                stamp: Int(asked.bound),
-                x: vector, serverState: serverState, t: version, tau: version - asked.version))
-        answer.isUpdate = outcome.isUpdate
-        answer.detail = Int32(outcome.part)
-        answer.bound = outcome.progress
-        if outcome.isUpdate { note(updateBy: Int(asked.from)) }
+                bytes: UnsafeRawBufferPointer(request.payload), sender: Int(requestHeader.from),
+                kind: Int(requestHeader.detail),
+                stamp: Int(requestHeader.bound),
+                x: vector, serverState: serverState, t: version, tau: version - requestHeader.version))
+        reply.isUpdate = outcome.isUpdate
+        reply.detail = Int32(outcome.part)
+        reply.bound = outcome.progress
+        if outcome.isUpdate { advanceVersion(updatedBy: Int(requestHeader.from)) }
         if outcome.closesWindow { close() }
     }
 }
@@ -55,15 +56,16 @@ extension Window {
         throws(FabricError) -> (t: UInt64, part: Int, progress: UInt64)
     {
         guard let transport = communicator.processes else { preconditionFailure("the fabric has only one process") }
-        var header = transport.request(.submit, memory, detail: Int32(kind))
-        (header.version, header.bound) = (read, UInt64(stamp))
+        var header = transport.requestHeader(.submit, memory, detail: Int32(kind))
+        header.version = read
+        header.bound = UInt64(stamp)
         let (packet, start) = (Packet(header, byteCount: bytes.count), transport.activity.eventTime)
         unsafe packet.payload.copyMemory(from: bytes)
         communicator.countPushed(byteCount)
-        let answer = try transport.answer(to: transport.ask(packet)).header
+        let reply = try transport.awaitReply(to: transport.sendRequest(packet)).header
         transport.activity.note(.pushed, peer: owner, byteCount: byteCount, since: start)
-        communicator.note(version: answer.version + (answer.isUpdate ? 1 : 0), of: memory)
-        if answer.isClosed { throw .windowClosed }
-        return (answer.version, Int(answer.detail), answer.bound)
+        communicator.note(version: reply.version + (reply.isUpdate ? 1 : 0), of: memory)
+        if reply.isClosed { throw .windowClosed }
+        return (reply.version, Int(reply.detail), reply.bound)
     }
 }

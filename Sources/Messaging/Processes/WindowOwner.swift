@@ -17,7 +17,7 @@ package protocol WindowRule: Sendable {
     ) -> (isUpdate: Bool, part: Int)
 }
 
-/// The parts of a window that the answer to a request `read` has.
+/// The parts of a window that the reply to a request `read` has.
 struct WindowParts: OptionSet {
     let rawValue: Int32
 
@@ -35,19 +35,19 @@ struct WindowParts: OptionSet {
 final class WindowOwner {
     private let windows: [WindowMemory]
     /// The requests that wait for each window that is lent.
-    private var waiting: [Int32: Deque<(request: Packet, answer: (Packet) -> Void)>] = [:]
+    private var waiting: [Int32: Deque<(request: Packet, reply: (Packet) -> Void)>] = [:]
 
     init(_ windows: [WindowMemory]) { self.windows = windows }
 
-    func serve(_ request: Packet, answer: @escaping (Packet) -> Void) {
+    func serve(_ request: Packet, reply: @escaping (Packet) -> Void) {
         let index = request.header.window
         let window = windows[Int(index)]
         if request.header.kind != .giveBack, window.withLock({ window.isLent }) {
-            return waiting[index, default: []].append((request, answer))
+            return waiting[index, default: []].append((request, reply))
         }
-        answer(window.withLock { window.answer(request) })
+        reply(window.withLock { window.execute(request) })
         while !window.withLock({ window.isLent }), let next = waiting[index]?.popFirst() {
-            next.answer(window.withLock { window.answer(next.request) })
+            next.reply(window.withLock { window.execute(next.request) })
         }
     }
 }
@@ -57,35 +57,37 @@ extension WindowMemory {
     var lentBytes: Int { 4 * (vector.count + serverState.count) }
 
     /// Carries out a request. The caller holds the lock. Requests with `detail` 0 move no vectors.
-    func answer(_ request: Packet) -> Packet {
-        let (asked, rank) = (request.header, Int(request.header.from))
-        var header = asked.answer
+    func execute(_ request: Packet) -> Packet {
+        let (requestHeader, rank) = (request.header, Int(request.header.from))
+        var header = requestHeader.reply
         header.version = version
         header.isClosed = isClosed
-        header.endsBefore = asked.endsBefore
-        merge(&header.endsBefore)
-        switch asked.kind {
-        case .read: return copy(WindowParts(rawValue: asked.detail), for: rank, header)
+        header.endsBefore = requestHeader.endsBefore
+        synchronize(endsBefore: &header.endsBefore)
+        switch requestHeader.kind {
+        case .read: return copy(WindowParts(rawValue: requestHeader.detail), for: rank, header)
         case .borrow:
             isLent = true
-            if asked.detail == 0 { break }
-            let answer = Packet(header, byteCount: lentBytes)
-            store(in: answer)
-            return answer
-        case .submit: if !isClosed { handle(request, answer: &header) }
+            if requestHeader.detail == 0 { break }
+            let reply = Packet(header, byteCount: lentBytes)
+            store(in: reply)
+            return reply
+        case .submit: if !isClosed { handle(request, reply: &header) }
         case .giveBack:
             isLent = false
-            guard asked.isUpdate else { break }
+            guard requestHeader.isUpdate else { break }
             load(from: request)
-            if asked.version > version { note(updateBy: rank) }
+            if requestHeader.version > version { advanceVersion(updatedBy: rank) }
         default:
             guard let (rule, payload) = self.rule else { preconditionFailure("an update of a window without a rule") }
-            if isClosed || version - asked.version >= asked.bound { break }
+            if isClosed || version - requestHeader.version >= requestHeader.bound { break }
             request.load(into: payload)
             let found = rule.apply(
-                payload, from: rank, to: vector, serverState: serverState, t: version, tau: version - asked.version)
-            (header.isUpdate, header.detail) = (found.isUpdate, Int32(found.part))
-            if found.isUpdate { note(updateBy: rank) }
+                payload, from: rank, to: vector, serverState: serverState, t: version,
+                tau: version - requestHeader.version)
+            header.isUpdate = found.isUpdate
+            header.detail = Int32(found.part)
+            if found.isUpdate { advanceVersion(updatedBy: rank) }
         }
         return Packet(header)
     }
@@ -101,13 +103,13 @@ extension WindowMemory {
             tail.add(state.slowest)
         }
         let head = parts.contains(.vector) ? 4 * vector.count : 0
-        let answer = Packet(header, byteCount: head + tail.bytes.count)
+        let reply = Packet(header, byteCount: head + tail.bytes.count)
         if parts.contains(.vector) {
-            answer.store(vector)
+            reply.store(vector)
             rule?.rule.noteRead(of: vector, by: rank)
         }
-        unsafe UnsafeMutableRawBufferPointer(rebasing: answer.payload[head...]).copyBytes(from: tail.bytes)
-        return answer
+        unsafe UnsafeMutableRawBufferPointer(rebasing: reply.payload[head...]).copyBytes(from: tail.bytes)
+        return reply
     }
 
     func store(in packet: Packet) {
@@ -122,9 +124,9 @@ extension WindowMemory {
 }
 
 extension WindowState {
-    /// The state in the answer to a request `read`, from byte `offset` on.
-    init(_ answer: Packet, at offset: Int) {
-        var tail = ControlMessage(bytes: unsafe Array(answer.payload[offset...]))
-        self.init(version: answer.header.version, updates: tail.takeAll(), ended: tail.takeAll(), slowest: tail.take())
+    /// The state in the reply to a request `read`, from byte `offset` on.
+    init(_ reply: Packet, at offset: Int) {
+        var tail = ControlMessage(bytes: unsafe Array(reply.payload[offset...]))
+        self.init(version: reply.header.version, updates: tail.takeAll(), ended: tail.takeAll(), slowest: tail.take())
     }
 }

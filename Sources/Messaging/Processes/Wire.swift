@@ -11,7 +11,7 @@ internal import DequeModule
     static let inlineBytes = 3_968
 
     /// The longest transfers. MPI counts bytes in 32 bits. Over TCP, Open MPI asks before it sends more than 64 KiB. The
-    /// answer can wait behind a long message in the other direction, and an exchange then takes up to twice as long.
+    /// reply can wait behind a long message in the other direction, and an exchange then takes up to twice as long.
     private static let pieceBytes = (local: 1 << 30, remote: 63 << 10)
 
     private struct Pending {
@@ -25,8 +25,8 @@ internal import DequeModule
     let count: Int
     private var isOpen = true
     /// Where the next header lands.
-    private var landing = Packet.reusable()
-    /// Replaces `landing`, so that a short letter can be delivered without a copy. Ranks return read letters here.
+    private var receiveBuffer = Packet.reusable()
+    /// Replaces `receiveBuffer`, so that a short message can be delivered without a copy. Ranks return read messages here.
     var spare: Packet?
     /// Packets in flight, by the other process. No queue is empty.
     private var outgoing: [Int: Deque<Pending>] = [:]
@@ -49,22 +49,22 @@ internal import DequeModule
     // MARK: Sending
 
     /// Calls `whenSent` in a later poll, once the payload may change.
-    func send(_ packet: Packet, to other: Int, whenSent: (() -> Void)? = nil) {
+    func send(_ packet: Packet, to peer: Int, whenSent: (() -> Void)? = nil) {
         guard isOpen else { return }
         packet.header.process = Int32(process)
         let payload = unsafe UnsafeRawBufferPointer(packet.payload)
         let isShort = payload.count <= Self.inlineBytes
-        let head = unsafe link.send(packet.head(payloadBytes: isShort ? payload.count : 0), to: other, on: .headers)
+        let head = unsafe link.send(packet.head(payloadBytes: isShort ? payload.count : 0), to: peer, on: .headers)
         if isShort && whenSent == nil && link.isComplete(head) { return extendLifetime(packet) }
         var transfers: Deque = [head]
-        for piece in pieces(of: payload.count, other) {
-            transfers.append(unsafe link.send(.init(rebasing: payload[piece]), to: other, on: .bodies))
+        for piece in pieces(of: payload.count, peer) {
+            transfers.append(unsafe link.send(.init(rebasing: payload[piece]), to: peer, on: .bodies))
         }
-        outgoing[other, default: []].append(Pending(packet: packet, transfers: transfers, whenSent: whenSent))
+        outgoing[peer, default: []].append(Pending(packet: packet, transfers: transfers, whenSent: whenSent))
     }
 
-    func tellAll(_ header: PacketHeader, _ text: String) {
-        for other in 0..<count where other != process { send(Packet(header, bytes: Array(text.utf8)), to: other) }
+    func sendToAll(_ header: PacketHeader, _ text: String) {
+        for peer in 0..<count where peer != process { send(Packet(header, bytes: Array(text.utf8)), to: peer) }
     }
 
     /// The parts of a long payload; none for a short one.
@@ -78,65 +78,65 @@ internal import DequeModule
 
     /// Calls `deliver` for packets that have arrived. Returns whether any transfer was completed.
     ///
-    /// `place` may name the memory for a long payload. It is only asked if all earlier packets of the sender are delivered.
+    /// `destination` may name the memory for a long payload. It is only asked if all earlier packets of the sender are delivered.
     @inline(__always) func poll(
-        attempts: Int, place: (PacketHeader) -> UnsafeMutableRawBufferPointer?, deliver: (Packet) -> Void
+        attempts: Int, destination: (PacketHeader) -> UnsafeMutableRawBufferPointer?, deliver: (Packet) -> Void
     ) -> Bool {
         guard isOpen else { return false }
         // The next header waits for another poll. By then its rank may have named a place.
         if isTransferring && finishTransfers(deliver) { return true }
-        let room = unsafe UnsafeMutableRawBufferPointer(mutating: landing.head(payloadBytes: Self.inlineBytes))
-        guard unsafe link.takeHeader(into: room, attempts: isTransferring ? 1 : attempts) else { return false }
-        let header = landing.header
-        let other = Int(header.process)
-        let isNext = incoming.isEmpty || incoming[other] == nil
+        let memory = unsafe UnsafeMutableRawBufferPointer(mutating: receiveBuffer.head(payloadBytes: Self.inlineBytes))
+        guard unsafe link.takeHeader(into: memory, attempts: isTransferring ? 1 : attempts) else { return false }
+        let header = receiveBuffer.header
+        let peer = Int(header.process)
+        let isNext = incoming.isEmpty || incoming[peer] == nil
         if header.byteCount <= Self.inlineBytes {
-            if isNext { deliver(takeShort()) } else { receivePayload(of: takeShort(), from: other) }
-        } else if isNext, let memory = unsafe place(header) {
-            receivePayload(of: unsafe Packet(header, borrowing: memory), from: other)
+            if isNext { deliver(takeShort()) } else { receivePayload(of: takeShort(), from: peer) }
+        } else if isNext, let memory = unsafe destination(header) {
+            receivePayload(of: unsafe Packet(header, borrowing: memory), from: peer)
         } else {
-            receivePayload(of: Packet(header, byteCount: header.byteCount), from: other)
+            receivePayload(of: Packet(header, byteCount: header.byteCount), from: peer)
         }
         return true
     }
 
     private func takeShort() -> Packet {
-        if landing.header.kind == .letter, landing.header.number == 0, let spare = spare.take() {
-            return exchange(&landing, with: spare)
+        if receiveBuffer.header.kind == .message, receiveBuffer.header.lane == 0, let spare = spare.take() {
+            return exchange(&receiveBuffer, with: spare)
         }
-        let packet = Packet(landing.header, byteCount: landing.header.byteCount)
-        unsafe packet.payload.copyMemory(from: .init(landing.payload))
+        let packet = Packet(receiveBuffer.header, byteCount: receiveBuffer.header.byteCount)
+        unsafe packet.payload.copyMemory(from: .init(receiveBuffer.payload))
         return packet
     }
 
-    private func receivePayload(of packet: Packet, from other: Int) {
-        let transfers = pieces(of: packet.header.byteCount, other).map {
-            unsafe link.receiveBody(into: .init(rebasing: packet.payload[$0]), from: other)
+    private func receivePayload(of packet: Packet, from peer: Int) {
+        let transfers = pieces(of: packet.header.byteCount, peer).map {
+            unsafe link.receiveBody(into: .init(rebasing: packet.payload[$0]), from: peer)
         }
-        incoming[other, default: []].append(Pending(packet: packet, transfers: Deque(transfers)))
+        incoming[peer, default: []].append(Pending(packet: packet, transfers: Deque(transfers)))
     }
 
     private func finishTransfers(_ deliver: (Packet) -> Void) -> Bool {
-        let (arrived, sent) = (completed(&incoming), completed(&outgoing))
+        let (arrived, sent) = (removeCompleted(&incoming), removeCompleted(&outgoing))
         for pending in sent { pending.whenSent?() }
         for pending in arrived { deliver(pending.packet) }
         return !arrived.isEmpty || !sent.isEmpty
     }
 
     /// Removes the complete packets at the front of each queue.
-    private func completed(_ queues: inout [Int: Deque<Pending>]) -> [Pending] {
-        var found: [Pending] = []
+    private func removeCompleted(_ queues: inout [Int: Deque<Pending>]) -> [Pending] {
+        var completed: [Pending] = []
         for index in queues.values.indices {
-            while !queues.values[index].isEmpty && finish(&queues.values[index][0].transfers) {
-                found.append(queues.values[index].removeFirst())
+            while !queues.values[index].isEmpty && drain(&queues.values[index][0].transfers) {
+                completed.append(queues.values[index].removeFirst())
             }
         }
-        if !found.isEmpty { queues = queues.filter { !$0.value.isEmpty } }
-        return found
+        if !completed.isEmpty { queues = queues.filter { !$0.value.isEmpty } }
+        return completed
     }
 
     /// Removes complete transfers from the front. Returns whether none is left.
-    private func finish(_ transfers: inout Deque<LinkTransfer>) -> Bool {
+    private func drain(_ transfers: inout Deque<LinkTransfer>) -> Bool {
         while let first = transfers.first, link.isComplete(first) { transfers.removeFirst() }
         return transfers.isEmpty
     }

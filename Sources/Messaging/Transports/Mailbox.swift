@@ -1,153 +1,202 @@
+// The mailbox that training runs use: on the native and the wall clock, a fabric has one for each ordered pair of
+// ranks. Runs do not use the public types in Mailboxes.swift, which are for a program's own threads.
+
 internal import CPlatformShims
 internal import Synchronization
 
-/// A message in place, as its receiver sees it.
-@unsafe struct Message {
-    let bytes: UnsafeRawBufferPointer
-    /// The sender's `Communicator.endsBefore`.
-    let endsBefore: UInt64
-}
-
-/// A bounded, lock-free channel in a block of memory on the receiver's node. One sender thread and one receiver thread use it.
+/// A bounded, lock-free queue of messages from one sender thread to one receiver thread. It lives in a block of memory
+/// on the receiver's node. A block of zeros is an empty mailbox.
 ///
-/// A message of up to 1,088 bytes travels in a slot, next to its flag: copying it costs less than waiting until the receiver has read it. For a
-/// larger message the slot holds its address: either where the sender wrote it in place, or in memory that the sender has posted.
+/// Messages are numbered from 0, and message n uses slot n mod 4. A message of up to 1,088 bytes is copied into its
+/// slot, which costs less than waiting until the receiver has read it. For a larger message the slot holds only the
+/// address, and the receiver reads the bytes in the sender's memory.
 ///
-/// A slot's sequence number is one more than the number of the message it holds. The receiver counts the messages it
-/// has read on a cache line of its own. The sender keeps a copy of that count, and reads the line again only when the
-/// copy says that the channel is full. Each line has one writer. So a message costs the transfer of its slot's lines,
-/// and every fourth message also costs the transfer of the line with the count.
+/// ```text
+/// part                             bytes       written by
+/// 4 slots: sequence, header, data  4 * 1,152   the sender
+/// SenderState                      128         the sender
+/// read count, last addresses       128         the receiver
+/// released count                   128         the receiver
+/// ```
 ///
-/// A block of zeros is a valid channel without messages. The channel does not put threads to sleep or wake them: after
-/// each message and each release its user checks whether the peer sleeps.
+/// Each cache line has one writer. The sender caches the released count, and reloads it only when the mailbox seems
+/// full. So a message moves the lines of its slot between the cores, and every fourth message moves one more line.
+///
+/// The mailbox never sleeps or wakes a thread. `NativeMessages` does that after each send and each release.
 @unsafe struct Mailbox {
+    /// A received message. Its bytes are still in the slot or in the sender's memory.
+    @unsafe struct Message {
+        let bytes: UnsafeRawBufferPointer
+        /// The sender's `Communicator.endsBefore`.
+        let endsBefore: UInt64
+    }
+
+    /// Describes the message in a slot. It follows the slot's sequence number.
+    private struct Header {
+        var byteCount: Int
+        var address: UInt
+        var endsBefore: UInt64
+    }
+
+    /// The counters that only the sender reads and writes.
+    private struct SenderState {
+        /// The number of messages sent so far.
+        var sentCount: UInt64
+        /// The value of `releasedCount` when the sender last loaded it.
+        var cachedReleasedCount: UInt64
+        /// The value of `sentCount` after the last message that was posted by address; 0 if none is pending.
+        var lentCount: UInt64
+    }
+
     /// The number of messages that may be in flight.
     static let slotCount = 4
-    /// Four slots, a line for each side's own counters, and a line for the count that the receiver publishes.
+    /// The size of one mailbox: the slots, and three groups of counters of 128 bytes each.
     static let blockBytes = slotBytes * slotCount + 128 * 3
-    /// One line of 64 bytes for the flag and its header, and 17 for a message: a multiple of 128 bytes in total.
+    /// One cache line of 64 bytes for the sequence number and the header, and 17 for data: a multiple of 128 bytes.
     private static let slotBytes = 1_152
+    /// The longest message that fits into a slot.
     static let inlineBytes = slotBytes - 64
 
     private let block: UnsafeMutableRawPointer
 
     init(block: UnsafeMutableRawPointer) { unsafe self.block = unsafe block }
 
-    private func slot(_ number: UInt64) -> UnsafeMutableRawPointer {
-        unsafe block + Self.slotBytes * Int(number % UInt64(Self.slotCount))
-    }
-
-    private func line(_ index: Int) -> UnsafeMutableRawPointer {
-        unsafe block + Self.slotBytes * Self.slotCount + 128 * index
-    }
-
-    private func sequence(_ slot: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
-        unsafe slot.assumingMemoryBound(to: Atomic<UInt64>.self)
-    }
-
-    /// The sender's own counters: the messages sent so far, its copy of the receiver's count, and one more than the number of the last message that
-    /// it sent from posted memory, or 0.
-    private var own: UnsafeMutablePointer<UInt64> { unsafe line(0).assumingMemoryBound(to: UInt64.self) }
-    private var sent: UInt64 { unsafe own[0] }
-
-    /// The receiver's own counters: the messages read so far, then for each slot the address of its last message. The next one usually lies there
-    /// too.
-    private var read: UnsafeMutablePointer<UInt64> { unsafe line(1).assumingMemoryBound(to: UInt64.self) }
-    /// The number of messages that the receiver has given back to the sender so far.
-    private var released: UnsafeMutablePointer<Atomic<UInt64>> {
-        unsafe line(2).assumingMemoryBound(to: Atomic<UInt64>.self)
-    }
-
     // MARK: The sender's side
 
-    var nextNumber: UInt64 { unsafe sent }
+    /// The number that the next message will get.
+    var nextNumber: UInt64 { unsafe sender.pointee.sentCount }
 
     /// Whether the next message has a free slot.
-    var canSend: Bool { unsafe sent &- own[1] < UInt64(Self.slotCount) || isComplete(sent - UInt64(Self.slotCount)) }
+    var canSend: Bool { unsafe !seemsFull || isComplete(nextNumber - UInt64(Self.slotCount)) }
 
-    /// Whether the receiver has read message `number`, so that the sender may change its memory again.
+    /// Whether all slots are in use according to the cached count. The receiver may have released some since.
+    @inline(__always) private var seemsFull: Bool {
+        unsafe sender.pointee.sentCount &- sender.pointee.cachedReleasedCount >= UInt64(Self.slotCount)
+    }
+
+    /// Whether the receiver has released message `number`, so that the sender may change its memory again.
     func isComplete(_ number: UInt64) -> Bool {
-        if unsafe own[1] > number { return true }
-        // Acquires the receiver's reads: pairs with the release in `release`.
-        unsafe own[1] = released.pointee.load(ordering: .acquiring)
-        return unsafe own[1] > number
+        if unsafe sender.pointee.cachedReleasedCount > number { return true }
+        // Acquires the receiver's reads: pairs with the store in `release`.
+        unsafe sender.pointee.cachedReleasedCount = releasedCount.pointee.load(ordering: .acquiring)
+        return unsafe sender.pointee.cachedReleasedCount > number
     }
 
-    /// Records that message `number` lies in posted memory. Returns whether it is the first one since `forgetLent`.
-    func noteLent(_ number: UInt64) -> Bool {
-        let isFirst = unsafe own[2] == 0
-        unsafe own[2] = number + 1
-        return isFirst
-    }
-
-    /// The last message that lies in posted memory. When it is complete, so are all before it.
-    var lastLent: UInt64 { unsafe own[2] - 1 }
-
-    func forgetLent() { unsafe own[2] = 0 }
-
-    /// Copies bytes into the slot and sends them.
+    /// Copies at most `inlineBytes` bytes into the next slot and sends them. Requires `canSend`.
     @inline(__always) func sendInline(_ bytes: UnsafeRawBufferPointer, endsBefore: UInt64) {
-        let slot = unsafe slot(sent)
-        // A short message starts in the first cache line, behind the flag and the header, if that saves a line.
-        let place = unsafe slot + (bytes.count <= 96 ? 32 : 64)
-        if bytes.count > 0 { unsafe place.copyMemory(from: bytes.baseAddress!, byteCount: bytes.count) }
-        unsafe publish(slot, address: place, count: bytes.count, endsBefore: endsBefore)
+        let slot = unsafe slot(nextNumber)
+        // A short message starts right after the header, in the first cache line, if that saves a line.
+        let data = unsafe slot + (bytes.count <= 96 ? 32 : 64)
+        if bytes.count > 0 { unsafe data.copyMemory(from: bytes.baseAddress!, byteCount: bytes.count) }
+        unsafe publish(slot, address: data, byteCount: bytes.count, endsBefore: endsBefore)
         // Prefetches the lines of the next slot for writing, because the next message is often as long as this one.
-        // Leaves out the first line, because the receiver may be polling the flag in it.
-        let next = unsafe self.slot(sent)
-        for line in stride(from: 64, to: unsafe place - slot + bytes.count, by: 64) {
-            unsafe relaxed_prefetch_for_writing(next + line)
+        // Leaves out the first line, because the receiver may be polling the sequence number in it.
+        let nextSlot = unsafe self.slot(nextNumber)
+        for offset in stride(from: 64, to: unsafe data - slot + bytes.count, by: 64) {
+            unsafe relaxed_prefetch_for_writing(nextSlot + offset)
         }
     }
 
-    /// Sends the address of bytes, which must not change until the message is complete.
+    /// Sends only the address of the bytes. They must not change until the message is complete. Requires `canSend`.
     func sendAddress(_ bytes: UnsafeRawBufferPointer, endsBefore: UInt64) {
-        unsafe publish(
-            slot(sent), address: bytes.baseAddress!, count: bytes.count, endsBefore: endsBefore)
+        unsafe publish(slot(nextNumber), address: bytes.baseAddress!, byteCount: bytes.count, endsBefore: endsBefore)
     }
 
+    /// Writes the slot's header, and makes the message visible to the receiver.
     @inline(__always) private func publish(
-        _ slot: UnsafeMutableRawPointer, address: UnsafeRawPointer, count: Int, endsBefore: UInt64
+        _ slot: UnsafeMutableRawPointer, address: UnsafeRawPointer, byteCount: Int, endsBefore: UInt64
     ) {
-        unsafe slot.storeBytes(of: count, toByteOffset: 8, as: Int.self)
-        unsafe slot.storeBytes(of: UInt(bitPattern: address), toByteOffset: 16, as: UInt.self)
-        unsafe slot.storeBytes(of: endsBefore, toByteOffset: 24, as: UInt64.self)
-        unsafe own[0] += 1
+        let header = unsafe header(of: slot)
+        unsafe header.pointee.byteCount = byteCount
+        unsafe header.pointee.address = UInt(bitPattern: address)
+        unsafe header.pointee.endsBefore = endsBefore
+        unsafe sender.pointee.sentCount += 1
         // Releases the message: pairs with the acquire in `canReceive`.
-        unsafe sequence(slot).pointee.store(own[0], ordering: .releasing)
-        // Sending the next message will require the receiver's count.
-        if unsafe own[0] &- own[1] >= UInt64(Self.slotCount) { unsafe relaxed_prefetch(released) }
+        unsafe sequence(of: slot).pointee.store(sender.pointee.sentCount, ordering: .releasing)
+        // If the mailbox seems full, the next send will have to reload the released count.
+        if unsafe seemsFull { unsafe relaxed_prefetch(releasedCount) }
     }
+
+    /// Records that message `number` is lent: the receiver reads it in memory that the sender's program will reuse.
+    /// Returns whether it is the first such message since `clearLent`.
+    func markLent(_ number: UInt64) -> Bool {
+        let isFirst = unsafe sender.pointee.lentCount == 0
+        unsafe sender.pointee.lentCount = number + 1
+        return isFirst
+    }
+
+    /// The number of the last lent message. When that message is complete, so are all earlier ones.
+    var lastLent: UInt64 { unsafe sender.pointee.lentCount - 1 }
+
+    func clearLent() { unsafe sender.pointee.lentCount = 0 }
 
     // MARK: The receiver's side
 
     /// Whether the next message has arrived.
     var canReceive: Bool {
         // Acquires the message: pairs with the release in `publish`.
-        unsafe sequence(slot(read.pointee)).pointee.load(ordering: .acquiring) == read.pointee + 1
+        unsafe sequence(of: slot(readCount.pointee)).pointee.load(ordering: .acquiring) == readCount.pointee + 1
     }
 
-    /// The next message, which must have arrived. Valid until `advance` and `release`.
+    /// Returns the next message, which stays valid until `advance` and `release`. Requires `canReceive`.
     @inline(__always) func peek() -> Message {
-        let slot = unsafe slot(read.pointee)
-        let count = unsafe slot.load(fromByteOffset: 8, as: Int.self)
-        let last = unsafe read + (1 &+ Int(truncatingIfNeeded: read.pointee % UInt64(Self.slotCount)))
-        let address = unsafe relaxed_foreseen(slot.load(fromByteOffset: 16, as: UInt.self), UInt(last.pointee))
-        unsafe last.pointee = UInt64(address)
+        let header = unsafe header(of: slot(readCount.pointee))
+        let byteCount = unsafe header.pointee.byteCount
+        // A slot usually holds the same address as last time. With this guess, the processor can begin to load the
+        // data before the header has arrived from the sender's core.
+        let lastAddress = unsafe lastAddress(inSlotOf: readCount.pointee)
+        let address = unsafe relaxed_foreseen(header.pointee.address, UInt(lastAddress.pointee))
+        unsafe lastAddress.pointee = UInt64(address)
         return unsafe Message(
-            bytes: UnsafeRawBufferPointer(start: UnsafeRawPointer(bitPattern: address), count: count),
-            endsBefore: slot.load(fromByteOffset: 24, as: UInt64.self))
+            bytes: UnsafeRawBufferPointer(start: UnsafeRawPointer(bitPattern: address), count: byteCount),
+            endsBefore: header.pointee.endsBefore)
     }
 
-    /// Moves on to the next message. `release` then gives the slot back.
-    func advance() { unsafe read.pointee += 1 }
+    /// Moves on to the next message. The slot of the current one stays in use until `release`.
+    func advance() { unsafe readCount.pointee += 1 }
 
-    /// Gives the slots of all messages that were read, and the memory that the sender posted, back to the sender.
+    /// Lets the sender reuse the slots and the memory of all messages that have been read.
     func release() {
-        // Releases the reads: pairs with the acquire in `isComplete`.
-        unsafe released.pointee.store(read.pointee, ordering: .releasing)
+        // Releases the receiver's reads: pairs with the acquire in `isComplete`.
+        unsafe releasedCount.pointee.store(readCount.pointee, ordering: .releasing)
     }
 
-    /// Like `release`, but only for the first `count` messages of the channel.
-    func release(first count: UInt64) { unsafe released.pointee.store(count, ordering: .releasing) }
+    // MARK: The layout of the block
+
+    /// The slot of message `number`.
+    private func slot(_ number: UInt64) -> UnsafeMutableRawPointer {
+        unsafe block + Self.slotBytes * Int(number % UInt64(Self.slotCount))
+    }
+
+    /// The first word of a slot: the number of its message plus 1, or 0 if the slot has never been used.
+    private func sequence(of slot: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Atomic<UInt64>> {
+        unsafe slot.assumingMemoryBound(to: Atomic<UInt64>.self)
+    }
+
+    private func header(of slot: UnsafeMutableRawPointer) -> UnsafeMutablePointer<Header> {
+        unsafe (slot + 8).assumingMemoryBound(to: Header.self)
+    }
+
+    /// One of the three groups of counters after the slots. Each has 128 bytes, because processors prefetch cache
+    /// lines in pairs.
+    private func counters(_ group: Int) -> UnsafeMutableRawPointer {
+        unsafe block + Self.slotBytes * Self.slotCount + 128 * group
+    }
+
+    private var sender: UnsafeMutablePointer<SenderState> {
+        unsafe counters(0).assumingMemoryBound(to: SenderState.self)
+    }
+
+    /// The number of messages read so far. Only the receiver uses it.
+    private var readCount: UnsafeMutablePointer<UInt64> { unsafe counters(1).assumingMemoryBound(to: UInt64.self) }
+
+    /// The address that the receiver last found in the slot of message `number`. The four addresses follow `readCount`.
+    @inline(__always) private func lastAddress(inSlotOf number: UInt64) -> UnsafeMutablePointer<UInt64> {
+        unsafe readCount + (1 &+ Int(truncatingIfNeeded: number % UInt64(Self.slotCount)))
+    }
+
+    /// The number of messages that the receiver has released so far.
+    private var releasedCount: UnsafeMutablePointer<Atomic<UInt64>> {
+        unsafe counters(2).assumingMemoryBound(to: Atomic<UInt64>.self)
+    }
 }

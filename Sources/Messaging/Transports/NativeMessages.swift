@@ -5,12 +5,12 @@ internal import Platform
 /// This is a pointer and not a class. A message takes only 40 ns, and reference counting would double that. The creator
 /// must call `deallocate`. The fabric owns everything that this refers to.
 @safe struct NativeMessages {
-    @unsafe private struct Own {
+    @unsafe private struct State {
         let rank: Int
-        let channels: ChannelTable
+        let mailboxes: MailboxTable
         let sleepers: RankSleepers
         let signals: FailureSignals
-        let meeting: DisseminationBarrier
+        let barrier: DisseminationBarrier
         let time: RunTime
         let failure: Unmanaged<FabricFailure>
         /// The peers that may read memory posted since `completeAll`. There is room for all peers, so posting never allocates.
@@ -18,41 +18,41 @@ internal import Platform
         var lentPeerCount = 0
         var endsBefore = UInt64.max
         /// The index at which `firstToArrive` last began to look.
-        var firstPeer = 0
+        var searchStart = 0
     }
 
-    private let own: UnsafeMutablePointer<Own>
+    private let state: UnsafeMutablePointer<State>
 
     init(fabric: Fabric, rank: Int) {
-        unsafe own = .allocate(capacity: 1)
-        unsafe own.initialize(
-            to: Own(
-                rank: rank, channels: fabric.channels, sleepers: fabric.sleepers, signals: fabric.failure.signals,
-                meeting: fabric.barrier, time: fabric.gate.time, failure: Unmanaged.passUnretained(fabric.failure),
+        unsafe state = .allocate(capacity: 1)
+        unsafe state.initialize(
+            to: State(
+                rank: rank, mailboxes: fabric.mailboxes, sleepers: fabric.sleepers, signals: fabric.failure.signals,
+                barrier: fabric.barrier, time: fabric.gate.time, failure: Unmanaged.passUnretained(fabric.failure),
                 lentPeers: .allocate(capacity: fabric.count)))
     }
 
     func deallocate() {
-        unsafe own.pointee.lentPeers.deallocate()
-        unsafe own.deallocate()
+        unsafe state.pointee.lentPeers.deallocate()
+        unsafe state.deallocate()
     }
 
-    private var rank: Int { unsafe own.pointee.rank }
-    private var channels: ChannelTable { unsafe own.pointee.channels }
-    private var sleepers: RankSleepers { unsafe own.pointee.sleepers }
-    private var signals: FailureSignals { unsafe own.pointee.signals }
-    private var lentPeers: UnsafeMutablePointer<Int> { unsafe own.pointee.lentPeers }
+    private var rank: Int { unsafe state.pointee.rank }
+    private var mailboxes: MailboxTable { unsafe state.pointee.mailboxes }
+    private var sleepers: RankSleepers { unsafe state.pointee.sleepers }
+    private var signals: FailureSignals { unsafe state.pointee.signals }
+    private var lentPeers: UnsafeMutablePointer<Int> { unsafe state.pointee.lentPeers }
 
     var endsBefore: UInt64 {
-        get { unsafe own.pointee.endsBefore }
-        nonmutating set { unsafe own.pointee.endsBefore = newValue }
+        get { unsafe state.pointee.endsBefore }
+        nonmutating set { unsafe state.pointee.endsBefore = newValue }
     }
 
     /// Seconds of real time since an arbitrary zero, pauses excluded.
-    var now: Double { unsafe Double(own.pointee.time.nanoseconds) / 1e9 }
+    var now: Double { unsafe Double(state.pointee.time.nanoseconds) / 1e9 }
 
     func barrier() throws(FabricError) {
-        let missing = unsafe own.pointee.meeting.wait(rank: rank, endsBefore: &own.pointee.endsBefore) {
+        let missing = unsafe state.pointee.barrier.wait(rank: rank, endsBefore: &state.pointee.endsBefore) {
             signals.isLost($0)
         }
         if let missing { throw lost(missing) }
@@ -62,97 +62,97 @@ internal import Platform
 
     @inline(__always)
     func post(_ bytes: UnsafeRawBufferPointer, to peer: Int) throws(FabricError) -> Communicator.Posted {
-        let channel = unsafe channel(to: peer)
-        if unsafe !channel.canSend { try unsafe waitToSend(channel, to: peer) }
+        let mailbox = unsafe mailbox(to: peer)
+        if unsafe !mailbox.canSend { try unsafe waitToSend(mailbox, to: peer) }
         // Copies the bytes into the free slot if they fit, and otherwise sends their address.
         if unsafe bytes.count <= Mailbox.inlineBytes {
-            unsafe channel.sendInline(bytes, endsBefore: endsBefore)
+            unsafe mailbox.sendInline(bytes, endsBefore: endsBefore)
             sleepers.wake(peer, from: .message(from: rank))
             return Communicator.Posted(peer: peer, number: nil)
         }
-        let number = unsafe channel.nextNumber
-        if unsafe channel.noteLent(number) {
-            unsafe lentPeers[own.pointee.lentPeerCount] = peer
-            unsafe own.pointee.lentPeerCount += 1
+        let number = unsafe mailbox.nextNumber
+        if unsafe mailbox.markLent(number) {
+            unsafe lentPeers[state.pointee.lentPeerCount] = peer
+            unsafe state.pointee.lentPeerCount += 1
         }
-        unsafe sendAddress(bytes, through: channel, to: peer)
+        unsafe sendAddress(bytes, through: mailbox, to: peer)
         return Communicator.Posted(peer: peer, number: number)
     }
 
-    /// Sends the address of bytes through a channel that has a free slot.
-    func sendAddress(_ bytes: UnsafeRawBufferPointer, through channel: Mailbox, to peer: Int) {
-        unsafe channel.sendAddress(bytes, endsBefore: endsBefore)
+    /// Sends the address of bytes through a mailbox that has a free slot.
+    func sendAddress(_ bytes: UnsafeRawBufferPointer, through mailbox: Mailbox, to peer: Int) {
+        unsafe mailbox.sendAddress(bytes, endsBefore: endsBefore)
         sleepers.wake(peer, from: .message(from: rank))
     }
 
     @inline(__always) func complete(_ posted: Communicator.Posted) throws(FabricError) {
         guard let number = posted.number else { return }
-        let channel = unsafe channel(to: posted.peer)
-        if unsafe channel.isComplete(number) { return }
-        try unsafe waitUntilComplete(channel, number, by: posted.peer)
+        let mailbox = unsafe mailbox(to: posted.peer)
+        if unsafe mailbox.isComplete(number) { return }
+        try unsafe waitUntilComplete(mailbox, number, by: posted.peer)
     }
 
     func completeAll() throws(FabricError) {
-        while unsafe own.pointee.lentPeerCount > 0 {
-            let peer = unsafe lentPeers[own.pointee.lentPeerCount - 1]
+        while unsafe state.pointee.lentPeerCount > 0 {
+            let peer = unsafe lentPeers[state.pointee.lentPeerCount - 1]
             // The peer reads messages in order, so all are complete when the last one is.
-            let channel = unsafe channel(to: peer)
-            try complete(Communicator.Posted(peer: peer, number: unsafe channel.lastLent))
-            unsafe channel.forgetLent()
-            unsafe own.pointee.lentPeerCount -= 1
+            let mailbox = unsafe mailbox(to: peer)
+            try complete(Communicator.Posted(peer: peer, number: unsafe mailbox.lastLent))
+            unsafe mailbox.clearLent()
+            unsafe state.pointee.lentPeerCount -= 1
         }
     }
 
     /// After a failure: waits until no peer reads posted memory any more.
     func awaitReaders() {
-        while unsafe own.pointee.lentPeerCount > 0 {
-            unsafe own.pointee.lentPeerCount -= 1
-            let peer = unsafe lentPeers[own.pointee.lentPeerCount]
-            let channel = unsafe channel(to: peer)
-            let number = unsafe channel.lastLent
-            func isRead() -> Bool { unsafe channel.isComplete(number) || signals.hasLeft(peer) }
+        while unsafe state.pointee.lentPeerCount > 0 {
+            unsafe state.pointee.lentPeerCount -= 1
+            let peer = unsafe lentPeers[state.pointee.lentPeerCount]
+            let mailbox = unsafe mailbox(to: peer)
+            let number = unsafe mailbox.lastLent
+            func isRead() -> Bool { unsafe mailbox.isComplete(number) || signals.hasLeft(peer) }
             if !isRead() { sleepers.wait(rank, for: .reading(by: peer), until: isRead) }
-            unsafe channel.forgetLent()
+            unsafe mailbox.clearLent()
         }
     }
 
     // MARK: The receiver's side
 
     @inline(__always) func peek(from peer: Int) throws(FabricError) -> UnsafeRawBufferPointer {
-        let channel = unsafe channel(from: peer)
-        if unsafe !channel.canReceive { try unsafe waitToReceive(channel, from: peer) }
-        let message = unsafe channel.peek()
+        let mailbox = unsafe mailbox(from: peer)
+        if unsafe !mailbox.canReceive { try unsafe waitToReceive(mailbox, from: peer) }
+        let message = unsafe mailbox.peek()
         if unsafe message.endsBefore < endsBefore { unsafe endsBefore = message.endsBefore }
         return unsafe message.bytes
     }
 
     @inline(__always) func finish(from peer: Int, releasing: Bool) {
-        unsafe channel(from: peer).advance()
+        unsafe mailbox(from: peer).advance()
         if releasing { release(from: peer) }
     }
 
     @inline(__always) func release(from peer: Int) {
-        unsafe channel(from: peer).release()
+        unsafe mailbox(from: peer).release()
         sleepers.wake(peer, from: .reading(by: rank))
     }
 
-    func isThere(from peer: Int) -> Bool { unsafe channel(from: peer).canReceive }
+    func hasMessage(from peer: Int) -> Bool { unsafe mailbox(from: peer).canReceive }
 
     func hasArrived(from peer: Int) throws(FabricError) -> Bool {
-        if isThere(from: peer) { return true }
+        if hasMessage(from: peer) { return true }
         // Check again: the peer may have sent a message and left since the first check.
-        if signals.isLost(peer), !isThere(from: peer) { throw lost(peer) }
+        if signals.isLost(peer), !hasMessage(from: peer) { throw lost(peer) }
         return false
     }
 
     func firstToArrive(of peers: [Int]) throws(FabricError) -> Int {
         // Begins one peer later each time, so that none waits forever behind busier ones.
-        let start = unsafe (own.pointee.firstPeer + 1) % peers.count
-        unsafe own.pointee.firstPeer = start
+        let start = unsafe (state.pointee.searchStart + 1) % peers.count
+        unsafe state.pointee.searchStart = start
         func find() -> Int? {
             for offset in peers.indices {
                 let peer = peers[(start + offset) % peers.count]
-                if isThere(from: peer) { return peer }
+                if hasMessage(from: peer) { return peer }
             }
             return nil
         }
@@ -164,32 +164,32 @@ internal import Platform
 
     // MARK: Waiting
 
-    @inline(__always) func channel(to peer: Int) -> Mailbox { unsafe channels.channel(from: rank, to: peer) }
-    @inline(__always) private func channel(from peer: Int) -> Mailbox {
-        unsafe channels.channel(from: peer, to: rank)
+    @inline(__always) func mailbox(to peer: Int) -> Mailbox { unsafe mailboxes.mailbox(from: rank, to: peer) }
+    @inline(__always) private func mailbox(from peer: Int) -> Mailbox {
+        unsafe mailboxes.mailbox(from: peer, to: rank)
     }
 
-    @inline(never) func waitToSend(_ channel: Mailbox, to peer: Int) throws(FabricError) {
-        if unsafe channel.canSend { return }
-        sleepers.wait(rank, for: .reading(by: peer)) { unsafe channel.canSend || signals.isLost(peer) }
-        if unsafe !channel.canSend { throw lost(peer) }
+    @inline(never) func waitToSend(_ mailbox: Mailbox, to peer: Int) throws(FabricError) {
+        if unsafe mailbox.canSend { return }
+        sleepers.wait(rank, for: .reading(by: peer)) { unsafe mailbox.canSend || signals.isLost(peer) }
+        if unsafe !mailbox.canSend { throw lost(peer) }
     }
 
     @inline(never) private func waitUntilComplete(
-        _ channel: Mailbox, _ number: UInt64, by peer: Int
+        _ mailbox: Mailbox, _ number: UInt64, by peer: Int
     ) throws(FabricError) {
-        sleepers.wait(rank, for: .reading(by: peer)) { unsafe channel.isComplete(number) || signals.isLost(peer) }
-        if unsafe !channel.isComplete(number) { throw lost(peer) }
+        sleepers.wait(rank, for: .reading(by: peer)) { unsafe mailbox.isComplete(number) || signals.isLost(peer) }
+        if unsafe !mailbox.isComplete(number) { throw lost(peer) }
     }
 
-    @inline(never) private func waitToReceive(_ channel: Mailbox, from peer: Int) throws(FabricError) {
-        sleepers.wait(rank, for: .message(from: peer)) { unsafe channel.canReceive || signals.isLost(peer) }
-        if unsafe !channel.canReceive { throw lost(peer) }
+    @inline(never) private func waitToReceive(_ mailbox: Mailbox, from peer: Int) throws(FabricError) {
+        sleepers.wait(rank, for: .message(from: peer)) { unsafe mailbox.canReceive || signals.isLost(peer) }
+        if unsafe !mailbox.canReceive { throw lost(peer) }
     }
 
     /// The error for a `peer` that will not answer: the run is over, or the peer's program has ended.
     func lost(_ peer: Int) -> FabricError {
         signals.isOver
-            ? unsafe own.pointee.failure.takeUnretainedValue().forPeers : .rankEnded(rank: peer, waiting: rank)
+            ? unsafe state.pointee.failure.takeUnretainedValue().forPeers : .rankEnded(rank: peer, waiting: rank)
     }
 }

@@ -3,7 +3,7 @@ internal import Platform
 internal import SwitchModel
 internal import Synchronization
 
-/// Messages through channels between all pairs of ranks, and real time.
+/// Messages through mailboxes between all pairs of ranks, and real time.
 @safe final class NativeTransport: Transport {
     let messages: NativeMessages
     private let context: RankContext
@@ -13,17 +13,17 @@ internal import Synchronization
     private let memoryNodes: [Int?]
     let log: ThreadLog?
     /// The memory in which `send` writes messages, by peer and slot.
-    private var payloads: [PayloadKey: Payload] = [:]
+    private var sendBuffers: [BufferKey: SendBuffer] = [:]
 
     /// Posted pushes that `awaitPosted` has not applied yet.
-    private var posted: Deque<(stream: WindowStream, apply: (_ place: Int, _ seconds: Double) -> Void)> = []
+    private var pendingPushes: Deque<(stream: WindowStream, apply: (_ place: Int, _ seconds: Double) -> Void)> = []
 
-    private struct PayloadKey: Hashable {
+    private struct BufferKey: Hashable {
         let peer: Int
         let slot: UInt64
     }
 
-    private final class Payload {
+    private final class SendBuffer {
         var bytes: PageBuffer<UInt8>
         init(bytes: consuming PageBuffer<UInt8>) { self.bytes = bytes }
     }
@@ -63,21 +63,21 @@ internal import Synchronization
     func send(
         byteCount: Int, to peer: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void
     ) throws(FabricError) {
-        let channel = unsafe messages.channel(to: peer)
-        try unsafe messages.waitToSend(channel, to: peer)
-        let key = PayloadKey(peer: peer, slot: unsafe channel.nextNumber % UInt64(Mailbox.slotCount))
-        let payload: Payload
+        let mailbox = unsafe messages.mailbox(to: peer)
+        try unsafe messages.waitToSend(mailbox, to: peer)
+        let key = BufferKey(peer: peer, slot: unsafe mailbox.nextNumber % UInt64(Mailbox.slotCount))
+        let buffer: SendBuffer
         do {
-            payload = try payloads[key] ?? Payload(bytes: PageBuffer(count: 0))
-            payloads[key] = payload
-            if payload.bytes.count < byteCount {
-                try payload.bytes.resize(to: byteCount)
-                if let node = memoryNodes[peer] { payload.bytes.bind(0..<byteCount, toNode: node) }
+            buffer = try sendBuffers[key] ?? SendBuffer(bytes: PageBuffer(count: 0))
+            sendBuffers[key] = buffer
+            if buffer.bytes.count < byteCount {
+                try buffer.bytes.resize(to: byteCount)
+                if let node = memoryNodes[peer] { buffer.bytes.bind(0..<byteCount, toNode: node) }
             }
         } catch { throw .rankFailed(rank: rank, reason: "\(error)") }
-        let bytes = unsafe UnsafeMutableRawBufferPointer(start: payload.bytes.pointer, count: byteCount)
+        let bytes = unsafe UnsafeMutableRawBufferPointer(start: buffer.bytes.pointer, count: byteCount)
         unsafe fill(bytes)
-        unsafe messages.sendAddress(UnsafeRawBufferPointer(bytes), through: channel, to: peer)
+        unsafe messages.sendAddress(UnsafeRawBufferPointer(bytes), through: mailbox, to: peer)
     }
 
     func complete(_ posted: Communicator.Posted) throws(FabricError) { try messages.complete(posted) }
@@ -98,7 +98,7 @@ internal import Synchronization
     // MARK: Windows
 
     /// Runs `body` under the window's lock, as a transfer.
-    @inline(__always) private func locking<Result>(_ window: WindowMemory, _ body: () -> Result) -> Result {
+    @inline(__always) private func withLock<Result>(of window: WindowMemory, _ body: () -> Result) -> Result {
         log?.enter(.waiting)
         defer { log?.enter(.computing) }
         return window.withLock(for: rank) {
@@ -111,9 +111,9 @@ internal import Synchronization
     // nanoseconds.
 
     func pull(_ window: WindowMemory, _ read: (Vector) -> Void) -> UInt64 {
-        locking(window) {
+        withLock(of: window) {
             read(window.vector)
-            window.merge(&messages.endsBefore)
+            window.synchronize(endsBefore: &messages.endsBefore)
             return window.version
         }
     }
@@ -121,15 +121,15 @@ internal import Synchronization
     @inline(__always) func push(
         _ window: WindowMemory, _ apply: (Vector, UInt64) -> Bool
     ) -> (t: UInt64, isUpdate: Bool) {
-        let found = locking(window) {
+        let result = withLock(of: window) {
             let t = window.version
             let isUpdate = apply(window.vector, t)
-            if isUpdate { window.note(updateBy: rank) }
-            window.merge(&messages.endsBefore)
+            if isUpdate { window.advanceVersion(updatedBy: rank) }
+            window.synchronize(endsBefore: &messages.endsBefore)
             return (t: t, isUpdate: isUpdate)
         }
-        if found.isUpdate { wakeWaiters(of: window) }
-        return found
+        if result.isUpdate { wakeWaiters(of: window) }
+        return result
     }
 
     func pull(
@@ -137,10 +137,10 @@ internal import Synchronization
         _ read: () -> Void
     ) throws(FabricError) {
         while true {
-            let holds = locking(window) {
+            let holds = withLock(of: window) {
                 if let condition, !condition(window.state) { return false }
                 read()
-                window.merge(&endsBefore)
+                window.synchronize(endsBefore: &endsBefore)
                 return true
             }
             guard let condition, !holds else { return }
@@ -153,56 +153,56 @@ internal import Synchronization
         // Relaxed: the lock below orders it with the updates that the check misses.
         window.waiters.value.add(1, ordering: .relaxed)
         context.gate.beginWait()
-        var isHopeless = false
+        var isDeadlocked = false
         // The changes and leavers at the last check, if no rank was in the middle of leaving.
         var checked: (changes: UInt64, leavers: Int)?
         sleepers.wait(rank, for: .anything) { [signals] in
             if signals.isOver { return true }
             // Relaxed: the lock orders the window's data, and the sleeper's fence orders this load.
-            let now = (window.changes.value.load(ordering: .relaxed), signals.leaverCount)
-            if let checked, checked == now { return false }
+            let current = (changes: window.changes.value.load(ordering: .relaxed), leavers: signals.leaverCount)
+            if let checked, checked == current { return false }
             // Read this before checking the condition, so that the check sees the final update of the last rank to
             // leave.
-            isHopeless = signals.isAlone(rank, of: context.count)
+            isDeadlocked = signals.isAlone(rank, of: context.count)
             let (holds, leavers) = window.withLock { (condition(window.state), window.knownLeavers) }
             // A rank that has left since `isAlone` makes another check necessary.
-            checked = leavers == now.1 && (isHopeless || leavers + 1 < context.count) ? now : nil
-            if holds { isHopeless = false }
-            return holds || isHopeless
+            checked = leavers == current.leavers && (isDeadlocked || leavers + 1 < context.count) ? current : nil
+            if holds { isDeadlocked = false }
+            return holds || isDeadlocked
         }
         context.gate.endWait { [signals] in signals.isOver }
         window.waiters.value.subtract(1, ordering: .relaxed)
         try context.check()
-        if isHopeless { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
+        if isDeadlocked { throw .deadlock(waiting: [], for: [], inBarrier: [], atWindow: [rank]) }
     }
 
     func push(_ window: WindowMemory, byteCount: Int, _ apply: () -> Bool) {
-        let isUpdate = locking(window) {
+        let isUpdate = withLock(of: window) {
             let isUpdate = apply()
-            window.merge(&messages.endsBefore)
+            window.synchronize(endsBefore: &messages.endsBefore)
             return isUpdate
         }
         if isUpdate { wakeWaiters(of: window) }
     }
 
     func beginPull(_ stream: WindowStream, _ read: (_ place: Int) -> Void) throws(FabricError) {
-        for (place, window) in stream.windows.enumerated() {
-            try pull(window, byteCount: 0, beforePorts: false, when: nil) { read(place) }
+        for (index, window) in stream.windows.enumerated() {
+            try pull(window, byteCount: 0, beforePorts: false, when: nil) { read(index) }
         }
     }
 
     func awaitPulled() {}
 
     func post(_ stream: WindowStream, _ apply: @escaping (_ place: Int, _ seconds: Double) -> Void) {
-        posted.append((stream, apply))
+        pendingPushes.append((stream, apply))
     }
 
     func awaitPosted(atMost count: Int) {
-        while posted.count > count {
-            let (stream, apply) = posted.removeFirst()
-            for (place, window) in stream.windows.enumerated() {
+        while pendingPushes.count > count {
+            let (stream, apply) = pendingPushes.removeFirst()
+            for (index, window) in stream.windows.enumerated() {
                 push(window, byteCount: 0) {
-                    apply(place, now)
+                    apply(index, now)
                     return true
                 }
             }
@@ -226,7 +226,7 @@ internal import Synchronization
             second.withLock {
                 log?.enter(.transfer)
                 apply()
-                for each in [own, window, own] { each.merge(&endsBefore) }
+                for each in [own, window, own] { each.synchronize(endsBefore: &endsBefore) }
             }
         }
         wakeWaiters(of: window)

@@ -7,7 +7,7 @@ internal import Synchronization
 ///
 /// On the wall clock, a rank that the machine has delayed posts its message after others that come later in the order of (time, rank). If those kept
 /// the ports, one late wake-up would cost the time of whole messages. So the book inserts the message before them, and messages behind it that are
-/// still in flight arrive later than first announced. A receiver therefore asks again, with `settle`, before it accepts a message.
+/// still in flight arrive later than first announced. A receiver therefore asks again, with `accept`, before it accepts a message.
 ///
 /// Each port has a lock and a list of its recent messages, so ranks that use different ports never wait for each other. An insertion can only delay
 /// messages. Threads therefore pass delays on from port to port in any order, with one lock at a time, and end with the times of `Switch`.
@@ -17,19 +17,19 @@ package final class ReservationBook: Sendable {
         let order: (at: Double, from: Int, number: Int)
         let to: Int
         /// Seconds from its start until the send port is free, and until all of it has arrived.
-        let hold: Double
+        let sendPortSeconds: Double
         let duration: Double
         /// Seconds from its start until it needs the receive port.
-        let lead: Double
+        let receiveOffset: Double
         /// Relaxed, both: a thread that changes the start visits the message's other port afterwards, under that port's lock.
         let start: Atomic<Double>
-        let isSettled = Atomic(false)
+        let isAccepted = Atomic(false)
 
         init(_ order: (at: Double, from: Int, number: Int), to: Int, bytes: Int, over link: NetworkCost) {
             (self.order, self.to) = (order, to)
-            hold = link.holdSeconds(megabytes: Double(bytes) / 1e6)
+            sendPortSeconds = link.holdSeconds(megabytes: Double(bytes) / 1e6)
             duration = link.messageSeconds(megabytes: Double(bytes) / 1e6)
-            lead = link.ports == .pipelined ? link.latencySeconds : 0
+            receiveOffset = link.ports == .pipelined ? link.latencySeconds : 0
             start = Atomic(order.at)
         }
 
@@ -48,48 +48,49 @@ package final class ReservationBook: Sendable {
     }
 
     private struct Port {
-        let sends: Bool
+        let isSendPort: Bool
         /// The latest messages, in their order.
         var messages: Deque<Message> = []
         /// When the port became free after all older messages.
-        var freeBefore = -Double.infinity
+        var freeTimeAfterForgotten = -Double.infinity
         /// The number of messages so far.
         var count = 0
         /// At a receive port: the messages that have not been accepted, by sender, the oldest first.
         var inFlight: [Int: Deque<Message>] = [:]
 
-        /// When the port is free after the messages before `place`.
-        func free(before place: Int) -> Double {
-            guard place > 0 else { return freeBefore }
-            let message = messages[place - 1]
-            return sends ? message.start.load(ordering: .relaxed) + message.hold : message.end
+        /// When the port is free after the messages before `index`.
+        func freeTime(before index: Int) -> Double {
+            guard index > 0 else { return freeTimeAfterForgotten }
+            let message = messages[index - 1]
+            return isSendPort ? message.start.load(ordering: .relaxed) + message.sendPortSeconds : message.end
         }
 
         /// The number of messages that come before `message`.
-        func place(of message: Message) -> Int {
-            var place = messages.count
-            while place > 0 && messages[place - 1].order >= message.order { place -= 1 }
-            return place
+        func index(of message: Message) -> Int {
+            var index = messages.count
+            while index > 0 && messages[index - 1].order >= message.order { index -= 1 }
+            return index
         }
 
         /// Inserts a message. Forgets old ones, which a late message can then no longer precede.
         mutating func insert(_ message: Message, ranks: Int) {
             // A message that no rank accepts must not keep all later ones in the list.
-            while messages.count > 64, messages[0].isSettled.load(ordering: .relaxed) || messages.count > 64 + 8 * ranks
+            while messages.count > 64,
+                messages[0].isAccepted.load(ordering: .relaxed) || messages.count > 64 + 8 * ranks
             {
-                freeBefore = free(before: 1)
+                freeTimeAfterForgotten = freeTime(before: 1)
                 messages.removeFirst()
             }
-            messages.insert(message, at: place(of: message))
+            messages.insert(message, at: index(of: message))
             count += 1
         }
 
         /// Delays `first` and the messages behind it until the port is free for them. Returns those that it has delayed.
         func makeRoom(from first: Message) -> [Message] {
             var delayed: [Message] = []
-            for place in place(of: first)..<messages.count {
-                let message = messages[place]
-                if message.delay(until: free(before: place) - (sends ? 0 : message.lead)) {
+            for index in index(of: first)..<messages.count {
+                let message = messages[index]
+                if message.delay(until: freeTime(before: index) - (isSendPort ? 0 : message.receiveOffset)) {
                     delayed.append(message)
                 } else if message !== first {
                     break
@@ -101,7 +102,7 @@ package final class ReservationBook: Sendable {
 
     private final class LockedPort: Sendable {
         let port: Locked<Port>
-        init(sends: Bool) { port = Locked(Port(sends: sends)) }
+        init(isSendPort: Bool) { port = Locked(Port(isSendPort: isSendPort)) }
     }
 
     private let cost: NetworkCost
@@ -113,8 +114,8 @@ package final class ReservationBook: Sendable {
     package init(ranks: Int, cost: NetworkCost) {
         self.cost = cost
         shared = cost.hasCapacities ? SharedBook(ranks: ranks, cost: cost) : nil
-        sendPorts = (0..<ranks).map { _ in LockedPort(sends: true) }
-        receivePorts = (0..<ranks).map { _ in LockedPort(sends: false) }
+        sendPorts = (0..<ranks).map { _ in LockedPort(isSendPort: true) }
+        receivePorts = (0..<ranks).map { _ in LockedPort(isSendPort: false) }
     }
 
     /// Reserves the ports for a message that should have been posted at `at` seconds. Returns when it arrives, as far as is known.
@@ -130,26 +131,26 @@ package final class ReservationBook: Sendable {
             port.insert(message, ranks: ranks)
             port.inFlight[from, default: []].append(message)
         }
-        var visits: Deque<(message: Message, sends: Bool)> = [(message, true), (message, false)]
-        while let (first, sends) = visits.popFirst() {
-            let delayed = (sends ? sendPorts[first.order.from] : receivePorts[first.to]).port.withLock {
+        var visits: Deque<(message: Message, isSendPort: Bool)> = [(message, true), (message, false)]
+        while let (first, isSendPort) = visits.popFirst() {
+            let delayed = (isSendPort ? sendPorts[first.order.from] : receivePorts[first.to]).port.withLock {
                 $0.makeRoom(from: first)
             }
-            visits += delayed.map { ($0, !sends) }
+            visits += delayed.map { ($0, !isSendPort) }
         }
         return message.end
     }
 
     /// Accepts the oldest message from `from` to `to`, unless it arrives after `time`. Returns when it arrives.
-    package func settle(from: Int, to: Int, at time: Double) -> Double {
-        if let shared { return shared.settle(from: from, to: to, at: time) }
+    package func accept(from: Int, to: Int, at time: Double) -> Double {
+        if let shared { return shared.accept(from: from, to: to, at: time) }
         return receivePorts[to].port.withLock { port in
             guard let message = port.inFlight[from]?.first else {
                 preconditionFailure("no message from rank \(from) to rank \(to) is in flight")
             }
             let end = message.end
             if end <= time {
-                message.isSettled.store(true, ordering: .relaxed)
+                message.isAccepted.store(true, ordering: .relaxed)
                 port.inFlight[from]?.removeFirst()
             }
             return end
@@ -157,10 +158,10 @@ package final class ReservationBook: Sendable {
     }
 
     /// When the oldest message from `from` to `to` arrives, as far as is known.
-    package func arrival(from: Int, to: Int) -> Double { settle(from: from, to: to, at: -.infinity) }
+    package func arrival(from: Int, to: Int) -> Double { accept(from: from, to: to, at: -.infinity) }
 
     /// When the send port of `rank` becomes free for its next message; minus infinity if it has sent nothing.
     package func sendPortFree(of rank: Int) -> Double {
-        shared?.sendPortFree(of: rank) ?? sendPorts[rank].port.withLock { $0.free(before: $0.messages.count) }
+        shared?.sendPortFree(of: rank) ?? sendPorts[rank].port.withLock { $0.freeTime(before: $0.messages.count) }
     }
 }

@@ -28,7 +28,7 @@ final class SharedBook: Sendable {
         }
     }
 
-    func settle(from: Int, to: Int, at time: Double) -> Double {
+    func accept(from: Int, to: Int, at time: Double) -> Double {
         state.withLock { state in
             guard let end = state.inFlight[to][from]?.first else {
                 preconditionFailure("no message from rank \(from) to rank \(to) is in flight")

@@ -116,7 +116,7 @@ final class VirtualTransport: Transport {
             // Other ranks may have changed the window while this one waited for the ports.
             let holds = condition.map { $0(window.state) } ?? true
             if holds { read() }
-            window.merge(&endsBefore)
+            window.synchronize(endsBefore: &endsBefore)
             try advance(to: passage.end)
             if holds { return }
         }
@@ -129,7 +129,7 @@ final class VirtualTransport: Transport {
             try advance(to: passage.end)
         }
         let isUpdate = apply()
-        window.merge(&endsBefore)
+        window.synchronize(endsBefore: &endsBefore)
         if isUpdate { scheduler.announceChange(of: window, by: rank) }
     }
 
@@ -143,7 +143,7 @@ final class VirtualTransport: Transport {
         try advance(to: passage.start)
         for (place, window) in stream.windows.enumerated() {
             read(place)
-            window.merge(&endsBefore)
+            window.synchronize(endsBefore: &endsBefore)
         }
         pulledSeconds = max(pulledSeconds, passage.end)
         try advance(to: free)
@@ -163,7 +163,7 @@ final class VirtualTransport: Transport {
             let seconds = place == stream.windows.count - 1 ? end : end - (1 - stream.share(until: place)) * transfer
             scheduler.perform(at: max(seconds, now), for: rank) {
                 var known = known
-                window.merge(&known)
+                window.synchronize(endsBefore: &known)
                 apply(place, seconds)
             }
         }
@@ -186,7 +186,7 @@ final class VirtualTransport: Transport {
             try advance(to: max(there.end, back.end))
         }
         apply()
-        for each in [own, window, own] { each.merge(&endsBefore) }
+        for each in [own, window, own] { each.synchronize(endsBefore: &endsBefore) }
         scheduler.announceChange(of: window, by: rank)
         scheduler.announceChange(of: own, by: rank)
     }

@@ -16,11 +16,11 @@ final class WallClock: Sendable {
     private let time: RunTime
 
     /// When each rank should have reached the barrier. There are two rows, because a rank may reach the next barrier while others still read.
-    private let dues: PageBuffer<Double>
+    private let barrierDueTimes: PageBuffer<Double>
     private let count: Int
 
     init(count: Int, cost: NetworkCost, gate: PauseGate) throws(InputError) {
-        dues = try PageBuffer(count: 2 * count)
+        barrierDueTimes = try PageBuffer(count: 2 * count)
         self.count = count
         ports = ReservationBook(ranks: count, cost: cost)
         self.cost = cost
@@ -34,12 +34,12 @@ final class WallClock: Sendable {
     /// Records when this rank is due at barrier number `barrier`. Call this before that barrier, which makes the value
     /// visible to the other ranks.
     func announce(dueSeconds: Double, barrier: Int, rank: Int) {
-        unsafe dues.pointer[barrier % 2 * count + rank] = dueSeconds
+        unsafe barrierDueTimes.pointer[barrier % 2 * count + rank] = dueSeconds
     }
 
     /// When the last rank should have reached barrier number `barrier`. Call this between that barrier and the next.
     func latestDueSeconds(barrier: Int) -> Double {
-        (0..<count).reduce(0) { unsafe max($0, dues.pointer[barrier % 2 * count + $1]) }
+        (0..<count).reduce(0) { unsafe max($0, barrierDueTimes.pointer[barrier % 2 * count + $1]) }
     }
 
     /// Waits until the clock shows `time`: calls `sleep` while that is far away, then spins or yields. Returns how many seconds late it is, or nil if `isOver`
@@ -50,11 +50,11 @@ final class WallClock: Sendable {
         // A sleep may end late by about this much, so the thread stays awake for the rest of the wait.
         let margin = 100e-6
         while true {
-            let left = time - seconds
-            if left <= 0 { return -left }
-            if left > margin {
+            let remaining = time - seconds
+            if remaining <= 0 { return -remaining }
+            if remaining > margin {
                 if isOver() { return nil }
-                sleep(Int64(min(left - margin, 1e6) * 1e9))
+                sleep(Int64(min(remaining - margin, 1e6) * 1e9))
             } else if spinning == .never {
                 sched_yield()
             } else {
@@ -64,7 +64,7 @@ final class WallClock: Sendable {
     }
 
     /// Asks the kernel to wake the calling thread more precisely.
-    static func sharpenTimer() { relaxed_set_timer_slack(1_000) }
+    static func reduceTimerSlack() { relaxed_set_timer_slack(1_000) }
 }
 
 /// Processor time of the calling thread, in seconds.

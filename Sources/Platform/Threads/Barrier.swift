@@ -74,15 +74,16 @@ internal import Synchronization
     }
 
     /// Like `wait()`, for threads that are numbered from 0. It is faster, because neighbouring ranks share a cache.
-    package func wait(rank: Int) { unsafe meet(at: groups + rank / groupSize) }
+    package func wait(rank: Int) { unsafe arrive(at: groups + rank / groupSize) }
 
-    private func meet(at group: UnsafeMutablePointer<Group>) {
+    private func arrive(at group: UnsafeMutablePointer<Group>) {
         // Acquire and release: each arrival releases its thread's writes to the last one, which acquires all of them.
-        let before = unsafe group.pointee.arrived.value.wrappingAdd(1, ordering: .acquiringAndReleasing).oldValue
-        let (round, place) = unsafe before.quotientAndRemainder(dividingBy: group.pointee.size)
-        let (completed, end) = (unsafe group.pointee.completed.word, UInt32(truncatingIfNeeded: round &+ 1))
-        if unsafe place + 1 == group.pointee.size {
-            if let parent = unsafe group.pointee.parent { unsafe meet(at: groups + parent) }
+        let arrival = unsafe group.pointee.arrived.value.wrappingAdd(1, ordering: .acquiringAndReleasing).oldValue
+        let (round, position) = unsafe arrival.quotientAndRemainder(dividingBy: group.pointee.size)
+        let completed = unsafe group.pointee.completed.word
+        let end = UInt32(truncatingIfNeeded: round &+ 1)
+        if unsafe position + 1 == group.pointee.size {
+            if let parent = unsafe group.pointee.parent { unsafe arrive(at: groups + parent) }
             // Releases all threads' writes: pairs with the acquiring load below. Sequentially consistent, like the count of sleepers: either
             // this thread sees a sleeper, or the kernel sees the new round and does not let that thread sleep.
             unsafe completed.pointee.store(end, ordering: .sequentiallyConsistent)

@@ -17,7 +17,7 @@ package enum Blocks {
     package static var threadCount: Int { SpareThreads.count }
 
     /// From now on, at most `count` threads work on a loop. This is for processes that share their machine with many others.
-    package static func limitThreads(to count: Int) { SpareThreads.most.store(count, ordering: .relaxed) }
+    package static func limitThreads(to count: Int) { SpareThreads.requestedLimit.store(count, ordering: .relaxed) }
 
     /// Calls `body` with each block of `0..<count`. All blocks but the last have `length` elements.
     package static func forEach(of count: Int, length: Int = usualLength, _ body: (Range<Int>) -> Void) {

@@ -9,22 +9,22 @@ internal import Synchronization
 ///
 /// The caller works too, and waits only for tasks that have been claimed. So a loop ends even if no thread ever comes.
 @safe final class SpareThreads: @unchecked Sendable {
-    // Sendable: only the thread that has set `isBusy` uses `process`, and writes `task` and `taskCount`.
+    // Sendable: only the thread that has set `isBusy` uses `owningProcess`, and writes `task` and `taskCount`.
     // A helper reads those two only between its claim of a task and its report to `unfinished`.
 
     private static let shared = SpareThreads()
     private static let idleNanoseconds: Int64 = 200_000_000
     /// See `Blocks.limitThreads`. Relaxed: it publishes no other data.
-    static let most = Atomic(Int.max)
+    static let requestedLimit = Atomic(Int.max)
 
     /// The most threads that work on one loop, with the caller.
-    private var limit: Int { min(affordable, Self.most.load(ordering: .relaxed)) }
-    private let affordable = (try? Topology.ignoringLoad())?.affordableHelperCount ?? 1
+    private var limit: Int { min(affordableCount, Self.requestedLimit.load(ordering: .relaxed)) }
+    private let affordableCount = (try? Topology.ignoringLoad())?.affordableHelperCount ?? 1
     private let isBusy = Atomic(false)
     /// The threads that exist. Relaxed: if one ends unnoticed, a loop only has less help.
-    private let started = Atomic(0)
+    private let liveThreadCount = Atomic(0)
     /// The process that started the threads. The child of a `fork` has none of them.
-    private var process = getpid()
+    private var owningProcess = getpid()
     private var task: UnsafePointer<(Int) -> Void>? = nil
     private var taskCount = 0
     /// The number of unclaimed tasks, as the bits of an Int64. It falls below 0 when threads come too late.
@@ -39,12 +39,12 @@ internal import Synchronization
 
     /// Calls `task` once with each number below `tasks`.
     static func run(tasks: Int, _ task: (Int) -> Void) {
-        if tasks > 1, count > 1, shared.share(tasks, task) { return }
+        if tasks > 1, count > 1, shared.tryRun(tasks, task) { return }
         for number in 0..<tasks { task(number) }
     }
 
     /// Runs the tasks. Returns false at once if the threads are helping another caller.
-    private func share(_ tasks: Int, _ body: (Int) -> Void) -> Bool {
+    private func tryRun(_ tasks: Int, _ body: (Int) -> Void) -> Bool {
         // Acquires the state of the previous caller: pairs with the releasing store below.
         guard isBusy.compareExchange(expected: false, desired: true, ordering: .acquiring).exchanged else {
             return false
@@ -58,7 +58,7 @@ internal import Synchronization
                 unsafe unfinished.word.pointee.store(UInt32(tasks), ordering: .relaxed)
                 // Releases the task: pairs with the acquire in `claim`.
                 unclaimed.value.store(UInt64(tasks), ordering: .releasing)
-                call(helpers: min(tasks, limit) - 1)
+                wakeOrStart(helpers: min(tasks, limit) - 1)
                 work()
                 awaitEnd()
             }
@@ -66,20 +66,20 @@ internal import Synchronization
         return true
     }
 
-    private func call(helpers: Int) {
-        if process != getpid() {
-            process = getpid()
-            started.store(0, ordering: .relaxed)
+    private func wakeOrStart(helpers: Int) {
+        if owningProcess != getpid() {
+            owningProcess = getpid()
+            liveThreadCount.store(0, ordering: .relaxed)
         }
         // Releases `unclaimed`: pairs with the acquiring load in `serve`.
         unsafe generation.word.pointee.add(1, ordering: .releasing)
-        let existing = started.load(ordering: .relaxed)
+        let existing = liveThreadCount.load(ordering: .relaxed)
         if existing > 0 { unsafe Futex.wake(helpers, on: generation.word) }
         for _ in min(existing, helpers)..<helpers {
             var thread = pthread_t()
             guard unsafe pthread_create(&thread, nil, Self.main, nil) == 0 else { return }
             pthread_detach(thread)
-            started.add(1, ordering: .relaxed)
+            liveThreadCount.add(1, ordering: .relaxed)
         }
     }
 
@@ -101,13 +101,13 @@ internal import Synchronization
     private func serve() {
         unsafe relaxed_name_thread("relaxed-spare")
         while true {
-            // Acquires `unclaimed`: pairs with the release in `call`.
+            // Acquires `unclaimed`: pairs with the release in `wakeOrStart`.
             let seen = unsafe generation.word.pointee.load(ordering: .acquiring)
             work()
             // The thread does not spin, because a team may need its core next.
             if unsafe !Futex.wait(on: generation.word, while: seen, nanoseconds: Self.idleNanoseconds) { break }
         }
-        started.subtract(1, ordering: .relaxed)
+        liveThreadCount.subtract(1, ordering: .relaxed)
     }
 
     /// Runs tasks until none is left to claim.
@@ -135,7 +135,7 @@ internal import Synchronization
     }
 
     private func claim() -> Int? {
-        // Acquires the task: pairs with the releasing store in `share`.
+        // Acquires the task: pairs with the releasing store in `tryRun`.
         let left = Int(truncatingIfNeeded: unclaimed.value.wrappingSubtract(1, ordering: .acquiring).oldValue)
         return left > 0 ? taskCount - left : nil
     }

@@ -14,7 +14,7 @@ public final class WorkerTeam: Sendable {
     /// The number of workers.
     public var count: Int { placement.workers.count }
 
-    private let shared: Shared
+    private let state: TeamState
     private let threads: [pthread_t]
 
     /// The approximate bytes that a running worker thread takes beyond its start-up memory. This measured figure covers
@@ -28,27 +28,27 @@ public final class WorkerTeam: Sendable {
     /// refuses to start more threads; the error names the number of threads that were started.
     public init(placement: Placement) throws(InputError) {
         precondition(!placement.workers.isEmpty, "a team of no workers")
-        if placement.workers.count > 1_000, placement.workers.count > Self.mostThreads {
+        if placement.workers.count > 1_000, placement.workers.count > Self.threadLimit {
             throw InputError(
                 at: "the number of workers", found: "\(placement.workers.count)",
-                expected: "at most \(Self.mostThreads), the threads that this kernel allows")
+                expected: "at most \(Self.threadLimit), the threads that this kernel allows")
         }
         self.placement = placement
-        let shared = Shared(count: placement.workers.count)
-        self.shared = shared
+        let state = TeamState(count: placement.workers.count)
+        self.state = state
         var threads: [pthread_t] = []
         for worker in placement.workers {
             var thread = pthread_t()
-            let start = unsafe Unmanaged.passRetained(Start(shared: shared, rank: worker.rank))
+            let argument = unsafe Unmanaged.passRetained(ThreadArgument(state: state, rank: worker.rank))
             let failure = unsafe pthread_create(
                 &thread, nil,
-                { argument in
-                    let start = unsafe Unmanaged<Start>.fromOpaque(argument!).takeRetainedValue()
-                    start.shared.work(rank: start.rank)
+                { pointer in
+                    let argument = unsafe Unmanaged<ThreadArgument>.fromOpaque(pointer!).takeRetainedValue()
+                    argument.state.work(rank: argument.rank)
                     return nil
-                }, start.toOpaque())
+                }, argument.toOpaque())
             guard failure == 0 else {
-                unsafe start.release()
+                unsafe argument.release()
                 self.threads = threads
                 throw InputError(
                     at: "the number of workers",
@@ -59,9 +59,13 @@ public final class WorkerTeam: Sendable {
             threads.append(thread)
         }
         self.threads = threads
+        try pinWorkers()
+    }
 
+    /// Lets each worker pin itself to its CPU and prefer its memory node. Throws for the lowest rank that the kernel refuses.
+    private func pinWorkers() throws(InputError) {
         let refusals = Locked<[Int: String]>([:])
-        run { rank in
+        run { [placement] rank in
             let worker = placement.workers[rank]
             if let cpu = worker.cpu, let refusal = Affinity.pinCallingThread(to: cpu) {
                 refusals.withLock { $0[rank] = "CPU \(cpu) refused by the kernel (\(refusal))" }
@@ -75,15 +79,16 @@ public final class WorkerTeam: Sendable {
         }
     }
 
-    /// A stack takes two mappings.
-    private static var mostThreads: Int {
+    /// The most threads that the kernel's limits allow. The stack of each thread takes two memory mappings.
+    private static var threadLimit: Int {
         let limits = [("vm/max_map_count", 2), ("kernel/threads-max", 1), ("kernel/pid_max", 1)]
-        return limits.compactMap { name, each in MachineFiles(root: "/").integer("/proc/sys/" + name).map { $0 / each }
-        }.min() ?? .max
+        let files = MachineFiles(root: "/")
+        let counts = limits.compactMap { name, perThread in files.integer("/proc/sys/" + name).map { $0 / perThread } }
+        return counts.min() ?? .max
     }
 
     deinit {
-        shared.stop()
+        state.stop()
         for thread in threads { pthread_join(thread, nil) }
     }
 
@@ -99,95 +104,100 @@ public final class WorkerTeam: Sendable {
         withoutActuallyEscaping(body) { body in
             start(body)
             while !awaitEnd(whileWaiting: whileWaiting, every: seconds) {}
-            return shared.seconds
+            return state.seconds
         }
     }
 
     /// The CPU to which each worker is still pinned, by rank; nil if it is not pinned. Linux removes the pinning permanently if the CPU goes
     /// offline. Has the same restrictions as `run`.
     public func pinnedCPUs() -> [Int?] {
-        let found = Locked(placement.workers.map(\.cpu))
-        if placement.workers.allSatisfy({ $0.cpu == nil }) { return found.withLock { $0 } }
+        let cpus = Locked(placement.workers.map(\.cpu))
+        if placement.workers.allSatisfy({ $0.cpu == nil }) { return cpus.withLock { $0 } }
         // Only a thread that has lost its CPU takes the lock, because 128 threads would queue for it.
         run { [placement] rank in
             guard let cpu = placement.workers[rank].cpu, Affinity.ofCallingThread() != [cpu] else { return }
-            found.withLock { $0[rank] = nil }
+            cpus.withLock { $0[rank] = nil }
         }
-        return found.withLock { $0 }
+        return cpus.withLock { $0 }
     }
 
     /// Starts `body(rank)` on every worker and returns at once. Call `awaitEnd` afterwards. Has the same restrictions as `run`.
-    public func start(_ body: @escaping @Sendable (_ rank: Int) -> Void) { shared.begin(body) }
+    public func start(_ body: @escaping @Sendable (_ rank: Int) -> Void) { state.begin(body) }
 
     /// Waits for the body that `start` has started. Returns true when all workers have finished it, or false as soon as
     /// one of them has called `callBack`. Calls `whileWaiting` about every `seconds` seconds.
     public func awaitEnd(whileWaiting: () -> Void = {}, every seconds: Double = 1e6) -> Bool {
         precondition(seconds > 0, "whileWaiting every \(seconds) seconds")
-        return shared.waitUntilDone(calling: whileWaiting, everyNanoseconds: UInt64(min(seconds, 1e6) * 1e9) + 1)
+        return state.waitUntilDone(calling: whileWaiting, everyNanoseconds: UInt64(min(seconds, 1e6) * 1e9) + 1)
     }
 
     /// Makes the current or next call of `awaitEnd` return. A worker calls this from a body.
-    public func callBack() { shared.callBack() }
+    public func callBack() { state.callBack() }
 }
 
 /// The argument of a new thread.
-private final class Start: Sendable {
-    let shared: Shared
+private final class ThreadArgument: Sendable {
+    let state: TeamState
     let rank: Int
 
-    init(shared: Shared, rank: Int) {
-        self.shared = shared
+    init(state: TeamState, rank: Int) {
+        self.state = state
         self.rank = rank
     }
 }
 
 /// The state that the caller and the workers of a team share.
-private final class Shared: @unchecked Sendable {
-    // Sendable: the caller writes `body` and `stopping` only while no worker reads them: after the acquire of `done` and before the release of
+private final class TeamState: @unchecked Sendable {
+    // Sendable: the caller writes `body` and `isStopping` only while no worker reads them: after the acquire of `status` and before the release of
     // `generation`. Everything else is atomic.
+
+    // The values of `status`.
+    private static var running: UInt32 { 0 }
+    private static var finished: UInt32 { 1 }
+    private static var calledBack: UInt32 { 2 }
 
     private let count: Int
     private var body: (@Sendable (Int) -> Void)?
-    private var stopping = false
+    private var isStopping = false
+    /// The number of times that the workers have been woken. They sleep on it between runs.
     private let generation = Futex(0)
-    /// 0 while the workers work, 1 when they have finished, 2 when one of them has called back.
-    private let done = Futex(1)
-    private let start: Barrier
-    private let remaining = PaddedCounter()
+    /// The word on which the caller sleeps while the workers run.
+    private let status = Futex(TeamState.finished)
+    private let startBarrier: Barrier
+    private let unfinishedCount = PaddedCounter()
+    /// When the last worker reached the start barrier and when the last one finished, in nanoseconds.
     private let lastArrival = PaddedCounter()
     private let lastEnd = PaddedCounter()
 
     init(count: Int) {
         self.count = count
-        start = Barrier(count: count)
+        startBarrier = Barrier(count: count)
     }
 
     // MARK: The caller's side
 
     func begin(_ body: @escaping @Sendable (Int) -> Void) {
         // Acquires the writes of the previous run: pairs with the release of the last worker that finished.
-        let idle = unsafe done.word.pointee.compareExchange(expected: 1, desired: 0, ordering: .acquiring).exchanged
-        precondition(idle, "a team runs one body at a time")
+        let wasIdle = changeStatus(from: Self.finished, to: Self.running)
+        precondition(wasIdle, "a team runs one body at a time")
         self.body = body
         // Relaxed: published by the generation.
-        remaining.value.store(UInt64(count), ordering: .relaxed)
+        unfinishedCount.value.store(UInt64(count), ordering: .relaxed)
         lastArrival.value.store(0, ordering: .relaxed)
         lastEnd.value.store(0, ordering: .relaxed)
-        advance()
+        wakeWorkers()
     }
 
     func waitUntilDone(calling whileWaiting: () -> Void, everyNanoseconds period: UInt64) -> Bool {
         var next = monotonicNanoseconds() + period
         while true {
             // Acquires the writes of the worker that called back: pairs with the release in `callBack`.
-            if unsafe done.word.pointee.compareExchange(expected: 2, desired: 0, ordering: .acquiring).exchanged {
-                return false
-            }
+            if changeStatus(from: Self.calledBack, to: Self.running) { return false }
             // Acquires the workers' writes: pairs with the release of the last worker that finished.
-            if unsafe done.word.pointee.load(ordering: .acquiring) == 1 { break }
+            if unsafe status.word.pointee.load(ordering: .acquiring) == Self.finished { break }
             let now = monotonicNanoseconds()
             if now < next {
-                unsafe Futex.wait(on: done.word, while: 0, nanoseconds: Int64(next - now))
+                unsafe Futex.wait(on: status.word, while: Self.running, nanoseconds: Int64(next - now))
             } else {
                 whileWaiting()
                 next = monotonicNanoseconds() + period
@@ -197,24 +207,30 @@ private final class Shared: @unchecked Sendable {
         return true
     }
 
+    /// Returns whether `status` had the value `old`. The access is acquiring.
+    private func changeStatus(from old: UInt32, to new: UInt32) -> Bool {
+        unsafe status.word.pointee.compareExchange(expected: old, desired: new, ordering: .acquiring).exchanged
+    }
+
     func callBack() {
         // Releases the body's writes: pairs with the acquire in `waitUntilDone`.
-        _ = unsafe done.word.pointee.compareExchange(expected: 0, desired: 2, ordering: .releasing)
-        done.wakeAll()
+        _ = unsafe status.word.pointee.compareExchange(
+            expected: Self.running, desired: Self.calledBack, ordering: .releasing)
+        status.wakeAll()
     }
 
     /// The duration of the last run.
     var seconds: Double {
-        // Relaxed: the acquire of `done` has already ordered the workers' last writes.
+        // Relaxed: the acquire of `status` has already ordered the workers' last writes.
         Double(lastEnd.value.load(ordering: .relaxed) - lastArrival.value.load(ordering: .relaxed)) / 1e9
     }
 
     func stop() {
-        stopping = true
-        advance()
+        isStopping = true
+        wakeWorkers()
     }
 
-    private func advance() {
+    private func wakeWorkers() {
         // Releases the body and the counters: pairs with the acquiring load in `work`.
         unsafe generation.word.pointee.add(1, ordering: .releasing)
         generation.wakeAll()
@@ -228,18 +244,18 @@ private final class Shared: @unchecked Sendable {
         while true {
             // An idle worker spins only briefly, because another team may need its core.
             var backoff = Backoff(threads: count + 1)
-            // Acquires the body and the counters: pairs with the release in `advance`.
+            // Acquires the body and the counters: pairs with the release in `wakeWorkers`.
             while unsafe generation.word.pointee.load(ordering: .acquiring) == seen {
                 if !backoff.pauseBriefly() { generation.wait(while: seen) }
             }
             seen &+= 1
-            if stopping { return }
+            if isStopping { return }
             runBody(rank)
             // Acquire and release: the last worker passes on the writes of all.
-            if remaining.value.subtract(1, ordering: .acquiringAndReleasing).newValue == 0 {
+            if unfinishedCount.value.subtract(1, ordering: .acquiringAndReleasing).newValue == 0 {
                 // Releases all workers' writes: pairs with the acquiring loads of the caller.
-                unsafe done.word.pointee.store(1, ordering: .releasing)
-                done.wakeAll()
+                unsafe status.word.pointee.store(Self.finished, ordering: .releasing)
+                status.wakeAll()
             }
         }
     }
@@ -249,7 +265,7 @@ private final class Shared: @unchecked Sendable {
     private func runBody(_ rank: Int) {
         // Relaxed: the caller reads the maximum after all workers have finished, which orders it.
         lastArrival.value.max(monotonicNanoseconds(), ordering: .relaxed)
-        start.wait(rank: rank)
+        startBarrier.wait(rank: rank)
         body!(rank)
         lastEnd.value.max(monotonicNanoseconds(), ordering: .relaxed)
     }

@@ -33,8 +33,8 @@ import Testing
             posted.append(next)
         }
         for passage in expected.sorted(by: { ($0.at, $0.start) < ($1.at, $1.start) }) {
-            #expect(book.settle(from: passage.from, to: passage.to, at: -1) == passage.end)
-            #expect(book.settle(from: passage.from, to: passage.to, at: passage.end) == passage.end)
+            #expect(book.accept(from: passage.from, to: passage.to, at: -1) == passage.end)
+            #expect(book.accept(from: passage.from, to: passage.to, at: passage.end) == passage.end)
         }
     }
 
@@ -45,10 +45,10 @@ import Testing
         #expect(book.reserve(at: 2.5, from: 2, to: 0, bytes: 4) == 4)
         // Rank 3 was held up: its message of time 0 arrives at 1 and delays no other.
         #expect(book.reserve(at: 0, from: 3, to: 0, bytes: 4) == 1)
-        #expect(book.settle(from: 1, to: 0, at: 3) == 3)
+        #expect(book.accept(from: 1, to: 0, at: 3) == 3)
         // Its message of time 1.5 arrives at 2.5. The later messages shift, except the settled one.
         #expect(book.reserve(at: 1.5, from: 3, to: 0, bytes: 4) == 2.5)
-        #expect(book.settle(from: 2, to: 0, at: 4) == 4.5)
+        #expect(book.accept(from: 2, to: 0, at: 4) == 4.5)
         #expect(book.sendPortFree(of: 2) == 4.5 && book.sendPortFree(of: 0) == -.infinity)
     }
 
@@ -59,8 +59,8 @@ import Testing
         for i in 0..<1_000 {
             let end = Double(i + 1)
             #expect(book.reserve(at: 0.5 * Double(i), from: 2, to: 3, bytes: 4) == end)
-            #expect(book.settle(from: 2, to: 3, at: end) == end)
+            #expect(book.accept(from: 2, to: 3, at: end) == end)
         }
-        #expect(book.settle(from: 0, to: 1, at: 1) == 1)
+        #expect(book.accept(from: 0, to: 1, at: 1) == 1)
     }
 }

@@ -1,0 +1,121 @@
+/// What a packet is, and the numbers that go with it.
+struct PacketHeader: BitwiseCopyable {
+    enum Kind: UInt8, BitwiseCopyable {
+        /// From one coordinator to another.
+        case control
+        /// The last packet of a process. The payload is its error, if `detail` is 1.
+        case goodbye
+        /// A message from rank `from` to rank `to`, on the lane `number`: see `Inbox`. `version` is its stamp.
+        case message
+        /// Rank `from` has read messages of rank `to` with the weight `detail`.
+        case credit
+        /// `detail` ranks have arrived at barrier number `version`.
+        case barrier
+        /// Rank `from` has ended, after `version` barriers.
+        case rankEnded
+        /// The run has failed. The payload is the reason.
+        case failed
+        /// The user has asked a process to stop.
+        case stop
+        /// A rank has begun pause number `version`.
+        case pauseBegan
+        /// Asks process 0 to count an update: see `Communicator.countUpdate`.
+        case countUpdate
+        /// Requests to the owner of `window`: see `WindowOwner`.
+        case read, borrow, giveBack, update, submit
+        /// The reply to request `number` of rank `to`.
+        case reply
+    }
+
+    // The widest fields come first, so that the header fits into `Packet.headerBytes`.
+    var byteCount = 0
+    /// The sender's `Communicator.endsBefore`.
+    var endsBefore = UInt64.max
+    var version: UInt64 = 0
+    /// An update is dropped if its staleness is at least this. For `submit`: the stamp, and in its reply the progress.
+    var bound = UInt64.max
+    /// The sending process.
+    var process: Int32 = 0
+    /// The run that the packet belongs to, counted from 1.
+    var run: UInt32 = 0
+    var from: Int32 = 0
+    var to: Int32 = 0
+    /// The index of a window, in the order in which the windows were opened.
+    var window: Int32 = 0
+    var detail: Int32 = 0
+    /// The number of a rank's request.
+    var number: UInt32 = 0
+    var kind: Kind
+    var isClosed = false
+    var isUpdate = false
+
+    init(_ kind: Kind, from: Int = 0, to: Int = 0) {
+        self.kind = kind
+        self.from = Int32(from)
+        self.to = Int32(to)
+    }
+
+    /// The header of the reply to this request.
+    var reply: PacketHeader {
+        var reply = PacketHeader(.reply, to: Int(from))
+        reply.number = number
+        return reply
+    }
+}
+
+// The header must fit into 64 bytes, so the kinds of packets share its fields. These properties name each use.
+extension PacketHeader {
+    /// For `message`: the number of its `Lane`.
+    var lane: UInt32 {
+        get { number }
+        set { number = newValue }
+    }
+
+    /// For `message`: a number that the sender's program has attached.
+    var stamp: UInt64 {
+        get { version }
+        set { version = newValue }
+    }
+
+    /// For `message`: the size that counts as traffic, which may differ from the size of the payload.
+    var countedBytes: UInt64 {
+        get { bound }
+        set { bound = newValue }
+    }
+
+    /// For `credit`: the credits that the receiver returns. See `FlowControl`.
+    var credits: Int32 {
+        get { detail }
+        set { detail = newValue }
+    }
+
+    /// For `barrier`: which barrier it is, counted from 1. For `rankEnded`: the last barrier that the rank reached.
+    var barrierNumber: UInt64 {
+        get { version }
+        set { version = newValue }
+    }
+
+    /// For `barrier`: how many ranks of the sending process have arrived.
+    var arrivedRanks: Int32 {
+        get { detail }
+        set { detail = newValue }
+    }
+
+    /// For the reply to `barrier`: a rank that will never arrive, or -1 if all ranks have arrived.
+    var missingRank: Int32 {
+        get { detail }
+        set { detail = newValue }
+    }
+
+    /// For `pauseBegan`: which pause it is, counted from 1.
+    var pauseNumber: UInt64 {
+        get { version }
+        set { version = newValue }
+    }
+
+    /// For `goodbye`: whether the process has failed. The payload is then the error message.
+    var hasError: Bool {
+        get { detail == 1 }
+        set { detail = newValue ? 1 : 0 }
+    }
+}

@@ -1,0 +1,33 @@
+internal import Platform
+internal import Synchronization
+
+/// What the ranks of this process share with the link.
+final class ProcessState: Sendable {
+    let layout: RankLayout
+    /// The ranks of this process.
+    let ranks: Range<Int>
+    /// Whether the program is not known in advance. No sender waits for its receiver then, so no order of sends can
+    /// deadlock here that works on the virtual clock.
+    let hasTasks: Bool
+    private let inboxes: [Inbox]
+    /// The latest pause that any rank of any process has begun, counted from 1. Relaxed: it publishes no other data.
+    let latestPause = Atomic<UInt64>(0)
+    /// See `Fabric.share`.
+    let stop = Locked<(any SharedStop)?>(nil)
+
+    init(_ layout: RankLayout, count: Int, hasTasks: Bool) {
+        (self.layout, self.hasTasks) = (layout, hasTasks)
+        ranks = layout.ranks(among: count)
+        inboxes = ranks.map { _ in Inbox(flowControl: hasTasks ? nil : FlowControl(ranks: count)) }
+    }
+
+    func inbox(of rank: some BinaryInteger) -> Inbox { inboxes[Int(rank) - ranks.lowerBound] }
+
+    func wakeRanks() { for inbox in inboxes { inbox.bell.ring() } }
+
+    func deliverReply(_ packet: Packet) {
+        let inbox = inbox(of: packet.header.to)
+        inbox.replies[packet.header.number] = packet
+        inbox.bell.ring()
+    }
+}

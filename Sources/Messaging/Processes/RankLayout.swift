@@ -1,0 +1,49 @@
+package import Platform
+
+/// Which process runs which ranks: process p has the ranks p K ..< (p + 1) K, as far as they exist.
+package struct RankLayout: Sendable {
+    package let group: ProcessGroup
+    /// K.
+    package let ranksPerProcess: Int
+
+    package init(_ group: ProcessGroup, ranksPerProcess: Int) {
+        self.group = group
+        self.ranksPerProcess = ranksPerProcess
+    }
+
+    /// The most ranks that a run can have.
+    package var capacity: Int { group.count * ranksPerProcess }
+
+    package func process(of rank: Int) -> Int { rank / ranksPerProcess }
+
+    /// The ranks of a process, by default of this one, in a run of `count` ranks. The last processes may have none.
+    package func ranks(of process: Int? = nil, among count: Int) -> Range<Int> {
+        let first = (process ?? group.process) * ranksPerProcess
+        return min(first, count)..<min(first + ranksPerProcess, count)
+    }
+
+    /// The CPUs of each process, if a launcher or a host has bound those of any machine to different ones. All
+    /// processes must call this, each with the `cpus` that it may use.
+    package func bindings(on cpus: [Int]) throws(InputError) -> [[Int]]? {
+        let all = try allCPUs(cpus)
+        let differs = all.indices.contains { all[$0] != cpus && group.isOnThisMachine($0) }
+        return try group.share(ControlMessage(differs)).contains { $0.first(Bool.self) } ? all : nil
+    }
+
+    private func allCPUs(_ cpus: [Int]) throws(InputError) -> [[Int]] {
+        var own = ControlMessage()
+        own.add(all: cpus)
+        var all = try group.share(own)
+        return all.indices.map { all[$0].takeAll(Int.self) }
+    }
+
+    /// The most workers for each CPU on any machine. All processes must call this, each with the `cpus` that it may use.
+    package func workersPerCPU(among workers: Int, on cpus: [Int]) throws(InputError) -> Double {
+        let all = try allCPUs(cpus)
+        let neighbours = all.indices.filter { !ranks(of: $0, among: workers).isEmpty && group.isOnThisMachine($0) }
+        let count = neighbours.reduce(0) { $0 + ranks(of: $1, among: workers).count }
+        let usable = Set(neighbours.flatMap { all[$0] })
+        let shares = try group.share(ControlMessage(Double(count) / Double(max(1, usable.count))))
+        return shares.map { $0.first(Double.self) }.max() ?? 0
+    }
+}
