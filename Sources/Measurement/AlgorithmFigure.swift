@@ -15,6 +15,17 @@ public struct AlgorithmFigure: Sendable {
     public let isRemark: Bool
     /// What to try first if the run diverged, such as `try a smaller consensus step`.
     public let advice: String?
+    /// What the default output of one run prints instead of `text`; nil if it prints `text` as a note.
+    package private(set) var summary: Summary?
+
+    /// A few words on one of the run's choices.
+    package struct Summary: Sendable {
+        package enum Choice: Sendable { case stepSize, workers }
+
+        package let choice: Choice
+        /// Nil if the figure is left to `--details`.
+        package let text: FigureText?
+    }
 
     public init(
         _ name: String, _ value: any Codable & Sendable, in place: Place = .record, text: FigureText? = nil,
@@ -26,6 +37,13 @@ public struct AlgorithmFigure: Sendable {
         self.text = text
         self.isRemark = isRemark
         self.advice = advice
+    }
+
+    /// This figure, with the words that the default output adds to its line on `choice`.
+    package func summarised(under choice: Summary.Choice, as text: FigureText?) -> Self {
+        var figure = self
+        figure.summary = Summary(choice: choice, text: text)
+        return figure
     }
 }
 

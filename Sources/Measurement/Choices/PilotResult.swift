@@ -57,6 +57,9 @@ package struct PilotResult: Codable, Sendable, Equatable {
             text += " in \(.seconds(seconds)); to repeat: \(options)"
         }
         return AlgorithmFigure(Self.key, self, text: warning == nil ? text : nil, isRemark: true)
+            .summarised(
+                under: .stepSize,
+                as: trials.isEmpty || warning != nil ? nil : "chosen by a pilot (short trials on a sample)")
     }
 }
 

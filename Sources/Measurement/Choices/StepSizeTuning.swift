@@ -76,8 +76,8 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         var text: FigureText = isByTime ? "the time to the target is the shortest" : "the \(lossName) is the lowest"
         text += " of \(trials.count) trials with step sizes from \(.number(sizes.min() ?? 0, digits: 3))"
         text += " to \(.number(sizes.max() ?? 0, digits: 3))"
-        if let warning { text += "; \(warning)" }
         return AlgorithmFigure(Self.key, self, text: text)
+            .summarised(under: .stepSize, as: "the best of \(trials.count) trials")
     }
 }
 

@@ -7,40 +7,54 @@ extension TrainingTables {
     /// Lines on the communication of one run; nil if the record has no `exchange`.
     public static func exchange(of record: RunRecord) -> String? {
         guard let figures = record.exchange else { return nil }
-        let settings = [
-            figures.collective.map { "collective \($0)" },
-            figures.codec.map { "codec \($0)" + (figures.errorFeedback ? " with error feedback" : "") },
+        let settings =
+            [figures.collective.map { "collective \($0)" }, codec(figures)].compactMap(\.self) + stepRule(figures)
+        let head = settings.isEmpty ? "" : settings.joined(separator: ", ") + "\n"
+        if record.updates == 0 { return head + "no iteration was completed" }
+        let lines =
+            [head + "each iteration: " + iteration(figures, withCodecTime: true)] + notesOnExchange(of: record)
+            + [record.workerLosses.map { text($0, of: record.settings.workers) }, clock(figures)].compactMap(\.self)
+        return lines.joined(separator: "\n")
+    }
+
+    static func codec(_ figures: RunRecord.Exchange) -> String? {
+        figures.codec.map { "codec \($0)" + (figures.errorFeedback ? " with error feedback" : "") }
+    }
+
+    /// The settings that make a step differ from plain SGD.
+    static func stepRule(_ figures: RunRecord.Exchange) -> [String] {
+        [
             figures.momentum != 0
                 ? "\(figures.nesterov ? "Nesterov momentum" : "momentum") \(Quantity.plain(figures.momentum))" : nil,
             figures.weightDecay > 0 ? "weight decay \(Quantity.plain(figures.weightDecay))" : nil,
             figures.clipNorm.map { "gradients clipped to \(Quantity.plain($0))" },
             figures.warmUpEpochs > 0 ? "warm-up \(Quantity.plain(figures.warmUpEpochs)) epochs" : nil,
-        ].compactMap(\.self).joined(separator: ", ")
-        let head = settings.isEmpty ? "" : settings + "\n"
-        if record.updates == 0 { return head + "no iteration was completed" }
-        let tooManyServers = record.staleness.perServer.map { $0.count > 16 } ?? false && figures.clock == "native"
-        let lines =
-            [head + iteration(figures)]
-            + [
-                figures.note,
-                tooManyServers
-                    ? "each update locks \(record.staleness.perServer?.count ?? 0) servers one after the other: "
-                        + "fewer servers would be faster" : nil,
-                figures.faults.map(text), record.workerLosses.map { text($0, of: record.settings.workers) },
-            ].compactMap(\.self)
-        return lines.joined(separator: "\n") + "\n" + (partition(of: record) ?? "") + clock(figures)
-            + (lag(of: record).map { "\n" + $0 } ?? "")
+        ].compactMap(\.self)
+    }
+
+    /// Lines on anything unusual in the exchange of a run, such as faults or unequal data.
+    static func notesOnExchange(of record: RunRecord) -> [String] {
+        guard let figures = record.exchange, record.updates > 0 else { return [] }
+        let servers = record.staleness.perServer?.count ?? 0
+        return [
+            figures.note,
+            servers > 16 && figures.clock == "native"
+                ? "each update locks \(servers) servers one after the other: fewer servers would be faster" : nil,
+            figures.faults.map(text), partition(of: record).map { String($0.dropLast()) }, lag(of: record),
+        ].compactMap(\.self)
     }
 
     /// The time of an iteration, and what was sent in it.
-    private static func iteration(_ figures: RunRecord.Exchange) -> String {
-        var line = "each iteration: \(Quantity.seconds(figures.secondsPerIteration))"
+    static func iteration(_ figures: RunRecord.Exchange, withCodecTime: Bool) -> String {
+        var line = Quantity.seconds(figures.secondsPerIteration)
         if let predicted = figures.predictedSecondsPerIteration {
             line += " (predicted \(Quantity.seconds(predicted)))"
         }
-        line += ", \(Quantity.bytes(Int(figures.bytesPerIteration.rounded()))) in "
-        line += "\(Quantity.plain(figures.messagesPerIteration, digits: 4)) messages"
-        if let seconds = figures.codecSecondsPerIteration, figures.codec != nil {
+        if figures.messagesPerIteration > 0 {
+            line += ", \(Quantity.bytes(Int(figures.bytesPerIteration.rounded()))) in "
+            line += "\(Quantity.plain(figures.messagesPerIteration, digits: 4)) messages"
+        }
+        if withCodecTime, let seconds = figures.codecSecondsPerIteration, figures.codec != nil {
             line += ", codecs of one worker took \(Quantity.seconds(seconds))"
         }
         if let ratio = figures.compressionRatio { line += "; compression ratio \(Quantity.number(ratio, digits: 3))" }
@@ -116,7 +130,7 @@ extension TrainingTables {
     }
 
     /// Whether seconds are real or simulated, and the times that the modelled clock charges.
-    private static func clock(_ figures: RunRecord.Exchange) -> String {
+    static func clock(_ figures: RunRecord.Exchange) -> String {
         let stragglers = figures.straggler.map { "; stragglers \($0)" } ?? ""
         guard let latency = figures.latencySeconds, let transfer = figures.secondsPerMegabyte else {
             if figures.clock == "mpi" { return "seconds are real time, over MPI" }

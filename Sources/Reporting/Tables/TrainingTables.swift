@@ -20,14 +20,14 @@ public enum TrainingTables {
         lines(of: record).joined(separator: "\n") + "\n\n" + staleness(of: record)
     }
 
-    /// The short form of `summary`, with at most 80 characters per line: the staleness takes one line of a table.
+    /// The short form of `summary`, with at most 80 characters per line: a few labelled lines on the result and the
+    /// choices, and one line of a table on tau.
     public static func outline(of record: RunRecord) -> String {
-        let text = lines(of: record).joined(separator: "\n").wrapped() + "\n"
+        let text = RunOutline(record: record).text
         let staleness = record.staleness
-        guard staleness.method == .exact || staleness.method == .sampled, staleness.all.count > 0 else {
-            return text + Self.staleness(of: record).wrapped()
-        }
-        if staleness.counts == .mergeDelay { return text + mergeDelay(of: record).wrapped() }
+        guard staleness.method == .exact || staleness.method == .sampled, staleness.all.count > 0,
+            staleness.counts != .mergeDelay
+        else { return text }
         var table = StalenessTable(
             first: record, workers: [record.settings.workers], marksTurns: staleness.takesTurns == true)
         return text + "\n" + table.header + table.line([record]) + StalenessRemarks.text(on: [record]).wrapped()
@@ -101,25 +101,28 @@ public enum TrainingTables {
     /// The lines on the settings, the end, the speed and the exchange of a run.
     private static func lines(of record: RunRecord) -> [String] {
         let settings = record.settings
-        // The line on the search has its own warning.
-        let doubts = RunWarnings.onStepSize(of: [record]).filter { $0 != record.tuning?.warning }
-        let warnings = ([RunWarnings.poorEnd([record])].compactMap(\.self) + doubts).map {
-            Note(warning: $0).description
-        }
         let lines = [
             "\(settings.algorithm), \(settings.objective), step size \(settings.stepSize), order \(settings.order), "
                 + "batch \(settings.batchSize), seed \(settings.seed)",
-            record.modelIn.map { "started from the model \($0.printable)" }, end(of: record), keptModel(of: record),
+            record.modelIn.map { "started from the model \($0.printable)" }, end(of: record) + evaluation(of: record),
+            keptModel(of: record),
             repeatability(of: record), record.theory.map(text),
             RunColumn.pricedBytes.value(record).map {
                 "the clock has priced all messages as " + RunColumn.pricedBytes.format($0)
             },
         ]
-        return warnings
+        return warnings(on: record)
             + (lines + record.allFigures.map { $0.text.map(text) } + [exchange(of: record)]).compactMap(\.self)
     }
 
-    private static func end(of record: RunRecord) -> String {
+    /// The warnings on the loss at the end, and on the step size.
+    static func warnings(on record: RunRecord) -> [String] {
+        let texts = [RunWarnings.poorEnd([record])].compactMap(\.self) + RunWarnings.onStepSize(of: [record])
+        return texts.map { Note(warning: $0).description }
+    }
+
+    /// How and when the run ended, how fast it was, and when it reached its target.
+    static func end(of record: RunRecord) -> String {
         var end = "\(ending(record.status)) after \(Quantity.seconds(record.seconds)): "
         end += "\(Quantity.count(record.updatesPerSecond)) updates/s"
         if record.samples != record.updates { end += ", \(Quantity.count(record.samplesPerSecond)) rows/s" }
@@ -129,13 +132,17 @@ public enum TrainingTables {
         } else if record.hasTarget {
             end += "; target not reached"
         }
+        return end
+    }
+
+    private static func evaluation(of record: RunRecord) -> String {
         let evaluation = [
             record.epochsPerEvaluation.flatMap { $0 > 1 ? "every \($0) epochs and at the end" : nil },
             record.sampledRows.map {
                 "\(QualityFields.sampleMark) marks figures of \(Quantity.grouped($0)) of \(Quantity.grouped(record.train.rows)) rows"
             },
         ].compactMap(\.self)
-        return end + "; evaluation took \(Quantity.seconds(record.evaluationSeconds))"
+        return "; evaluation took \(Quantity.seconds(record.evaluationSeconds))"
             + (evaluation.isEmpty ? "" : " (\(evaluation.joined(separator: "; ")))")
     }
 
@@ -162,7 +169,7 @@ public enum TrainingTables {
     }
 
     /// Formats the description of an algorithm-specific metric.
-    private static func text(_ text: FigureText) -> String {
+    static func text(_ text: FigureText) -> String {
         text.parts.map { part in
             switch part {
             case .text(let text): text

@@ -149,7 +149,10 @@ extension RunRecord {
                 x tau \(.number(expectedStaleness, digits: 3)))
                 """
             return AlgorithmFigure(
-                "stepLimit", self, text: expectedStaleness > 0 ? ofStaleness : ofProblem, isRemark: true)
+                "stepLimit", self, text: expectedStaleness > 0 ? ofStaleness : ofProblem, isRemark: true
+            ).summarised(
+                under: .stepSize,
+                as: expectedStaleness > 0 ? "lowered for stale gradients" : "lowered for this problem's curvature")
         }
     }
 }

@@ -103,7 +103,8 @@ struct ResolvedPlan {
         return try resolve(problem, workers: workers, options)
     }
 
-    private static func workers(of run: RunPlan, _ mode: ExecutionMode, _ step: StepSize) throws(InputError) -> Workers {
+    private static func workers(of run: RunPlan, _ mode: ExecutionMode, _ step: StepSize) throws(InputError) -> Workers
+    {
         switch mode {
         case .inPlace(let algorithm, let problem): return .inPlace(algorithm, problem)
         case .byMessages(let algorithm):

@@ -24,8 +24,10 @@ import Testing
         try workspace.write("rows", Self.rareFeatures(0..<1_000))
         try workspace.write("test", Self.rareFeatures(1_000..<1_200))
         try workspace.write("table.csv", tableRows(400))
-        let output = try workspace.relaxed("train \(data) --json run").output.split(whereSeparator: \.isWhitespace)
-            .joined(separator: " ")
+        let output = try workspace.relaxed("train \(data) --details --json run").output.split(
+            whereSeparator: \.isWhitespace
+        )
+        .joined(separator: " ")
         let run = try StoredRun.all(in: workspace.text("run"))[0]
         #expect(gain(run) > 0.85)
         #expect(try gain(workspace.runs("train \(data) --step-size auto")[0]) < 0.8)

@@ -84,7 +84,7 @@ struct EndingTests {
         let workspace = try Workspace()
         try workspace.write("data", sampleRows(50))
         let outcome = try workspace.relaxed(
-            "train data --epochs 100000000 --max-seconds 0.01 --json record.json --algorithm \(algorithm)")
+            "train data --epochs 100000000 --max-seconds 0.01 --details --json record.json --algorithm \(algorithm)")
         #expect(outcome.output.contains("a time limit ended the run") && !outcome.output.contains("raced"))
         let record: Record = try decode(workspace.text("record.json"))
         #expect(record.status == "timeLimit")

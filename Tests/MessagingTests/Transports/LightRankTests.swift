@@ -47,7 +47,9 @@ import Testing
             // More values than there are registers of either kind, all needed after the calls in which other ranks run.
             var whole = (0..<16).map { $0 + 100 * communicator.rank }
             var real = (0..<24).map { Double($0) + 0.5 * Double(communicator.rank) }
-            func depth(_ n: Int) throws -> Int { n == 0 ? try runRingSteps(communicator, rounds: 2) : try 1 + depth(n - 1) }
+            func depth(_ n: Int) throws -> Int {
+                n == 0 ? try runRingSteps(communicator, rounds: 2) : try 1 + depth(n - 1)
+            }
             for step in 0..<4 {
                 let token = try depth(50 * step)
                 for i in whole.indices { whole[i] += token * i }

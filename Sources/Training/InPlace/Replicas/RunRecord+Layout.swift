@@ -70,6 +70,7 @@ extension RunRecord.Layout {
         if let count = frequentFeatures {
             text = "each worker has a copy of \(.count(count)) frequent feature\(count == 1 ? "" : "s")"
         }
+        let summary = text
         if replicas > 1, let rows = rowsBetweenMerges, let merges, let share = mergeShare {
             text +=
                 merges == 0
@@ -80,6 +81,6 @@ extension RunRecord.Layout {
                 """
         }
         if let reason { text += " (\(reason))" }
-        return AlgorithmFigure("layout", self, text: text, isRemark: true)
+        return AlgorithmFigure("layout", self, text: text, isRemark: true).summarised(under: .workers, as: summary)
     }
 }

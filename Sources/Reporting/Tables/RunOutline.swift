@@ -1,0 +1,122 @@
+// Formats the labelled lines with which `train` ends. Any thread may use it.
+
+import Measurement
+import Platform
+
+/// The result of one run and the choices behind it, in a few labelled lines. `--details` prints everything else.
+struct RunOutline {
+    let record: RunRecord
+
+    /// The column at which the text after a label begins.
+    private static let indent = 11
+
+    /// The lines, with at most 80 characters each. A line that does not apply to the run is left out.
+    var text: String {
+        let warnings = TrainingTables.warnings(on: record).map { $0.wrapped() + "\n" }
+        let lines: [(label: String, text: String?)] = [
+            ("result", result),
+            ("training", TrainingTables.end(of: record)),
+            ("algorithm", algorithm),
+            ("step size", stepSize),
+            ("workers", workers),
+            ("exchange", exchange),
+            ("iteration", iteration),
+            ("clock", clock),
+            ("staleness", staleness),
+        ]
+        return (warnings + (lines + notes.map { ("note", $0) }).map(Self.format)).joined()
+    }
+
+    private static func format(label: String, text: String?) -> String {
+        guard let text else { return "" }
+        let wrapped = text.wrapped(to: Terminal.shortWidth - indent).split(separator: "\n")
+        let parts = wrapped.map { $0.drop { $0 == " " } }
+        return label.padded(to: indent) + parts.joined(separator: "\n" + "".padded(to: indent)) + "\n"
+    }
+
+    /// The quality of the model that was kept.
+    private var result: String {
+        let kept = record.kept
+        let quality = QualityFields(kept, hasTest: record.test != nil)
+        var fields = [quality.loss]
+        if kept.hasScore { fields.append(quality.accuracy) }
+        if kept.auc != nil { fields.append(quality.auc) }
+        let values = fields.map { "\($0.column.header) \($0.cell(kept))" }.joined(separator: ", ")
+        var line = record.test == nil ? "\(values) on the training rows" : values
+        if record.keptPoint < record.points.count - 1 {
+            line += "; kept the model of epoch \(Quantity.number(kept.epoch, digits: 3))"
+        }
+        return line
+    }
+
+    private var algorithm: String {
+        let settings = record.settings
+        let parts =
+            [settings.algorithm, "batch size \(settings.batchSize)"]
+            + (record.exchange.map(TrainingTables.stepRule) ?? []) + ["seed \(settings.seed)"]
+        return parts.joined(separator: ", ")
+            + (record.modelIn.map { "; started from the model \($0.printable)" } ?? "")
+    }
+
+    private var stepSize: String {
+        let theorem = record.theory.map { ["from theorem \($0.theorem)"] } ?? []
+        return ([record.settings.stepSize] + theorem + summaries(of: .stepSize)).joined(separator: "; ")
+    }
+
+    private var workers: String {
+        let racing = record.variesBy == .threads ? ["threads raced, so results vary slightly"] : []
+        return (["\(record.settings.workers)"] + summaries(of: .workers) + racing).joined(separator: "; ")
+    }
+
+    /// Whether the workers sent messages, or a modelled clock timed them.
+    private func isNetworked(_ figures: RunRecord.Exchange) -> Bool {
+        figures.messagesPerIteration > 0 || figures.clock != "native"
+    }
+
+    private var exchange: String? {
+        guard let figures = record.exchange, isNetworked(figures) || figures.codec != nil else { return nil }
+        let parts = [figures.collective, TrainingTables.codec(figures)].compactMap(\.self)
+        return parts.isEmpty ? nil : parts.joined(separator: ", ")
+    }
+
+    private var iteration: String? {
+        guard let figures = record.exchange else { return nil }
+        if record.updates == 0 { return "no iteration was completed" }
+        guard isNetworked(figures) || figures.droppedGradients != nil else { return nil }
+        return TrainingTables.iteration(figures, withCodecTime: false)
+    }
+
+    /// Nil for plain real time, which needs no explanation.
+    private var clock: String? {
+        guard let figures = record.exchange, figures.clock != "native" || figures.straggler != nil else { return nil }
+        return TrainingTables.clock(figures)
+    }
+
+    /// Nil if the run has a table of tau, or no staleness by design.
+    private var staleness: String? {
+        let summary = record.staleness
+        guard summary.method == .exact || summary.method == .sampled, record.updates > 0 else { return nil }
+        if summary.all.count == 0 { return "the run ended before an update was sampled" }
+        guard summary.counts == .mergeDelay else { return nil }
+        return "on average, a worker's copy lacked \(Quantity.grouped(UInt64(summary.all.mean.rounded()))) updates of "
+            + "the others (merge delay); \(Setting.algorithm) hogwild:layout=shared measures tau"
+    }
+
+    /// What else a reader needs to understand this run.
+    private var notes: [String] {
+        let figures = record.allFigures.filter { $0.summary == nil }.compactMap { $0.text.map(TrainingTables.text) }
+        let isMarked = record.test == nil || record.settings.options?["train-loss"] != nil
+        let sample = record.sampledRows.flatMap { rows in
+            isMarked
+                ? "\(QualityFields.sampleMark) marks an estimate from \(Quantity.grouped(rows)) of "
+                    + "\(Quantity.grouped(record.train.rows)) rows" : nil
+        }
+        return figures + TrainingTables.notesOnExchange(of: record) + [sample].compactMap(\.self)
+    }
+
+    private func summaries(of choice: AlgorithmFigure.Summary.Choice) -> [String] {
+        record.allFigures.compactMap(\.summary).filter { $0.choice == choice }.compactMap {
+            $0.text.map(TrainingTables.text)
+        }
+    }
+}

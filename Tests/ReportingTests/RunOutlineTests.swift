@@ -1,0 +1,64 @@
+import Measurement
+import Reporting
+import Testing
+
+/// The labelled lines with which `train` ends.
+@Suite struct RunOutlineTests {
+    /// The lines above the table of tau, with continued lines joined.
+    private func lines(of run: RunRecord) -> [String] {
+        let head = TrainingTables.outline(of: run).split(separator: "\n\n")[0]
+        return cells(String(head).replacing("\n" + String(repeating: " ", count: 11), with: " "))
+    }
+
+    @Test func `a plain run has five lines`() {
+        #expect(
+            lines(of: record()) == [
+                "result|loss 0.25000, accuracy 0.75000 on the training rows",
+                "training|completed after 2 s: 1.00 k updates/s",
+                "algorithm|sgd, batch size 1, seed 1",
+                "step size|0.5",
+                "workers|1",
+            ])
+    }
+
+    @Test func `the result is that of the kept model, and a modelled network has lines of its own`() throws {
+        let run = try knownRun()
+        let expected = [
+            "result|test loss 0.32000, accuracy 0.76000, AUC 0.86000; kept the model of epoch 3.00",
+            "algorithm|asgd, batch size 16, momentum 0.9, weight decay 0.002, gradients clipped to 2.5, "
+                + "warm-up 0.75 epochs, seed 77; started from the model first.model",
+            "step size|0.125; from theorem 4.2.2",
+            "workers|2; threads raced, so results vary slightly",
+            "exchange|server, codec sign with error feedback",
+            "iteration|3.30 ms (predicted 2.90 ms), 2.00 KiB in 6.5 messages; compression ratio 28.4; "
+                + "250 gradients dropped (10.0%)",
+            "note|a note",
+        ]
+        let found = lines(of: run)
+        #expect(expected.filter { !found.contains($0) } == [], "\(found)")
+        #expect(found.contains { $0.hasPrefix("clock|seconds are simulated time") })
+        #expect(TrainingTables.outline(of: run).split(separator: "\n").allSatisfy { $0.count <= 80 })
+    }
+
+    @Test func `a choice gets its summary, and the details keep its whole text`() {
+        var run = record()
+        run.add(AlgorithmFigure("search", 1, text: "a long search").summarised(under: .stepSize, as: "searched"))
+        run.add(AlgorithmFigure("count", 1, text: "a long count").summarised(under: .workers, as: nil))
+        run.add(AlgorithmFigure("own", 1, text: "an own remark"))
+        #expect(lines(of: run).suffix(3) == ["step size|0.5; searched", "workers|1", "note|an own remark"])
+        #expect(TrainingTables.summary(of: run).contains("a long search\na long count\nan own remark\n"))
+    }
+
+    @Test func `copies of the model have a merge delay, and no table of tau`() {
+        var run = record()
+        run.staleness.counts = .mergeDelay
+        #expect(lines(of: run).last?.hasPrefix("staleness|on average, a worker's copy lacked 2 updates") == true)
+        #expect(!TrainingTables.outline(of: run).contains("mean tau"))
+    }
+
+    @Test func `a sample of the rows is explained only if its mark is shown`() throws {
+        let note = "note|~ marks an estimate from 1,200 of 8,000 rows"
+        #expect(try !lines(of: knownRun()).contains(note))
+        #expect(try lines(of: knownRun { $0.test = nil }).contains(note))
+    }
+}
