@@ -3,18 +3,18 @@
 package import Datasets
 package import Platform
 
-/// The vectors that all codecs of a run share, in memory of one worker.
+/// One worker's vectors, on that worker's memory node. All codecs of a benchmark run use the same vectors.
 final class CodecArena: Sendable {
-    /// The number of places in the input where timed vectors start, `windowStep` elements apart.
-    /// If every call encoded the same vector, the processor would learn to predict its branches.
+    /// The number of offsets into the input at which timed vectors start, `windowStep` elements apart. If every call
+    /// encoded the same vector, the processor would learn to predict the codec's branches.
     static let windows = 16
     static let windowStep = 64
-    /// The elements of the input after the longest vector.
+    /// The extra elements at the end of the input, so that the longest vector fits at every offset.
     static let margin = windows * windowStep
 
     let input: PageBuffer<Float>
     let target: PageBuffer<Float>
-    /// Empty except on worker 0, which measures errors.
+    /// This buffer is empty except on worker 0, which measures the codec's errors.
     let other: PageBuffer<Float>
 
     /// Allocates vectors of up to `count` elements. Call it on the worker, so that they lie on its memory node.
@@ -40,16 +40,16 @@ package struct CodecBench: Sendable {
         arenas = try Self.onWorkers(of: team) { try CodecArena(count: count, rank: $0) }
     }
 
-    /// Makes `input` the input of the following sweeps, whatever their size.
+    /// Fills the workers' input vectors from `input`. The following sweeps use them, at every size.
     package func load(_ input: CodecInput, seed: UInt64) {
         let count = arenas[0].input.count
         unsafe input.fill(arenas[0].input.pointer, count: count, seed: seed)
         share(count)
     }
 
-    /// Makes a tensor of floats the input of the following sweeps. It must have at least one element.
+    /// Loads a tensor of floats as the input of the following sweeps. The tensor must have at least one element.
     ///
-    /// If an element is not finite, this returns the error that names it, and there is no usable input.
+    /// If an element is not finite, this returns an error that names the element, and the input is unusable.
     package func load(_ tensor: StoredTensor, from file: TensorFile) throws -> InputError? {
         let (input, count) = (unsafe arenas[0].input.pointer, tensor.count)
         var values = unsafe MutableSpan(_unsafeStart: input, count: count)
@@ -73,7 +73,7 @@ package struct CodecBench: Sendable {
         }
     }
 
-    /// The results of `body` by rank.
+    /// Runs `body` on every worker, and returns the results by rank.
     private static func onWorkers<Value: Sendable>(of team: WorkerTeam, _ body: @Sendable (Int) throws -> Value) throws
         -> [Value]
     {

@@ -1,8 +1,9 @@
 // Chooses how often `relaxed bench codecs` repeats each measurement. These are plain values, which any thread may use.
 
-/// The repetitions with which one codec is measured on one vector or tensor.
+/// How often one codec is measured on one vector or tensor.
 package struct CodecEffort: Sendable {
-    /// The number of timed rounds. Nil means as many as take `seconds`, but at least `leastRounds` and at most 5,000.
+    /// The number of timed rounds. If nil, rounds are repeated for `seconds`, with at least `leastRounds` and at most
+    /// 5,000 of them.
     package var rounds: Int?
     package var warmups = 5
     /// The number of independent encodings from which errors are estimated. It must be even.
@@ -12,10 +13,10 @@ package struct CodecEffort: Sendable {
     var seconds = 0.25
     /// Whether to compute the codec's bound on the error, which takes longer than many encodings.
     var findsBound = true
-    /// Whether a codec that remembers earlier vectors starts anew for each draw.
+    /// Whether a codec that remembers earlier vectors is reset before each draw.
     var startsAnew = false
 
-    /// The default for a vector of `count` floats, which stands for the gradients of a run.
+    /// The default effort for a vector of `count` floats.
     package init(vectorOf count: Int) { draws = min(max((1 << 24) / count, 8), 1_024) * 2 }
 
     /// Makes the timed rounds take at most about `limit` seconds.
@@ -27,12 +28,12 @@ package struct CodecEffort: Sendable {
         }
     }
 
-    /// The default for each tensor of a file, where `counts` are their numbers of elements.
+    /// The default effort for each tensor of a file. `counts` has the number of elements of each tensor.
     ///
-    /// The tensors share the time of one vector. A tensor is encoded once, so nothing is remembered between draws. A
-    /// large file gets few repetitions, because totals over many elements hardly vary.
+    /// All tensors together get as much time as one vector. In real use a tensor is encoded only once, so the codec is
+    /// reset before each draw. A large file gets few repetitions, because totals over many elements hardly vary.
     package static func ofTensors(_ counts: [Int]) -> [CodecEffort] {
-        // Below 4,096 floats, the time depends on the number of calls.
+        // A tensor counts as at least 4,096 floats, because below that size the overhead of a call dominates.
         let weights = counts.map { max($0, 4_096) }
         let total = weights.reduce(0, +)
         return weights.map { weight in

@@ -41,7 +41,7 @@ package struct CodecSweep: Sendable {
         package let wrong: Int?
     }
 
-    /// Times until all workers have finished one call of each operation.
+    /// For each operation, the time until all workers have finished one call.
     package struct Speed: Sendable {
         package let encode: Samples
         package let decode: Samples
@@ -55,9 +55,9 @@ package struct CodecSweep: Sendable {
     package struct Accuracy: Sendable {
         /// The mean size of a message.
         package let encodedBytes: Double
-        /// |y|^2.
+        /// |y|^2, the squared norm of the input vector y.
         package let squaredNorm: Double
-        /// Estimate of E|Q(y) - y|^2.
+        /// An estimate of the mean squared error E|Q(y) - y|^2, where Q(y) is the input y after encoding and decoding.
         package let squaredError: EstimatedConstant
         /// Estimate of |E Q(y) - y|^2: the inner product of the errors of two draws, averaged over pairs of draws. The
         /// estimate is unbiased, because the two errors are independent.
@@ -80,7 +80,7 @@ package struct CodecSweep: Sendable {
         let bytes = unsafe message!.buffer.pointer
         let speed = try unsafe measureSpeed(codec!, arena, message: bytes, rank: rank, in: lockstep)
         guard rank == 0 else { return nil }
-        // Frees the codec's buffers before `check` makes more instances.
+        // Passing ownership of the codec frees its buffers before `check` makes more instances.
         let accuracy = try unsafe measureAccuracy(codec.take()!, arena, message: bytes)
         let wrong = effort.isChecked ? try unsafe check(arena, message: bytes) : nil
         return Outcome(
@@ -118,14 +118,16 @@ package struct CodecSweep: Sendable {
             copyPastCaches: seconds[4], read: seconds[5])
     }
 
-    /// The times of one call of each operation. The operations take turns. Each call gets its number as an argument.
+    /// Measures the time per call of each operation. The operations take turns, and each call gets its index as an
+    /// argument.
     private func time(_ operations: [(Int) throws -> Void], rank: Int, in lockstep: Lockstep) throws -> [Samples] {
         func time(_ k: Int, calls: Range<Int>) throws -> UInt64 {
             let operation = operations[k]
             return max(1, try lockstep.time(rank: rank) { for call in calls { try operation(call) } })
         }
-        // A sample times a batch of calls that take about this many nanoseconds or more, so that the cost of reading
-        // the clock is negligible. Several workers also need microseconds to leave the barrier.
+        // Each sample times a batch of calls that lasts at least about this many nanoseconds, so that the cost of
+        // reading the clock is negligible. With several workers the batch is longer, because they need microseconds to
+        // leave the barrier.
         let least: UInt64 = lockstep.count == 1 ? 20_000 : 200_000
         var batches = [Int](repeating: 1, count: operations.count)
         for k in operations.indices {
@@ -188,12 +190,12 @@ package struct CodecSweep: Sendable {
             bound: effort.findsBound ? unsafe codec.errorBound(for: Span(_unsafeStart: input, count: count)) : nil)
     }
 
-    /// Counts the results that contradict each other. They do if
+    /// Counts inconsistent results. A result is inconsistent if
     /// - two instances encode the same vector with the same draw, and the messages differ in size or in decoded values,
     /// - `decode(_:adding:to:)` differs from decoding and then adding, or
     /// - a message does not have the size that the codec states.
     ///
-    /// It uses new instances, because a codec may remember vectors that it encoded before.
+    /// The check uses new instances, because a codec may remember vectors that it encoded before.
     private func check(_ arena: CodecArena, message: UnsafeMutablePointer<UInt8>) throws -> Int {
         let input = unsafe UnsafePointer(arena.input.pointer)
         let (decoded, other) = unsafe (arena.target.pointer, arena.other.pointer)
@@ -221,14 +223,14 @@ package struct CodecSweep: Sendable {
     }
 }
 
-/// Room for one message.
+/// A buffer for one encoded message.
 private final class Message {
     let buffer: PageBuffer<UInt8>
 
     init(byteCount: Int) throws { buffer = try PageBuffer(count: byteCount, hugePages: true) }
 }
 
-/// The codec's methods with pointers in place of spans. The sizes are those of the codec.
+/// Variants of the codec's methods that take pointers instead of spans. The codec determines the buffer sizes.
 extension Codec {
     fileprivate func encode(
         _ vector: UnsafePointer<Float>, step: UInt64, seed: UInt64, into message: UnsafeMutablePointer<UInt8>

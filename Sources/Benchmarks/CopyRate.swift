@@ -2,7 +2,8 @@
 
 package import Platform
 
-/// The bytes that one thread copies per second: the limit for a mailbox, which writes and reads each message once.
+/// Measures the bytes that one thread copies per second. This is the speed limit of a mailbox, which writes and reads
+/// each message once.
 package func copyRate(bytes: Int, team: WorkerTeam) throws -> Double {
     let source = try PageBuffer<UInt8>(count: bytes, hugePages: true)
     let target = try PageBuffer<UInt8>(count: bytes, hugePages: true)

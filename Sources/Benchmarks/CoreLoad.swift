@@ -3,7 +3,8 @@
 internal import Glibc
 package import Platform
 
-/// Unlike the kernel's counters, this also sees programs outside a container, and the limit of a control group.
+/// Measures the load on the cores by spinning on them. Unlike the kernel's counters, this also detects programs outside
+/// the container, and the CPU limit of a control group.
 package enum CoreLoad {
     /// The share of `seconds` in which the workers of `team` wanted to run but did not, from 0 to 1.
     package static func ofOthers(on team: WorkerTeam, seconds: Double) -> Double {

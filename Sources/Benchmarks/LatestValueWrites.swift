@@ -9,7 +9,7 @@ package import Reporting
 /// The times of single writes of one size, while the reader holds each vector much longer than a write takes.
 package struct LatestValueWrites: JSONRecord {
     private let bytes: Int
-    /// The number of writes by duration in nanoseconds. The last entry counts all longer writes, too.
+    /// A histogram of the writes' durations in nanoseconds. The last entry also counts all longer writes.
     private let counts: [UInt32]
     private let maximumSeconds: Double
 

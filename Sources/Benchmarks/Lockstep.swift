@@ -3,13 +3,14 @@
 import Platform
 import Synchronization
 
-/// Steps that all workers begin together. All get the same duration or the same error, so they make the same decisions
-/// and none is left waiting.
+/// Makes all workers begin each step together. All workers get the same duration or the same error, so they make the
+/// same decisions and none is left waiting.
 final class Lockstep: Sendable {
     var count: Int { barrier.count }
 
     private let barrier: Barrier
-    // Times only grow, so these are never reset. All workers write them, but outside the measured time.
+    // The latest start and end times of a step. They need no reset, because the clock only advances. All workers write
+    // them, but outside the measured time.
     private let lastArrival = PaddedCounter()
     private let lastEnd = PaddedCounter()
     private let hasFailed = Atomic(false)
@@ -17,10 +18,10 @@ final class Lockstep: Sendable {
 
     init(count: Int) { barrier = Barrier(count: count) }
 
-    /// Runs `body` when all workers have arrived. Returns the nanoseconds from then until the last has finished.
+    /// Runs `body` once all workers have arrived. Returns the nanoseconds from then until the last worker has finished.
     @discardableResult func time(rank: Int, _ body: () throws -> Void) throws -> UInt64 {
-        // Relaxed, here and below: a barrier lies between each write and the reads of it, and between these reads and
-        // the next write.
+        // Relaxed ordering suffices here and below: a barrier separates each write from its reads, and another
+        // separates those reads from the next write.
         lastArrival.value.max(monotonicNanoseconds(), ordering: .relaxed)
         barrier.wait(rank: rank)
         do { try body() } catch {

@@ -1,5 +1,5 @@
-// Passes the messages that `relaxed bench mailboxes` times. Two ranks on threads of their own exchange them, as the
-// workers of a run do.
+// Passes the messages that `relaxed bench mailboxes` times. Two ranks exchange them, each on its own thread, like the
+// workers of a training run.
 
 import Messaging
 package import Platform
@@ -8,9 +8,9 @@ package import Platform
 package enum MailboxContest: String, CaseIterable, Sendable {
     /// Messages in one direction, as in collectives.
     case communicator
-    /// A message there and back.
+    /// Each message is answered before the next is sent.
     case roundTrip = "round-trip"
-    /// Pushes to a window that the other rank reads, as asynchronous workers do.
+    /// One rank pushes to a window (a shared vector) and the other reads it, as in asynchronous training.
     case window
     // The library's standalone mailboxes, which training runs do not use.
     case ring

@@ -12,7 +12,7 @@ struct MailboxTraffic {
 
     /// Runs both sides on the two threads of `team`. Returns the time, and the number of wrong messages.
     func run(on team: WorkerTeam) throws -> (seconds: Double, wrong: Int) {
-        // Each closure runs on one thread only, and the two threads meet only through the mailboxes.
+        // Each closure runs on one thread only, and the two threads communicate only through the mailboxes.
         nonisolated(unsafe) let traffic = self
         let wrong = Locked<Result<Int, any Error>>(.success(0))
         let seconds = team.run { rank in

@@ -5,10 +5,12 @@ package import Compression
 package import Datasets
 internal import Platform
 
-/// The first step of `ec-sgd` with its default collective, if each worker's gradient is the tensors in a row.
+/// Measures a codec's error in the first step of `ec-sgd` with its default collective. Each worker's gradient is taken
+/// to be the concatenation of the tensors.
 ///
-/// Training cuts that vector into a chunk for each worker, whatever its layers. Each chunk is encoded by all workers, and
-/// their mean is encoded once more. A real exchange would hold the whole vector 16 times, so this goes chunk by chunk.
+/// Training cuts that vector into one chunk per worker, regardless of the layers. All workers encode each chunk, and
+/// their mean is encoded once more. A real exchange would hold 16 copies of the vector, so this class processes one
+/// chunk at a time.
 package final class TrainingError {
     private let file: Checkpoint
     private let tensors: [(tensor: StoredTensor, range: Range<Int>)]
@@ -17,7 +19,7 @@ package final class TrainingError {
     private let input: PageBuffer<Float>
     private let output: PageBuffer<Float>
 
-    /// The most floats that are encoded at once.
+    /// The largest number of floats that are encoded at once.
     package static func longestPart(of tensors: [StoredTensor], workers: Int) -> Int {
         tensors.reduce(tensors.reduce(0) { $0 + $1.count } / workers + 1) { max($0, $1.count) }
     }
@@ -36,7 +38,8 @@ package final class TrainingError {
         (self.file, self.seed) = (file, seed)
     }
 
-    /// |step - y|^2 / |y|^2. Throws if the codec refuses the length or the numbers of a chunk.
+    /// Returns |step - y|^2 / |y|^2, where y is the exact gradient and `step` the result of the compressed exchange.
+    /// Throws if the codec refuses the length or the values of a chunk.
     package func relativeError(of configuration: CodecConfiguration) throws -> Double {
         let isLayered = try tensors.contains { try configuration.layered([$0.tensor.shape]) != nil }
         var (error, norm) = (0.0, 0.0)
@@ -67,7 +70,8 @@ package final class TrainingError {
         }
     }
 
-    /// A codec that uses the layers adds up encoded matrices, so each is encoded once. Other tensors travel whole.
+    /// Encodes and decodes one tensor with a layer-aware codec. Such a codec sums the encoded matrices directly, so
+    /// each is encoded only once. Tensors that it does not compress are copied unchanged.
     private func passLayer(_ tensor: StoredTensor, _ configuration: CodecConfiguration) throws {
         guard let codec = try configuration.layered([tensor.shape])?.makeCodec(count: tensor.count) else {
             return unsafe output.pointer.update(from: input.pointer, count: tensor.count)

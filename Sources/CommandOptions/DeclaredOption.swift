@@ -2,9 +2,9 @@
 
 public import Platform
 
-/// An option of the command line. Help, errors and documents take its name from this declaration.
+/// An option of the command line. Help, errors and documents take the option's name from this declaration.
 ///
-/// It is a class, because a key path would copy all the facts of a struct each time that an option is read.
+/// It is a class, because a key path would copy a whole struct each time that an option is read.
 public final class DeclaredOption<Value: Sendable>: Sendable, CustomStringConvertible {
     public let facts: OptionFacts
     /// Parses the text of the option's value. Errors name `place`, which is the option as the user typed it.
@@ -26,7 +26,7 @@ public struct OptionFacts: Sendable, CustomStringConvertible {
     public let valueName: String?
     /// What the option does, then its default, in one or two sentences.
     public let help: String
-    /// The help of verbs for which the option means something else or has another default.
+    /// Replaces `help` in verbs for which the option means something else or has another default.
     let ownHelp: [Verb: String]
     /// The verbs that accept the option.
     public let verbs: Set<Verb>
@@ -40,7 +40,7 @@ public struct OptionFacts: Sendable, CustomStringConvertible {
     public let soughtAs: [String]
     /// All accepted values; empty if the option does not have a fixed list of them.
     public let choices: [String]
-    /// A valid value.
+    /// An example of a valid value.
     public let example: String
     /// Joins the values of an option that is given several times. If nil, only the last value counts.
     public let separator: String?
@@ -50,11 +50,11 @@ public struct OptionFacts: Sendable, CustomStringConvertible {
     /// The help that `verb` shows.
     public func help(for verb: Verb) -> String { ownHelp[verb] ?? help }
 
-    /// The option's name in the library.
+    /// The option's name as a `Setting`, which the library uses in errors.
     public var setting: Setting { Setting(name) }
     public var isFlag: Bool { valueName == nil }
     public var description: String { name.count == 1 ? "-\(name)" : "--\(name)" }
-    /// Whether the verb accepts the option, or refuses it with a reason of its own.
+    /// Whether the verb accepts the option, or refuses it with a specific reason (see `refusals`).
     public func isKnown(to verb: Verb) -> Bool { verbs.contains(verb) || refusals[verb] != nil }
 }
 
@@ -68,7 +68,7 @@ struct OptionTraits {
     var soughtAs: [String] = []
     var refusals: [Verb: String] = [:]
     var separator: String?
-    /// The help of verbs for which the option means something else or has another default.
+    /// Replacement help texts for verbs in which the option means something else or has another default.
     var help: [Verb: String] = [:]
 }
 
@@ -101,8 +101,8 @@ func text(
     declared(name, valueName, help, verbs, traits, example: example, takesHyphens: takesHyphens) { text, _ in text }
 }
 
-/// The path of a file, or - for standard input or output. Other values must not begin with a hyphen. Otherwise, if the
-/// path were missing, the next option would be taken for it.
+/// An option whose value is a path, or - for standard input or output. Other values must not begin with a hyphen, so
+/// that the next option is not mistaken for a forgotten path.
 func file(
     _ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits = OptionTraits()
 ) -> DeclaredOption<String> {
@@ -121,15 +121,16 @@ func choice(
     }
 }
 
-/// A search for the step size.
+/// The settings of a step size search.
 public struct StepSearch: Sendable {
-    /// Nil for as many as it needs.
+    /// The number of trials; nil lets the search run as many as it needs.
     public let trials: Int?
-    /// Whether held-out training rows judge the trials.
+    /// Whether the trials are compared on held-out training rows.
     public let byHeldOutRows: Bool
 }
 
-/// `step-size`, with the settings `trials=K` and `by=held-out`.
+/// An option that requests a search. Its value is `step-size`, optionally with the settings `trials=K` and
+/// `by=held-out`.
 func search(_ name: Setting, _ help: String, _ verbs: Set<Verb>, _ traits: OptionTraits) -> DeclaredOption<StepSearch> {
     let choices = [Setting.stepSize.name]
     return declared(name, "option", help, verbs, traits, choices: choices, example: choices[0], takesHyphens: false) {

@@ -45,7 +45,7 @@ public enum Options {
     /// The option with this name, or with this name as one of `otherNames`.
     public static func named(_ name: String) -> OptionFacts? { places[name].map { all[$0].facts } }
 
-    /// The place in `all` of each name.
+    /// Maps each name of an option to the option's index in `all`.
     fileprivate static let places = Dictionary(
         all.enumerated().flatMap { place, option in ([option.facts.name] + option.facts.otherNames).map { ($0, place) }
         }
@@ -76,8 +76,8 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
     /// A command line without options.
     public init() {}
 
-    /// Parses the values of options. `texts` has them by name, which may be one of `otherNames`; the text of a flag is
-    /// empty.
+    /// Parses the values of options. `texts` maps each option's name, or one of its `otherNames`, to the text of its
+    /// value. The text of a flag is empty.
     ///
     /// Throws for an invalid value, and for options that cannot be combined.
     public init(_ texts: [String: String], for verb: Verb) throws(InputError) {
@@ -106,7 +106,7 @@ extension DeclaredOption: AnyDeclaredOption { fileprivate var untyped: AnyOption
         Options.all.compactMap { option in texts[option.facts.name].map { (option.facts, $0) } }
     }
 
-    /// The texts of the given options by name, apart from those of `options`.
+    /// The texts of the given options by name, leaving out `options`.
     package func texts(without options: [OptionFacts]) -> [String: String] {
         options.reduce(into: texts) { $0[$1.name] = nil }
     }

@@ -1,5 +1,5 @@
-// Declares options of the benchmarks. Those for the sweep over sizes have the same letters as in nccl-tests. Any thread
-// may use them.
+// Declares the options of the benchmarks. The options for the range of sizes use the same letters as nccl-tests. Any
+// thread may use them.
 
 import Platform
 

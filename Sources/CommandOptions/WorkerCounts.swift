@@ -3,10 +3,10 @@
 public import Platform
 
 extension GivenOptions {
-    /// The worker counts of --workers, which may have several counts and ranges, separated by commas; nil without it.
+    /// Parses --workers as counts and ranges, separated by commas. Returns nil if the option was not given.
     ///
-    /// Counts double within a range: `1-16` means 1, 2, 4, 8 and 16. The last one is always included: `3-20` means
-    /// 3, 6, 12 and 20.
+    /// Counts double within a range: `1-16` means 1, 2, 4, 8 and 16. The upper end is always included: `3-20` means 3,
+    /// 6, 12 and 20.
     public func workerCounts(in bounds: ClosedRange<Int> = 1...65_536) throws(InputError) -> [Int]? {
         guard let text = self.workers else { return nil }
         var counts: [Int] = []
@@ -23,12 +23,12 @@ extension GivenOptions {
             }
             counts += Self.doubling(first...last)
         }
-        // `all` may be a count that is also listed.
+        // Remove duplicates, because `all` may equal a count that is also listed.
         var seen: Set<Int> = []
         return text.contains("all") ? counts.filter { seen.insert($0).inserted } : counts
     }
 
-    /// The worker count of --workers, for verbs that take a single count; nil without it.
+    /// Parses --workers for verbs that take a single count. Returns nil if the option was not given.
     public func workerCount(in bounds: ClosedRange<Int> = 1...65_536) throws(InputError) -> Int? {
         try self.workers.map { text throws(InputError) in
             try CountText.count(parsing: Self.spelledOut(text[...]), in: bounds, at: "\(Options.run.workers)")
@@ -41,7 +41,7 @@ extension GivenOptions {
         return "\(machine.defaultWorkerCount)"
     }
 
-    /// The lower bound and its doubles within the range, then the upper bound.
+    /// The lower bound, doubled repeatedly while it stays in the range, and then the upper bound.
     private static func doubling(_ ends: ClosedRange<Int>) -> [Int] {
         let last = ends.upperBound
         return Array(sequence(first: ends.lowerBound) { $0 > last / 2 ? nil : 2 * $0 }.prefix { $0 < last }) + [last]

@@ -1,14 +1,18 @@
 public import Platform
 
-/// The Base-(k+1) graph: each rank has at most k neighbours per round, and after one period all ranks have the exact mean, for any N.
+/// The Base-(k+1) graph: each rank has at most k neighbours per round, and after one period all ranks have the exact
+/// mean, for any N.
 ///
-/// If the number of ranks is a product of factors up to k + 1, the graph is the k-peer hyper-hypercube: one round for each factor, with as few
-/// factors as possible. Other numbers are written in base k + 1: N = a_1 (k+1)^p_1 + a_2 (k+1)^p_2 + …. The ranks are divided into parts of these
-/// sizes, which compute their own means at the same time. Then one part after the other passes its mean to the smaller parts in one round, and takes
-/// up theirs in p more. That takes at most 2 log_(k+1) N + 2 rounds in all.
+/// If N is a product of factors up to k + 1, the graph is the k-peer hyper-hypercube. It has one round for each factor,
+/// and uses as few factors as possible.
 ///
-/// If N = m q, where all prime factors of m are at most k + 1, a shorter graph may be m groups of q ranks, followed by hyper-hypercubes across the
-/// groups.
+/// Any other N is written in base k + 1: N = a_1 (k+1)^p_1 + a_2 (k+1)^p_2 + …. The ranks are divided into parts of
+/// these sizes, and all parts compute their own means at the same time. Then each part in turn passes its mean to the
+/// smaller parts in one round, and averages in their values in p more rounds. That takes at most 2 log_(k+1) N + 2
+/// rounds.
+///
+/// If N = m q, where all prime factors of m are at most k + 1, it may take fewer rounds to average within m groups of q
+/// ranks, and then across the groups with hyper-hypercubes.
 @_documentation(visibility: internal)
 public struct BaseGraph: Graph {
     public static let facts = GraphFacts(
@@ -61,7 +65,8 @@ public struct BaseGraph: Graph {
         return best
     }
 
-    /// The hyper-hypercube: the number of a rank has a digit for each factor, and in round l the ranks that differ only in digit l take their mean.
+    /// Builds the rounds of a hyper-hypercube. Each rank's index is written with one digit per factor. In round l, the
+    /// ranks that differ only in digit l average their values.
     private static func hyperHypercube(_ ranks: [Int], _ k: Int) -> [Round]? {
         guard let factors = factors(ranks.count, upTo: k + 1) else { return nil }
         var stride = 1
@@ -80,7 +85,7 @@ public struct BaseGraph: Graph {
         return rounds
     }
 
-    /// n = sum a_l (k+1)^p_l with p_1 > p_2 > …, a_l in 1...k.
+    /// The non-zero digits of n in `base`, highest power first: n = sum of a * base^power.
     private static func digits(_ n: Int, base: Int) -> [(a: Int, power: Int)] {
         var found: [(a: Int, power: Int)] = []
         var (rest, power) = (n, 1)
@@ -92,7 +97,7 @@ public struct BaseGraph: Graph {
         return found
     }
 
-    /// Algorithm 2 of the paper.
+    /// Builds the simple Base-(k+1) graph (Algorithm 2 of the paper).
     private static func simple(_ ranks: [Int], _ k: Int) -> [Round] {
         if let rounds = hyperHypercube(ranks, k) { return rounds }
         let n = ranks.count
@@ -135,11 +140,12 @@ public struct BaseGraph: Graph {
         return rounds
     }
 
-    /// Algorithm 3 of the paper: the shorter of the simple graph and groups with hyper-hypercubes across them.
+    /// Builds the Base-(k+1) graph (Algorithm 3 of the paper). It is the simple graph, or groups joined by
+    /// hyper-hypercubes, whichever has fewer rounds.
     private static func base(_ ranks: [Int], _ k: Int) -> [Round] {
         let direct = simple(ranks, k)
         let n = ranks.count
-        // n = m q, where m has all prime factors up to k + 1.
+        // Factor n as m q, where m collects all prime factors up to k + 1.
         var (m, q) = (1, n)
         for prime in 2...max(2, k + 1) {
             while q.isMultiple(of: prime) && q > 1 {

@@ -17,7 +17,7 @@ struct EdgeList {
     private(set) var edges: [Edge] = []
     /// The numbers of the nodes. The first one is rank 0.
     private(set) var nodes = 0..<0
-    /// Notes for the user on how the file was read, a sentence each.
+    /// Notes that tell the user how the file was read, one sentence each.
     private(set) var notes: [String] = []
     private let text: TextLines
 
@@ -37,7 +37,7 @@ struct EdgeList {
                 at: text.name, found: "a graph in the format \(format)",
                 expected: "\(Self.form), as NetworkX's write_edgelist writes it")
         }
-        // A line becomes a row of texts, an edge, and entries of dictionaries.
+        // Allow 512 bytes per line, for its fields, its edge and its dictionary entries.
         try TextLines.requireMemory(512 * text.lines.count, toRead: text.name)
         let table = TextLines(text.lines.map(Self.withoutAttributes).joined(separator: "\n"), name: text.name)
         let columns = TableColumns(of: table, named: Self.columns, acceptsOtherNames: true)
@@ -52,7 +52,7 @@ struct EdgeList {
                 at: text.name, found: "a matrix of \(rows.count) lines",
                 expected: "\(Self.form), or 0,1,0.25 with a weight")
         }
-        // The number of nodes may have a line of its own, and the number of edges another one.
+        // The file may begin with one line for the number of nodes and one for the number of edges.
         var counts = rows.prefix(2).prefix { $0.fields.count == 1 && Self.number($0.fields[0]) != nil }
             .compactMap { Self.number($0.fields[0]) }
         rows.removeFirst(counts.count)
@@ -90,7 +90,8 @@ struct EdgeList {
         try check(diagonal: entries.filter { $0.from == $0.to })
     }
 
-    /// A rank keeps what its edges leave of 1. Throws if the file gives it another share.
+    /// Checks the diagonal entries of a mixing matrix. Throws unless each node's own weight and its edge weights sum to
+    /// 1.
     private mutating func check(diagonal: [Edge]) throws(InputError) {
         if diagonal.isEmpty { return }
         guard edges[0].weight != nil else { return notes.append("edges from a node to itself are left out") }
@@ -166,7 +167,8 @@ struct EdgeList {
         return nodes.count == 2 && nodes.allSatisfy(isName)
     }
 
-    /// The numbers of nodes and edges, if the first row has them; nil if it is an edge. Throws if it may be either.
+    /// Returns the numbers of nodes and edges if the first row states them, or nil if the first row is an edge. Throws
+    /// if the row is ambiguous.
     private func countsInFirstRow(of rows: [TextLines.Row], workers: Int) throws(InputError) -> [Int]? {
         guard rows.count > 1, rows[0].fields.count == 2, let nodes = Self.number(rows[0].fields[0]),
             let edges = Self.number(rows[0].fields[1])
@@ -176,7 +178,7 @@ struct EdgeList {
         guard let least = pairs.joined().min(), let greatest = pairs.joined().max(), least <= 1,
             greatest - least + 1 == nodes
         else { return nil }
-        // No edge joins a node to itself. If the number of edges is wrong, the caller says so.
+        // Two equal numbers must be counts, because no edge joins a node to itself. The caller reports a wrong count.
         if nodes == edges { return [nodes, edges] }
         guard pairs.count == edges || isDoubled else { return nil }
         let cannotBeEdge = rows[1].fields.count != 2 || pairs.contains { $0.sorted() == [edges, nodes] }
@@ -212,7 +214,8 @@ struct EdgeList {
         edges.removeAll { reversed.contains($0.line) }
     }
 
-    /// Sets `nodes` to those that `entries` name. `count` is the number of nodes, if the file states it.
+    /// Sets `nodes` to the range of nodes that occur in `entries`. `count` is the number of nodes, if the file states
+    /// it.
     private mutating func findNodes(of entries: [Edge], count: Int?) throws(InputError) {
         let used = Set(edges.flatMap { [$0.from, $0.to] })
         let named = entries.flatMap { [$0.from, $0.to] }

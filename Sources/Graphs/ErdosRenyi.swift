@@ -2,7 +2,8 @@ internal import Glibc
 internal import Kernels
 public import Platform
 
-/// G(N, p) (Gilbert 1959), redrawn until it is connected.
+/// The random graph G(N, p), in which each edge exists with probability p (Gilbert 1959). It is redrawn until it is
+/// connected.
 @_documentation(visibility: internal)
 public struct ErdosRenyi: Graph {
     public static let facts = GraphFacts(
@@ -13,7 +14,7 @@ public struct ErdosRenyi: Graph {
     private static let mostTries = 200
 
     public let workers: Int
-    /// The neighbours of each rank, by slot.
+    /// The neighbours of each rank, by time slot.
     private let neighbours: [[Int?]]
 
     public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {

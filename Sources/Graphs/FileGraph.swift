@@ -18,7 +18,7 @@ public struct FileGraph: Graph {
 
     public let workers: Int
     public let isDirected: Bool
-    /// Notes for the user on how the file was read, a sentence each.
+    /// Notes that tell the user how the file was read, one sentence each.
     public let notes: [String]
     /// The targets of each rank, in the order of their slots.
     private let neighbours: [[Int]]
@@ -31,7 +31,8 @@ public struct FileGraph: Graph {
         try self.init(&settings, workers: workers...workers, usual: workers)
     }
 
-    /// Takes the number of workers from the file, and throws unless it is in `workers`.
+    /// Reads the graph from the file, which determines the number of workers. Throws if that number is outside
+    /// `workers`.
     init(_ settings: inout NamedSettings, workers: ClosedRange<Int>, usual: Int) throws(InputError) {
         guard let path = settings.take("path") else {
             throw InputError(at: settings.place, found: "file without a path", expected: "file:PATH")
@@ -54,7 +55,7 @@ public struct FileGraph: Graph {
         try self.init(list, name: text.name, workers: max(1, nodes.count))
     }
 
-    /// Workers beyond the nodes of the text have no edges.
+    /// Parses the graph from `text`. If there are more workers than nodes, the extra workers have no edges.
     init(_ text: TextLines, workers: Int) throws(InputError) {
         try self.init(EdgeList(text, workers: workers), name: text.name, workers: workers)
     }

@@ -1,6 +1,6 @@
 public import Platform
 
-/// The facts about a graph that the command, the documents and the tests use. The graph's own file declares them.
+/// The description of a graph for the command, the documents and the tests. Each graph declares it in its own file.
 public struct GraphFacts: Sendable {
     public let name: String
     public let summary: String
@@ -53,7 +53,8 @@ public protocol Graph: Sendable {
     /// Whether edges go one way. Default: false.
     var isDirected: Bool { get }
 
-    /// Whether some ranks are deliberately not connected. Algorithms refuse such a graph unless the user asks for it. Default: false.
+    /// Whether some ranks are deliberately not connected. Algorithms refuse such a graph unless the user asks for it.
+    /// Default: false.
     var isDisconnectedOnPurpose: Bool { get }
 }
 
@@ -84,8 +85,8 @@ extension Graph {
         return most
     }
 
-    /// The largest number of rounds until what one rank knows has reached all others, over all ranks and starting rounds. nil if it never reaches
-    /// some rank.
+    /// The number of rounds that information needs to spread from one rank to all others, in the worst case over all
+    /// ranks and starting rounds. nil if it never reaches some rank.
     public var diameter: Int? {
         var most = 0
         for start in 0..<period {
@@ -97,7 +98,8 @@ extension Graph {
         return most
     }
 
-    /// Rounds until all ranks know what `rank` knew before round `start`; nil if some never do.
+    /// The number of rounds until information from `rank`, first sent in round `start`, has reached all ranks; nil if
+    /// it never does.
     private func rounds(from rank: Int, start: Int) -> Int? {
         var known = [Bool](repeating: false, count: workers)
         known[rank] = true
@@ -124,7 +126,7 @@ extension Graph {
     }
 }
 
-/// A graph by name with its settings, such as `torus:rows=4`.
+/// The name of a graph with its settings, such as `torus:rows=4`.
 public struct GraphChoice: Sendable, CustomStringConvertible {
     public let type: any Graph.Type
     private let value: SettingValue
@@ -152,7 +154,7 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
     }
 
     package init(_ value: SettingValue, at place: String, among known: [any Graph.Type] = builtIn) throws(InputError) {
-        // Settings that were read without this syntax have a graph as words.
+        // If the value is still unparsed text, parse it with the syntax for graphs.
         let value = if case .words = value { SettingValue(parsing: value.text, Self.syntax) } else { value }
         let name = Self.tree(of: value).name
         guard let type = known.first(where: { $0.facts.name == name }) else {
@@ -173,7 +175,8 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
         return graph
     }
 
-    /// Makes the graph if the user has not chosen N. A file sets N, up to `most`. Other graphs get `usual` workers.
+    /// Makes the graph when the user has not chosen N. A graph file determines N, which must not exceed `most`. Other
+    /// graphs get `usual` workers.
     package func make(usualWorkers usual: Int, most: Int, seed: UInt64, at place: String) throws(InputError)
         -> any Graph
     {
@@ -184,7 +187,7 @@ public struct GraphChoice: Sendable, CustomStringConvertible {
         return graph
     }
 
-    /// `file:PATH` is the graph `file` with the setting `path`.
+    /// Expands the short form `file:PATH` to the graph `file` with the setting `path`.
     private static func tree(of value: SettingValue) -> SettingTree {
         guard case .file(let marker, let path) = value else { return value.tree }
         return SettingTree(SettingTree(parsing: marker).name, path.isEmpty ? [] : [.init("path", .text(path))])
@@ -247,7 +250,8 @@ public enum Connections {
         slots(neighbours).map { $0.compactMap(\.self) }
     }
 
-    /// The indices of `sources`, in the order in which `rank` receives from them. `slots` has the targets of a source by slot.
+    /// The indices of `sources`, in the order in which `rank` receives from them. `slots` returns a source's target in
+    /// each time slot.
     public static func receivingOrder(of rank: Int, from sources: [Int], slots: (_ source: Int) -> [Int?]) -> [Int] {
         var seen: [Int: Int] = [:]
         let turns = sources.map { source in

@@ -1,8 +1,8 @@
-// Recognises files of graphs that are not lists of edges. Any thread may use it.
+// Recognises graph files that are not edge lists. Any thread may use it.
 
 internal import Platform
 
-/// Formats of other graph tools, which are refused by their name.
+/// The file formats of other graph tools. They are not supported, and are recognised so that the error can name them.
 enum GraphFileFormat {
     /// How many lines at the start of a file are examined.
     private static let headLines = 20
@@ -26,8 +26,8 @@ enum GraphFileFormat {
         return lines.contains { $0.hasPrefix("p edge ") || $0.hasPrefix("p sp ") } ? "DIMACS" : nil
     }
 
-    /// Whether each row has a node and its neighbours, as NetworkX's `write_adjlist` writes them. If all rows have two
-    /// fields, they are edges as well.
+    /// Whether the rows are an adjacency list, as NetworkX's `write_adjlist` writes it: a node, then its neighbours. If
+    /// all rows have two fields, they are also a valid edge list.
     static func isAdjacencyList(_ rows: [TextLines.Row]) -> Bool {
         // The first two rows may have the numbers of nodes and edges.
         guard
@@ -46,7 +46,8 @@ enum GraphFileFormat {
     static func isMatrix(_ rows: [TextLines.Row], hasHeader: Bool) -> Bool {
         guard rows.count > 2, let width = rows.last?.fields.count, width == rows.count || width == rows.count + 1
         else { return false }
-        // Three edges need a rank above 1, and an edge has at most three fields unless a header names them.
+        // Tell a matrix from an edge list. An edge has at most three fields unless a header names them. And a list of
+        // three or more edges must mention a rank above 1.
         return width > 3 && !hasHeader
             || rows.allSatisfy { row in
                 row.fields.count == width && row.fields.prefix(2).allSatisfy { Double($0).map { $0 <= 1 } ?? false }

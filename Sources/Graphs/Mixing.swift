@@ -1,6 +1,6 @@
 public import Platform
 
-/// How the weights follow from the edges.
+/// The rule that derives the mixing weights from a graph's edges.
 public enum MixingRule: String, CaseIterable, Sendable {
     /// The graph's own weights, if it has any. Otherwise uniform if all ranks have the same number of neighbours, and Metropolis-Hastings if not.
     case standard
@@ -147,7 +147,7 @@ public struct Mixing: Sendable {
 /// rho = max(lambda_2, -lambda_N) is convex in the edge weights. An eigenvector u of that eigenvalue gives the subgradient: -(u_i - u_j)^2 for
 /// lambda_2, and (u_i - u_j)^2 for -lambda_N. The weights found have a rho within about 1e-3 of the smallest.
 enum FastestMixing {
-    /// Number of steps. Each solves an eigenvalue problem, which takes N^3 time.
+    /// The number of subgradient steps. Each step solves an eigenvalue problem, which takes N^3 time.
     private static func steps(_ n: Int) -> Int { max(400, 8_000 / max(1, n)) }
 
     /// Returns the weights that each rank gives to its sources.

@@ -15,7 +15,7 @@ public struct RandomRegular: Graph {
     private static let mostTries = 1_000
 
     public let workers: Int
-    /// The neighbours of each rank, by slot.
+    /// The neighbours of each rank, by time slot.
     private let neighbours: [[Int?]]
 
     public init(_ settings: inout NamedSettings, workers: Int, seed: UInt64) throws(InputError) {

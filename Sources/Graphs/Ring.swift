@@ -1,6 +1,6 @@
 public import Platform
 
-/// The neighbours of rank n are n - 1 and n + 1, mod N. With N = 2 there is one edge, as on the path of two.
+/// The neighbours of rank n are n - 1 and n + 1, mod N. With N = 2 there is only one edge.
 @_documentation(visibility: internal)
 public struct Ring: Graph {
     public static let facts = GraphFacts(name: "ring", summary: "one neighbour on each side", source: "5.1, W_2")

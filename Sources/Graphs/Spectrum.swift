@@ -5,8 +5,9 @@ public import Platform
 public struct Spectrum: Sendable {
     /// Eigenvalues of W, or of the product over one period, by decreasing real part.
     public let eigenvalues: [SquareMatrix.Eigenvalue]
-    /// The factor by which a round reduces the deviation from the mean: the second-largest modulus of the eigenvalues, or its `period`-th root if
-    /// rounds differ. 0 for one rank, and if only rounding errors are left.
+    /// The factor by which one round reduces the deviation from the mean. It is the second-largest modulus of the
+    /// eigenvalues, or its `period`-th root if the graph changes between rounds. It is 0 for one rank, and when only
+    /// rounding errors remain.
     public let rho: Double
     /// 1 - rho.
     public var gap: Double { 1 - rho }
@@ -17,8 +18,8 @@ public struct Spectrum: Sendable {
     public var smallest: Double? {
         eigenvalues.allSatisfy { $0.imaginary == 0 } ? eigenvalues.last?.real : nil
     }
-    /// Rounds until the deviation from the mean is at most 1e-6 of its initial value, for the worst start. nil if that never happens or, where rounds
-    /// are computed one by one, takes more than 4,000.
+    /// The number of rounds until the deviation from the mean has fallen to 1e-6 of its initial value, in the worst
+    /// case. nil if that never happens, or if the rounds have to be simulated and more than 4,000 are needed.
     public let roundsToConsensus: Int?
     /// The number of workers whose noise a worker's model averages out (Vogels et al. 2022); nil if rounds differ.
     ///
@@ -26,10 +27,11 @@ public struct Spectrum: Sendable {
     /// without edges.
     public let effectiveNeighbours: Double?
 
-    /// g in `effectiveNeighbours`: the share of its noise that a random walk keeps from one round to the next.
+    /// The constant g in `effectiveNeighbours`: the fraction of its noise that a random walk keeps from one round to
+    /// the next.
     public static let memory = 0.99
     private static let consensus = 1e-6
-    /// The most rounds that are computed one by one.
+    /// The maximum number of rounds that are simulated to find `roundsToConsensus`.
     public static let mostRounds = 4_000
 
     /// Computes the spectrum in N^3 time, for up to about a thousand ranks.
@@ -46,7 +48,7 @@ public struct Spectrum: Sendable {
         for i in 0..<n {
             for j in 0..<n { uniform[i, j] = mean }
         }
-        // The first eigenvalue belongs to the mean itself.
+        // Skip the largest eigenvalue, whose eigenvector is the consensus state.
         let others = eigenvalues.map(\.modulus).sorted(by: >).dropFirst()
         let second = others.first ?? 0
         rho = second < 1e-12 * Double(n) ? 0 : min(1, root(second, period))
@@ -65,7 +67,7 @@ public struct Spectrum: Sendable {
     ) throws(InputError) -> Int? {
         if matrices[0].count == 1 { return 0 }
         if matrices.count == 1 && matrices[0].isNormal() {
-            // The worst start is the eigenvector of rho.
+            // In the worst case, the deviation shrinks by the factor rho in each round.
             if rho >= 1 - 1e-12 { return nil }
             return rho == 0 ? 1 : max(1, Int((log(consensus) / log(rho)).rounded(.up)))
         }

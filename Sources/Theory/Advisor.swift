@@ -5,7 +5,7 @@ public import Platform
 public import SwitchModel
 public import Training
 
-/// Compares all candidates on a network, to choose between relaxations as in section 6.5.
+/// Compares all candidates (ways to train) on a network, to choose between relaxations as in section 6.5 of the book.
 public struct Advisor {
     private var advice: NetworkAdvice
     private var runs: TargetRuns?
@@ -30,10 +30,10 @@ public struct Advisor {
         package let exactSecondsPerGradient: Double
         /// Seconds to encode or decode a megabyte of floats, as included in `price`; nil without a codec.
         public let codingSeconds: Double?
-        /// The same time as measured on this machine, before rounding; nil if it was given.
+        /// The coding time as measured on this machine, before rounding; nil if the caller supplied the time.
         public let codingTime: CodingTime?
-        /// The seconds per gradient if coding took half of `codingTime`; nil without that measurement. The speed of a
-        /// shared machine changes that much from one minute to the next.
+        /// The seconds per gradient if coding took only half of `codingTime`; nil if `codingTime` is nil. This shows
+        /// how robust the advice is: a shared machine's speed can change that much within a minute.
         package let secondsWithFasterCoding: Double?
         /// The factor by which slow workers increase the time per gradient; nil if all workers are equally fast.
         public let slowedBy: Double?
@@ -43,14 +43,14 @@ public struct Advisor {
         /// The result of a run on the network; nil if there was none or if it did not reach the target loss.
         public fileprivate(set) var measured: TargetRuns.Progress?
 
-        /// Predicted seconds until the target loss; nil if `free` has not reached it.
+        /// The predicted seconds until the target loss; nil if the runs with free messages (`free`) did not reach it.
         public var predictedSeconds: Double? { free?.progress.map { candidate.charged($0.updates) * price.seconds } }
     }
 
-    /// What is being compared at the moment, for display.
+    /// The state of a running comparison, for the progress display.
     public struct Progress: Sendable {
         public let candidate: Candidate
-        /// The completed share of all candidates and runs.
+        /// The fraction of all candidates and runs that is done.
         public let fraction: Double
         /// The current loss; NaN while no model is trained.
         public let loss: Double
@@ -76,21 +76,22 @@ public struct Advisor {
         algorithms == nil ? try Candidate.withLongPeriods(workers: workers, over: cost).filter(suitsModel) : []
     }
 
-    /// A candidate that the user has written out is kept, so that it is refused with the reason.
+    /// Whether the model is large enough for the candidate. A candidate that the user named explicitly always passes,
+    /// so that the user later gets an error with the reason.
     private func suitsModel(_ candidate: Candidate) -> Bool {
         candidate.suits(parameters: min(advice.parameters, runs?.parameterCount ?? .max))
             || algorithms?.contains { $0.description == candidate.algorithm.description } == true
     }
 
-    /// The synchronous candidates. Speed-ups refer to them, also if `algorithms` leaves them out.
+    /// The synchronous candidates. They are the baseline of the speed-ups, even if `algorithms` excludes them.
     private func exactCandidates(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         try Candidate.all(workers: workers, over: cost).filter { $0.relaxation == .none }
     }
 
-    /// Compares all candidates on one network, the mildest relaxation first. The `running` candidates with the shortest
-    /// predictions also run on the network.
+    /// Compares all candidates on one network, and returns them with the mildest relaxation first. `running` is the
+    /// number of candidates that are also trained on the network; those with the shortest predicted times are chosen.
     ///
-    /// A candidate is given up when it is four times as slow as the fastest one. `progress` is called repeatedly.
+    /// A candidate is abandoned when it is four times as slow as the fastest one. `progress` is called repeatedly.
     public mutating func rows(
         workers: Int, over cost: NetworkCost, running: Int, progress: (Progress) -> Void = { _ in }
     ) throws -> [Row] {
@@ -122,8 +123,8 @@ public struct Advisor {
         return rows
     }
 
-    /// The results for the candidates with long periods, which `rows` has only if `algorithms` names them. With data, a
-    /// candidate is given up as soon as it is slower than the best of `rows`.
+    /// The results for the candidates with long averaging periods. `rows` omits these unless `algorithms` names them.
+    /// When training on data, a candidate is abandoned as soon as it is slower than the best of `rows`.
     package mutating func rowsWithLongPeriods(
         after rows: [Row], workers: Int, over cost: NetworkCost, progress: (Progress) -> Void = { _ in }
     ) throws -> [Row] {
@@ -170,11 +171,11 @@ public struct Advisor {
             breakEven: try advice.breakEven(candidate, among: exact, workers: workers, over: cost), free: free)
     }
 
-    /// Finds how many iterations each candidate needs until the target loss, in runs in which messages take no time.
-    /// The elements are nil without data.
+    /// Finds how many iterations each candidate needs to reach the target loss, in runs in which messages take no time.
+    /// Without data, all results are nil.
     ///
-    /// Candidates with the cheapest gradients run first. A candidate is given up when its time on the network exceeds
-    /// `slack` times the shortest time so far. It does not run at all if that would happen even with an eighth of the
+    /// Candidates with the cheapest gradients run first. A candidate is abandoned when its time on the network exceeds
+    /// `slack` times the shortest time so far. It is skipped if it would exceed that limit even with an eighth of the
     /// gradients that synchronous SGD needs. `earlier` has the results of candidates that have already run.
     private mutating func outcomes(
         _ all: [Candidate], _ prices: [IterationCost], workers: Int, _ straggler: Straggler, slack: Double,
@@ -244,7 +245,7 @@ public struct Advisor {
         public let exactSeconds: Double
     }
 
-    /// Finds the best candidate for each number of workers on each network. The places are sorted by workers, then by
+    /// Finds the best candidate for each number of workers on each network. The results are sorted by workers, then by
     /// network. `progress` is called repeatedly.
     public mutating func sweep(
         workers counts: [Int], networks: [NetworkCost], progress: (Progress) -> Void = { _ in }

@@ -61,8 +61,8 @@ public struct Candidate: Sendable, CustomStringConvertible {
         return all
     }
 
-    /// All candidates for a network. If it has the workers in groups of equal size, they include the hierarchical
-    /// exchange, ahead of the other collectives.
+    /// All candidates for a network. If the network divides the workers into groups of equal size, the hierarchical
+    /// AllReduce is included, ahead of the other collectives.
     public static func all(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         var all = try all(workers: workers)
         guard hasEqualGroups(cost, workers: workers) else { return all }
@@ -77,8 +77,8 @@ public struct Candidate: Sendable, CustomStringConvertible {
         return (2..<max(2, workers)).contains(groups.count) && groups.allSatisfy { $0.count == groups[0].count }
     }
 
-    /// The candidates for distant sites, which `all` leaves out: diloco with long periods, with and without a codec on
-    /// its deltas, and as Streaming DiLoCo (Douillard et al. 2025). The mildest is first.
+    /// The candidates for distant sites, which `all` leaves out. They are DiLoCo with long periods, with and without a
+    /// codec, and Streaming DiLoCo (Douillard et al. 2025). The mildest relaxation comes first.
     package static func withLongPeriods(workers: Int, over cost: NetworkCost) throws(InputError) -> [Candidate] {
         let collective = hasEqualGroups(cost, workers: workers) ? Hierarchy.name : nil
         var all: [Candidate] = []
@@ -92,7 +92,7 @@ public struct Candidate: Sendable, CustomStringConvertible {
         return all
     }
 
-    /// The settings of the candidates that stream.
+    /// The settings of the Streaming DiLoCo candidates.
     private static let streams = ",fragments=\(fragments),delay=4"
     private static let fragments = 8
 
@@ -101,8 +101,8 @@ public struct Candidate: Sendable, CustomStringConvertible {
         parameters >= Self.fragments || !algorithm.description.hasSuffix(Self.streams)
     }
 
-    /// The settings of a candidate that streams with a long period, and the same algorithm without streaming. Nil for
-    /// other candidates, and if several fragments may be in flight.
+    /// For a Streaming DiLoCo candidate, returns its settings and the same algorithm without streaming. Returns nil for
+    /// other candidates, and if several fragments may be in flight at once.
     func streaming() throws(InputError) -> (plain: Algorithm, fragments: Int, delay: Int, period: Int)? {
         guard let period = longPeriod else { return nil }
         var settings = try NamedSettings(algorithm.tree, at: "\(Setting.algorithm)")
@@ -142,14 +142,14 @@ public struct Candidate: Sendable, CustomStringConvertible {
         codec = other.codec
     }
 
-    /// The steps between two exchanges, if they are more than the 16 of any candidate of `all`.
+    /// The number of steps between two exchanges if it exceeds 16, the longest period in `all`; otherwise nil.
     package var longPeriod: Int? {
         var settings = try? NamedSettings(algorithm.tree, at: "\(Setting.algorithm)")
         return settings?.take("period").flatMap { Int($0) }.flatMap { $0 > 16 ? $0 : nil }
     }
 
-    /// The steps that a run of `updates` steps pays for. A long period counts as a whole, because the workers have
-    /// their mean only at its end.
+    /// The number of steps whose time is charged to a run of `updates` steps. It is rounded up to whole long periods,
+    /// because the workers get their average only at the end of a period.
     func charged(_ updates: Double) -> Double {
         longPeriod.map { (updates / Double($0)).rounded(.up) * Double($0) } ?? updates
     }
@@ -164,13 +164,13 @@ public struct Candidate: Sendable, CustomStringConvertible {
             + (codec.map { " \(Setting.codec) \($0)" } ?? "")
     }
 
-    /// The factor by which to multiply the step size of synchronous SGD with N `workers`, so that this algorithm learns
-    /// as much per gradient.
+    /// The factor to apply to the step size of synchronous SGD with N `workers`, so that this algorithm learns as much
+    /// per gradient.
     ///
-    /// It is 1 / N for asgd, which makes a step for each gradient and not for the mean of N.
+    /// It is 1 / N for asgd, which makes one step per gradient instead of one step per mean of N gradients.
     func stepShare(workers: Int) -> Double { algorithm.name == "asgd" ? 1 / Double(workers) : 1 }
 
-    /// The options about the messages between workers.
+    /// The options that control the messages between workers.
     public var exchangeOptions: ExchangeOptions {
         var options = ExchangeOptions()
         options.collective = collective

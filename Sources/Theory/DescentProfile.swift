@@ -5,9 +5,9 @@ internal import Training
 /// The loss along the negative gradient at x_1, and the parabola that bounds it (Figure 1.1 of the book).
 @_documentation(visibility: internal)
 public struct DescentProfile: Sendable {
-    /// L, the larger of its values at the start and at the end of a descent.
+    /// The Lipschitz constant L of the gradient: the larger of the values measured before and after a descent.
     public let lipschitz: Double
-    /// norm(f'(x_1))^2.
+    /// The squared norm of the gradient at the starting point, norm(f'(x_1))^2.
     public let gradientNormSquared: Double
     /// f(x_1 - gamma f'(x_1)) for step sizes gamma from 0 to 2.5 / L. The bound is above f(x_1) beyond 2 / L.
     public let losses: [(stepSize: Double, loss: Double)]
@@ -34,7 +34,7 @@ public struct DescentProfile: Sendable {
     /// The tangent f(x_1) - gamma norm(f'(x_1))^2. No other direction is steeper.
     public func tangent(at stepSize: Double) -> Double { losses[0].loss - stepSize * gradientNormSquared }
 
-    /// The tangent plus (L / 2) gamma^2 norm(f'(x_1))^2. It is smallest at gamma = 1 / L.
+    /// The upper bound on the loss: the tangent plus (L / 2) gamma^2 norm(f'(x_1))^2. It is smallest at gamma = 1 / L.
     public func bound(at stepSize: Double) -> Double {
         tangent(at: stepSize) + lipschitz / 2 * stepSize * stepSize * gradientNormSquared
     }

@@ -27,7 +27,8 @@ public struct IterationCost: Sendable, Encodable, Equatable {
     public let bytes: Double
     /// The number of minibatch gradients that the model uses per iteration.
     public let gradients: Int
-    /// tau = t - D(t) of asynchronous workers; nil for other algorithms, and if no run measured it: see `measured`.
+    /// The staleness tau = t - D(t) of asynchronous workers. It is nil for other algorithms, and unless the cost comes
+    /// from a run (see `measured`).
     public private(set) var staleness: Staleness?
 
     public struct Staleness: Sendable, Encodable, Equatable {
@@ -76,7 +77,7 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         self.staleness = staleness
     }
 
-    /// The virtual clock on which a byte takes `scale` times as long to send, to encode and to decode.
+    /// Returns a virtual clock on which a byte takes `scale` times as long to send, to encode and to decode.
     private static func slowed(_ clock: ClockOptions, by scale: Double) throws(InputError) -> ClockOptions {
         guard let cost = clock.kind.cost else {
             throw InputError(at: .clock, found: "native", expected: "virtual or wall")
@@ -89,10 +90,11 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         return slowed
     }
 
-    /// The cost of streaming: each of `fragments` parts is exchanged once in `period` steps, during the next `delay`
-    /// steps. `self` is the cost if one part is exchanged once in that period while the workers wait.
+    /// The cost of streaming, in which the model is exchanged in `fragments` parts. Each part is exchanged once every
+    /// `period` steps, and the exchange overlaps the next `delay` steps. `self` must be the cost of exchanging one part
+    /// per period without overlap.
     ///
-    /// `stepSeconds` is the computation of the slowest worker. A part must arrive before the next one leaves.
+    /// `stepSeconds` is the slowest worker's computation time per step. A part must arrive before the next one leaves.
     func streamed(fragments: Int, delay: Int, period: Int, stepSeconds: Double) -> IterationCost {
         let wait = max(0, (seconds - stepSeconds) * Double(period) - Double(delay) * stepSeconds)
         return IterationCost(
@@ -105,11 +107,11 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         IterationCost(seconds: seconds + extra, bytes: bytes, gradients: gradients, staleness: staleness)
     }
 
-    /// The number of messages to and from servers, beyond which a run that measures a time is shortened.
+    /// A run that measures a cost is shortened if it would send more than this many messages to and from servers.
     package static let mostMessages = 1 << 20
 
-    /// The minimum number of floats in the small stand-in model that `measured` trains. The largest models get
-    /// more, so that the time of a byte stays within what clocks accept.
+    /// The minimum number of floats in the small stand-in model that `measured` trains. Very large models get a larger
+    /// stand-in, so that the scaled time per byte stays within the range that clocks accept.
     private static func fewestFloats(for parameters: Int) -> Int {
         min(parameters, max(64, parameters / 1_000_000_000))
     }
@@ -131,17 +133,16 @@ public struct IterationCost: Sendable, Encodable, Equatable {
         return options
     }
 
-    /// The cost of an iteration and the staleness, measured in a run in virtual time.
+    /// Measures the cost of an iteration, and the staleness, with a run in virtual time.
     ///
     /// The run trains a model of at most a few thousand floats, whose messages take as long as those of the real model.
-    /// Its beginning does not count, because all workers start at once, nor does its end, when the final model goes to
-    /// all workers. With a codec the result is an estimate, because the headers of messages are scaled as well.
+    /// The start of the run is excluded, because all workers start at once. So is the end, when the final model goes to
+    /// all workers. With a codec the result is an estimate, because message headers are scaled as well.
     public static func measured(
         of algorithm: Algorithm, parameters: Int, workers: Int, clock: ClockOptions,
         exchange: ExchangeOptions = ExchangeOptions()
     ) throws(InputError) -> IterationCost {
-        // These algorithms draw at random which workers meet, so the mean needs many rounds. Short vectors make them
-        // cheap.
+        // These algorithms pair workers at random, so the mean needs many rounds. Short vectors make the rounds cheap.
         let isDrawn = algorithm.facts.evaluates == .windows
         let size = min(
             parameters, isDrawn ? fewestFloats(for: parameters) : max(1_024, min(4_096, (1 << 18) / max(1, workers))))
@@ -151,11 +152,12 @@ public struct IterationCost: Sendable, Encodable, Equatable {
             problem: ModelSize(parameters: size), workers: workers, options: options)
         let gradients = forecast.gradients
         let isAsynchronous = algorithm.facts.evaluates.countsUpdates
-        // The number of rounds, in which each worker computes once.
+        // Choose the number of rounds. In one round, each worker computes one gradient.
         let affordable = max(32, mostMessages / (2 * max(1, forecast.servers) * workers))
         let fewest = min(affordable, clock.straggler != .none ? 512 : isAsynchronous ? 192 : 32)
         let rounds = isDrawn ? max(fewest, 32_768 / workers) : fewest
-        // A multiple of 16 periods, so that each of the 16 evaluations comes at the end of a period.
+        // Round the steps up to a multiple of 16 periods, so that each of the 16 evaluations comes at the end of a
+        // period.
         let (least, whole) = (isAsynchronous ? rounds * workers / gradients : rounds, 16 * forecast.period)
         let steps = (least + whole - 1) / whole * whole
         options.evaluationsPerEpoch = 16

@@ -26,7 +26,7 @@ public struct NetworkAdvice {
         self.codecSecondsPerMegabyte = codecSecondsPerMegabyte
     }
 
-    /// The clock for a candidate. Its predicted cost and its runs use the same one.
+    /// The clock for a candidate. The predicted cost and the training runs use the same clock.
     public mutating func clock(
         for candidate: Candidate, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> ClockOptions {
@@ -40,8 +40,8 @@ public struct NetworkAdvice {
         return clock
     }
 
-    /// The given or the measured seconds per megabyte of floats. Measured times are rounded, so that the advice is
-    /// reproducible.
+    /// The codec's seconds per megabyte of floats, as given by the caller or else measured. Measured times are rounded,
+    /// so that the advice is reproducible.
     private mutating func codingSeconds(_ codec: CodecConfiguration) throws(InputError) -> Double {
         if let codecSecondsPerMegabyte { return codecSecondsPerMegabyte }
         let name = codec.description
@@ -56,7 +56,8 @@ public struct NetworkAdvice {
         _ candidate: Candidate, workers: Int, over cost: NetworkCost, straggler: Straggler = .none
     ) throws(InputError) -> IterationCost {
         if straggler.isDrawn, let period = candidate.longPeriod {
-            // A simulation would draw the times of a thousand periods. Here each exchange waits for the slowest worker.
+            // A simulation would have to draw the times of a thousand periods. Instead, add the mean wait for the
+            // slowest worker.
             let factor = Self.slowestFactor(straggler, workers: workers, period: period)
             return try price(candidate, workers: workers, over: cost).delayed(by: (factor - 1) * computeSeconds)
         }
@@ -65,7 +66,7 @@ public struct NetworkAdvice {
             options.clock.kind = .virtual(cost)
             // Refuses the settings that a run would refuse.
             _ = try TrainingRun.forecast(problem: ModelSize(parameters: parameters), workers: workers, options: options)
-            // A run would take 16 periods of all workers.
+            // Use a formula, because a measuring run would take 16 long periods on every worker.
             let slowest = (0..<workers).map { straggler.factor(rank: $0, step: 0) }.max() ?? 1
             return try IterationCost(
                 of: plain, parameters: max(1, parameters / fragments), workers: workers,
@@ -77,7 +78,7 @@ public struct NetworkAdvice {
             clock: clock(for: candidate, over: cost, straggler: straggler), exchange: candidate.exchangeOptions)
     }
 
-    /// The mean factor of the worker that is slowest over `period` steps, averaged over about 2,048 steps.
+    /// The slowdown factor of the slowest worker within `period` steps, averaged over about 2,048 steps.
     private static func slowestFactor(_ straggler: Straggler, workers: Int, period: Int) -> Double {
         let rounds = max(1, 2_048 / period)
         var total = 0.0
@@ -90,8 +91,8 @@ public struct NetworkAdvice {
         return total / Double(rounds * period)
     }
 
-    /// The duration of a single iteration of a synchronous candidate, in seconds, from a closed form. Iterations in a
-    /// long run are never shorter. So a candidate that is too slow by this measure need not be simulated.
+    /// The seconds of one isolated iteration of a synchronous candidate, from a closed form. This is a lower bound on
+    /// the iterations of a long run, so a candidate that is already too slow here need not be simulated.
     private func alone(_ candidate: Candidate, workers: Int, over cost: NetworkCost) -> Double {
         let pattern = candidate.collective.flatMap(Pattern.init)
         let exchange = pattern?.closedForm(workers: workers, megabytes: Double(parameters) * 4e-6, over: cost)
@@ -105,11 +106,11 @@ public struct NetworkAdvice {
         case always, never
     }
 
-    /// Finds the bandwidth below which compression pays, including its coding time, or the latency above which gossip
-    /// pays.
+    /// Finds the break-even point of a candidate. For compression, this is the bandwidth below which it saves time,
+    /// coding included. For gossip, it is the latency above which it saves time.
     ///
-    /// The other properties of the network are those of `cost`, and all workers are equally fast. Returns nil for other
-    /// relaxations, whose cost does not depend on the network in this way, and for networks that are not uniform.
+    /// All other properties of the network come from `cost`, and all workers are equally fast. Returns nil for other
+    /// relaxations, and for networks whose links differ.
     public mutating func breakEven(
         _ candidate: Candidate, among all: [Candidate], workers: Int, over cost: NetworkCost
     ) throws(InputError) -> BreakEven? {
@@ -124,19 +125,20 @@ public struct NetworkAdvice {
             }
             return try price(candidate, workers: workers, over: cost).secondsPerGradient - least / Double(workers)
         }
-        /// Finds where `loss` becomes 0 between `without` and `with`, by the false position method. Infinite if the
-        /// candidate is faster even at `without`; nil if it is not faster even at `with`.
+        /// Finds the zero of `loss` between the parameter values `without` and `with`, by the false position method.
+        /// Returns infinity if the candidate is already faster at `without`, and nil if it is still not faster at
+        /// `with`.
         func boundary(
             _ without: Double, _ with: Double, _ network: (Double) throws(InputError) -> NetworkCost
         ) throws(InputError) -> Double? {
             var (a, b) = ((x: without, loss: try loss(network(without))), (x: with, loss: try loss(network(with))))
             if a.loss < 0 { return .infinity }
-            // A gain below one in a thousand does not count.
+            // Gains below 0.1% are ignored.
             let own = try price(candidate, workers: workers, over: network(with)).secondsPerGradient
             if b.loss >= -1e-3 * own { return nil }
             var (last, iterations) = (a.x, 0)
             while true {
-                // If the method is slow, bisection takes over, which always converges.
+                // If false position converges slowly, fall back to bisection, which always converges.
                 iterations += 1
                 let x = iterations > 60 ? (a.x + b.x) / 2 : (a.x * b.loss - b.x * a.loss) / (b.loss - a.loss)
                 let found = try loss(network(x))
@@ -166,11 +168,11 @@ public struct NetworkAdvice {
     /// Candidates whose time per gradient is at most this many times the shortest are too close to call.
     public static let slack = 1.25
 
-    /// The index of the mildest candidate whose time per gradient is at most `slack` times the shortest. `seconds` has the
-    /// times in the order of candidates.
+    /// The index of the mildest candidate whose time per gradient is at most `slack` times the shortest. `seconds` has
+    /// the times in the order of the candidates.
     ///
-    /// A relaxation may need more gradients, and only training can tell how many. So one that gains little is not
-    /// recommended.
+    /// A relaxation that gains little time is not recommended, because it may need more gradients, and only training
+    /// can tell how many.
     public static func choice(_ seconds: [Double]) -> Int {
         let fastest = seconds.min() ?? 0
         return seconds.firstIndex { $0 <= slack * fastest } ?? 0
@@ -183,26 +185,26 @@ public struct NetworkAdvice {
 /// The measured speed of a codec on this machine, with its standard error.
 @_documentation(visibility: internal)
 public struct CodingTime: Sendable, Equatable {
-    /// Seconds to encode or to decode a megabyte of floats (10^6 bytes, 4 per float): the mean of both.
+    /// The mean of the seconds to encode and to decode a megabyte of floats (10^6 bytes, 4 per float).
     public let secondsPerMegabyte: Double
     public let standardError: Double
 }
 
 extension CodecConfiguration {
-    /// Measures the seconds to encode or to decode a megabyte of floats (10^6 bytes, 4 per float): the mean of both.
+    /// Measures the mean of the seconds to encode and to decode a megabyte of floats (10^6 bytes, 4 per float).
     public func measuredSecondsPerMegabyte(elements: Int) throws(InputError) -> Double {
         try measuredCodingTime(elements: elements).secondsPerMegabyte
     }
 
     /// Measures the time to encode and decode vectors of normally distributed numbers.
     ///
-    /// The vectors have `elements` numbers, at most 2^18. The result is the mean over groups of short tries. Each group
-    /// counts with its fastest try, because other programs can only lengthen a try.
+    /// The vectors have `elements` numbers, at most 2^18. Short trials are run in groups, and the result is the mean of
+    /// each group's fastest trial. The fastest is used because other programs can only slow a trial down.
     public func measuredCodingTime(elements: Int) throws(InputError) -> CodingTime {
         try codingTime(elements: elements) { monotonicNanoseconds() }
     }
 
-    /// The same on the clock `now`, which returns nanoseconds. Tests pass a clock that only the codec moves.
+    /// Measures the coding time with the clock `now`, which returns nanoseconds. Tests pass a fake clock.
     package func codingTime(elements: Int, now: () -> UInt64) throws(InputError) -> CodingTime {
         let (groups, tries) = (8, 5)
         let count = min(elements, 1 << 18)
@@ -211,7 +213,7 @@ extension CodecConfiguration {
         let vector = (0..<count).map { _ in Float(stream.nextNormal()) }
         var bytes = [UInt8](repeating: 0, count: codec.maximumEncodedBytes)
         var decoded = vector
-        // A try encodes short vectors repeatedly, so that it is long enough for the clock.
+        // A trial encodes a short vector several times, so that it lasts long enough to be timed.
         let repeats = max(1, (1 << 16) / count)
         var fastest: [Double] = []
         do throws(CodecError) {

@@ -19,7 +19,7 @@ package struct OrderRate: Sendable {
         OrderRate(order: "blocks", error: "not known", source: ""),
     ]
 
-    /// What the rates assume.
+    /// The assumptions under which these rates hold.
     package static let conditions = """
         The rates are for strongly convex quadratics with M rows, large K and the best step size, without constants \
         and logarithms. That of shuffle-once is for one fixed permutation; the option also reorders its blocks in each \

@@ -17,19 +17,19 @@ public final class ProblemSurvey {
     /// A random sample of the rows, for measurements that take many gradients; nil to use all rows.
     private let sample: [Int]?
     private let gradients: any MinibatchGradients
-    /// The number of gradients, over all rows or the sample, that a descent or a power iteration may take.
+    /// The maximum number of full gradients (over all rows, or over the sample) for one descent or one power iteration.
     private let passes: Int
     private var known: Landmarks?
     private var knownSpreads = Found<EstimatedConstant>()
     private var knownErrors = Found<ProblemConstants.CodecErrors>()
 
-    /// The number of multiplications for a descent, which take a few seconds.
+    /// The number of multiplications that a descent may use. They take a few seconds.
     private static let budget = 6e9
-    /// The number of row gradients that take `budget` multiplications.
+    /// The number of single-row gradients that fit into `budget`.
     let affordableRows: Double
     private static let passes = 20...200
-    /// The largest number of rows to draw for a mean. For means over minibatches, a quarter of it is the largest number
-    /// of minibatches.
+    /// The maximum number of rows that are drawn to estimate a mean. A mean over minibatches draws at most a quarter as
+    /// many minibatches.
     let mostDraws: Int
 
     /// `start` is x_1, by default the problem's initial parameters for this seed. Throws if there is not enough memory.
@@ -44,8 +44,7 @@ public final class ProblemSurvey {
         self.seed = seed
         evaluator = try problem.makeEvaluator(team: team)
         let size = problem.summary.train
-        // In a neural network, each number of a row is multiplied by several parameters, not by one as in a linear
-        // model.
+        // A neural network multiplies each feature by several parameters, whereas a linear model multiplies it by one.
         let width = max(1, Double(problem.parameterCount) / Double(max(1, size.features)))
         let rowWork = max(1, Double(size.nonzeros) / Double(max(1, problem.rowCount)) * width)
         affordableRows = Self.budget / rowWork
@@ -93,7 +92,7 @@ public final class ProblemSurvey {
             workers: max(1, partitions.count), batchSize: batchSize, sampledRows: sample?.count)
     }
 
-    /// The two points, with the constants that do not depend on workers or codecs.
+    /// The start and the end of the descent, with the constants that do not depend on workers or codecs.
     private struct Landmarks {
         let points: [(x: [Float], place: ProblemConstants.Place)]
         let gap: EstimatedConstant
@@ -103,7 +102,7 @@ public final class ProblemSurvey {
         if let known { return known }
         let first = problem.hasHessian ? try lipschitz(at: start) : nil
         let descent = try descend(from: start, stepSize: first.map { 1 / max($0.value, 1e-30) })
-        // The error of the largest ratio is unknown.
+        // The standard error of the largest ratio is unknown, so it is given as 0.
         let ratio = EstimatedConstant(descent.largestRatio, standardError: 0)
         func place(
             _ name: String, _ x: [Float], _ lipschitz: EstimatedConstant
@@ -175,7 +174,8 @@ public final class ProblemSurvey {
         let size = max(1, norm(x.map { Double($0) }))
         var (value, residual) = (0.0, Double.infinity)
         for _ in 0..<passes {
-            // Large enough to keep rounding errors small, and small enough for the gradient to be nearly linear.
+            // The step of the central difference. It is large enough to keep rounding errors small, and small enough
+            // for the gradient to be nearly linear.
             let distance = min(1e-3 * size, value > 0 ? 1e-2 / value.squareRoot() : 1e-3 * size)
             var up = x
             var down = x
@@ -210,7 +210,7 @@ public final class ProblemSurvey {
     /// Minimises the loss by Nesterov's method. The momentum restarts when it leads uphill (O'Donoghue and Candes
     /// 2015).
     ///
-    /// The decrease of the loss in the second half of the passes is the standard error of the gap.
+    /// The loss decrease during the second half of the passes serves as the standard error of the gap f(x_1) - f*.
     private func descend(from start: [Float], stepSize: Double?) throws(InputError) -> Descent {
         let step = stepSize ?? problem.automaticStepSize
         var x = start.map { Double($0) }
@@ -269,8 +269,9 @@ public final class ProblemSurvey {
         return EstimatedConstant(value, standardError: 1e-6 * value)
     }
 
-    /// Measures varsigma^2 = (1/N) sum_n norm(f'_n(x) - f'(x))^2, where f'_n is the gradient over all rows of worker n,
-    /// weighted by their number, and f' is the mean of the f'_n: the gradient over all rows.
+    /// Measures how much the workers' data differ: varsigma^2 = (1/N) sum_n norm(f'_n(x) - f'(x))^2. Here f'_n is the
+    /// gradient over worker n's rows, weighted by their number. f' is the mean of the f'_n, which is the gradient over
+    /// all rows.
     private func spreadVariance(
         at x: [Float], _ partitions: [[Range<Int>]]
     ) throws(InputError) -> EstimatedConstant {
@@ -331,7 +332,7 @@ extension ProblemSurvey {
     func errors(
         of configuration: CodecConfiguration, at x: [Float], batchSize: Int
     ) throws(InputError) -> ProblemConstants.CodecErrors {
-        // A gradient over more random rows than the data have would hardly differ from one over all rows.
+        // Limit the batch to the size of the data. A larger random batch would hardly differ from the full gradient.
         let batchSize = min(batchSize, problem.rowCount)
         let affordable = min(1e8 / Double(x.count), affordableRows / Double(batchSize))
         let draws = max(32, min(mostDraws / 4, Int(affordable)))

@@ -38,14 +38,15 @@ public struct RateForecast: Sendable {
     /// The bound on (1/T) sum norm(f'(x_t))^2 with the corrected step size.
     public var bound: RateBound { theorem.bound(constants, iterations: iterations) }
 
-    /// The number of iterations after which the theorem guarantees that (1/T) sum norm(f'(x_t))^2 is at most
-    /// `accuracy`, and the cause of the largest term in that bound.
+    /// Returns the number of iterations after which the theorem guarantees (1/T) sum norm(f'(x_t))^2 <= `accuracy`.
+    /// Also returns the cause of the bound's largest term.
     public func reaching(_ accuracy: Double) -> (iterations: Double, dominant: RateCause) {
         let needed = theorem.iterations(to: accuracy, constants)
         return (needed, theorem.bound(constants, iterations: needed).dominant)
     }
 
-    /// The forecast with sqrt((N - 1) tau) in place of tau; nil unless tau, the largest delay, is above the mean delay.
+    /// A tighter forecast that replaces the largest delay tau by sqrt((N - 1) tau); nil unless tau exceeds the mean
+    /// delay.
     ///
     /// One slow worker makes tau large even if most delays are short, so the theorem is pessimistic. In the sum over t
     /// of (4.9), norm(f'(x_s))^2 occurs once for each gradient in flight at s. There are at most N - 1 of them, not
@@ -113,12 +114,12 @@ extension ProblemSurvey {
         }
         var seconds = steps.seconds
         if seconds == nil, !isAlone, options.clock.kind.cost?.links != nil, options.clock.computeSeconds != nil {
-            // Asynchronous workers on different links follow no formula.
+            // There is no formula for asynchronous workers on different links, so a short run measures the time.
             seconds = try IterationCost.measured(
                 of: algorithm, parameters: problem.parameterCount, workers: workers, clock: options.clock
             ).seconds
         }
-        // One worker without a delay makes the steps of SGD, whose theorem has smaller constants.
+        // One worker without a delay is plain SGD, whose theorem has smaller constants.
         let isSGD = isAsynchronous && workers == 1 && tau == 0
         return RateForecast(
             algorithm: algorithm, theorem: isSGD ? .stochasticGradient : theorem, constants: constants, problem: found,
@@ -129,8 +130,8 @@ extension ProblemSurvey {
         )
     }
 
-    /// rho of the mixing matrix W. If models are averaged every H steps instead, they drift as far apart as with
-    /// rho / (1 - rho) = H - 1, so rho is 1 - 1 / H.
+    /// Returns rho, the second-largest eigenvalue modulus of the mixing matrix W. Averaging every H steps is treated as
+    /// rho = 1 - 1 / H, because the models then drift equally far apart: rho / (1 - rho) = H - 1.
     private func rho(_ steps: StepForecast) throws(InputError) -> Double {
         if let apart = steps.stepsUntilMixed { return 1 - 1 / Double(apart) }
         guard let mixing = steps.mixing else {
@@ -142,8 +143,8 @@ extension ProblemSurvey {
         return rho
     }
 
-    /// tau, the largest delay: the algorithm's own limit, or the largest delay of a short run on the modelled clock.
-    /// With neither it is N - 1, the delay of equally fast workers.
+    /// Returns tau, the largest delay. It is the algorithm's own limit, or else the largest delay in a short run on the
+    /// modelled clock. If neither exists it is N - 1, the delay of equally fast workers.
     private func delay(
         _ steps: StepForecast, _ options: TrainingOptions, workers: Int
     ) throws(InputError) -> Double {

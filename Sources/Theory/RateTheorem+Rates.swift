@@ -51,7 +51,8 @@ extension RateTheorem {
         case .gradientDescent: return [(.start, l)]
         case .stochasticGradient: return [(.start, l), (.noise, c.noise * (t * l / n).squareRoot())]
         case .compression:
-            // The term with sigma_c is divided in proportion to the two variances that make up sigma_c^2.
+            // Split the sigma_c term between sampling noise and codec noise, in proportion to their shares of
+            // sigma_c^2.
             let variances = [c.noise * c.noise / n, (1 + 1 / n) * c.codecNoise * c.codecNoise]
             let sum = variances[0] + variances[1]
             let term = sum > 0 ? (t * l / sum).squareRoot() : 0
@@ -148,14 +149,14 @@ extension RateTheorem {
 private func square(_ x: Double) -> Double { x * x }
 
 extension ProblemConstants {
-    /// The constants for a theorem. Each is the largest value that was measured at any of the places.
+    /// The constants for a theorem. Each is the largest value that was measured at any point of the survey.
     ///
     /// - Parameters:
     ///   - batchSize: the rows per gradient, which determine sigma.
     ///   - workers: N, the number of such gradients per iteration.
-    ///   - codec: the codec that determines sigma', by its description.
-    ///   - withFeedback: whether sigma' is for error feedback. It is infinite if the errors grow without limit.
-    ///   - rho: rho of the mixing matrix.
+    ///   - codec: the description of the codec that determines sigma'.
+    ///   - withFeedback: whether the codec has error feedback. Then sigma' is infinite if the errors keep growing.
+    ///   - rho: the second-largest eigenvalue modulus of the mixing matrix.
     ///   - delay: tau, the largest delay.
     public func theorem(
         batchSize: Int, workers: Int = 1, codec: String? = nil, withFeedback: Bool = false, rho: Double = 0,

@@ -1,8 +1,10 @@
 // Searches a geometric ladder of step sizes for the best one. Any thread may use it.
 
-/// The search of the pilot, of `--tune` and of `advise`. It widens its range until the best step size is well inside.
+/// The step size search that pilot runs, `--tune` and `advise` share. It widens its range until the best step size is
+/// not at an edge.
 ///
-/// Step sizes are rungs of a ladder, with the first one at 0. The caller makes the trials, and says which is best.
+/// The step sizes are numbered like the rungs of a ladder, and the search starts at rung 0. The caller runs the trials
+/// and says which is best.
 package struct StepSizeSearch: Sendable {
     package enum Outcome: Sendable {
         case usable
@@ -15,14 +17,15 @@ package struct StepSizeSearch: Sendable {
     private let rungs: ClosedRange<Int>
     private let (below, above): (Int, Int)
 
-    /// `below` and `above` count the neighbours of the best rung that must be tried before the search ends.
+    /// The search ends once it has tried `below` rungs under the best one and `above` rungs over it.
     package init(rungs: ClosedRange<Int>, below: Int, above: Int) {
         self.rungs = rungs
         self.below = below
         self.above = above
     }
 
-    /// The rungs that are needed now, the higher ones first; empty at the end. `best` is nil if no trial was usable.
+    /// Returns the rungs to try next, higher ones first; empty when the search is finished. `best` is nil if no trial
+    /// was usable.
     package func next(after tried: [Int: Outcome], best: Int?) -> [Int] {
         guard let (lowest, outcome) = tried.min(by: { $0.key < $1.key }) else { return [0, 1].filter(rungs.contains) }
         let higher = best.map { (($0 + 1)..<($0 + 1 + above)).prefix { tried[$0] != .tooLarge } } ?? 0..<0
@@ -30,7 +33,8 @@ package struct StepSizeSearch: Sendable {
         return (Array(higher) + lower).filter { tried[$0] == nil && rungs.contains($0) }
     }
 
-    /// Makes one trial after the other, and returns the best rung. `trial` also says whether it is the best so far.
+    /// Runs the trials one after the other, and returns the best rung. `trial` also reports whether its rung is the
+    /// best so far.
     @discardableResult package func run(_ trial: (_ rung: Int) throws -> (Outcome, isBest: Bool)) rethrows -> Int? {
         var (tried, best) = ([Int: Outcome](), Int?.none)
         while let rung = next(after: tried, best: best).first {

@@ -6,14 +6,14 @@ public import Platform
 internal import SwitchModel
 public import Training
 
-/// Trains a problem with different candidates until the same target loss, each with its own best step size.
+/// Trains a problem to the same target loss with different candidates, each with its own best step size.
 @_documentation(visibility: internal)
 public struct TargetRuns {
     private let problem: any MinibatchProblem
     private let team: WorkerTeam
     private let batchSize: Int
     private let seed: UInt64
-    /// The epochs of synchronous SGD that determine the target loss. Candidates get four times as many.
+    /// The number of epochs of synchronous SGD that determine the target loss. Candidates get four times as many.
     private let epochs: Int
     /// The step size at which searches begin. `init` sets it to the best one for synchronous SGD.
     private var stepSize: Double
@@ -21,19 +21,20 @@ public struct TargetRuns {
     public private(set) var targetLoss: Double
     private var found: [String: Outcome] = [:]
 
-    /// When a run reached the target loss. Searches interpolate the loss linearly between two evaluations.
+    /// The point at which a run reached the target loss. Searches interpolate the loss linearly between two
+    /// evaluations.
     public struct Progress: Sendable, Encodable {
         public let updates: Double
         /// Seconds of virtual time.
         public let seconds: Double
-        /// The mean over the run.
+        /// The mean time of an iteration over the whole run.
         public let secondsPerIteration: Double
         public let stepSize: Double
         /// The number of evaluations per epoch that gives about 50 evaluations until the target loss.
         public let evaluationsPerEpoch: Int
 
-        /// The progress at the end of the update in which the target was reached. Searches use the fractional number of
-        /// updates instead, because it distinguishes step sizes that need equally many whole updates.
+        /// The progress rounded up to a whole number of updates. Searches use the fractional number instead, because it
+        /// breaks ties between step sizes.
         fileprivate var whole: Progress {
             guard updates > 0 else { return self }
             let end = updates.rounded(.up)
@@ -89,7 +90,7 @@ public struct TargetRuns {
         self.targetLoss = targetLoss ?? least + 0.01 * (start - least)
     }
 
-    /// Advice needs only the order of magnitude of a step size, so its rungs are a factor of 4 apart. A trial is usable
+    /// Searches step sizes a factor of 4 apart, because advice needs only the order of magnitude. A trial is usable
     /// only if it beats all earlier ones.
     private static func search(from size: Double, _ trial: (Double) throws -> StepSizeSearch.Outcome) throws {
         try StepSizeSearch(rungs: -4...4, below: 1, above: 1).run { rung in
@@ -180,10 +181,10 @@ public struct TargetRuns {
         return best?.whole
     }
 
-    /// Trains with one step size until the target loss, or until `isOver` returns true for the run's updates and
-    /// seconds. In the latter case, `isSlow` tells whether the loss had decreased.
+    /// Trains with one step size until the target loss is reached, or until `isOver` returns true for the run's updates
+    /// and seconds. If `isOver` ends the run, the result's `isSlow` tells whether the loss had decreased.
     ///
-    /// With `evaluationsPerEpoch`, the result is the run's own time to the target, which `relaxed train` also reports.
+    /// With `evaluationsPerEpoch`, the time to the target is the one that `relaxed train` would report.
     private func progress(
         _ candidate: Candidate, workers: Int, _ stepSize: Double, clock: ClockOptions, collective: String?,
         evaluationsPerEpoch: Int? = nil, isOver: (Double, Double) -> Bool, _ show: (TrainingProgress) -> Void

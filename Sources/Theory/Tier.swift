@@ -1,11 +1,11 @@
-/// The groups in which advice compares candidates. Seconds can rank candidates of one tier, but only training can tell
-/// whether a higher tier is worth its relaxation.
+/// The groups within which `advise` ranks candidates. Time per gradient is enough to rank the candidates of one tier.
+/// Only training can tell whether a more relaxed tier is better.
 package enum Tier: String, CaseIterable, Encodable {
     case exact = "exact gradients"
     case compressed
     case localSteps = "local steps"
 
-    /// Nil for gossip and asynchrony.
+    /// The tier of a relaxation; nil for gossip and asynchrony.
     package init?(_ relaxation: Relaxation) {
         switch relaxation {
         case .none: self = .exact

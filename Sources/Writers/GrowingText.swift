@@ -1,4 +1,4 @@
-// Writes long texts to a file piece by piece, because a drawing of a million messages would take too much memory. Only
+// Writes long texts to a file piece by piece, because a drawing of a million messages would not fit into memory. Only
 // one thread may use each value.
 
 package import Platform
@@ -13,8 +13,8 @@ package struct GrowingText: ~Copyable {
 
     package init() { file = nil }
 
-    /// Writes to a new file. `commit` replaces the file at `path` with it. Error messages name `option`, the option
-    /// that gave the path.
+    /// Writes to a temporary file, which `commit` moves to `path`. `option` is the command-line option that gave the
+    /// path; error messages name it.
     package init(replacing path: String, option: String) throws {
         file = try AtomicFile(replacing: path, option: option)
     }

@@ -10,7 +10,7 @@ package enum HTML {
             .replacing(scalar: ">", with: "&gt;").replacing(scalar: "\"", with: "&quot;")
     }
 
-    /// The beginning of a standalone SVG drawing on a white background. `content` has its styles and definitions.
+    /// The opening tags of a standalone SVG drawing with a white background. `content` has its styles and definitions.
     package static func drawing(_ title: String, width: String, height: String, fontSize: Int, _ content: String)
         -> String
     {

@@ -2,7 +2,7 @@
 
 import Glibc
 
-/// The conversions behind `Quantity`, which documents them.
+/// Implements the number formats of `Quantity`. They are documented there.
 package enum NumberText {
     package static func number(_ value: Double, digits: Int = 4) -> String {
         guard value.isFinite else { return nonFinite(value) }

@@ -10,7 +10,7 @@ struct RingSteps {
         case allGather = "all-gather"
     }
 
-    /// For each of the timeline's passages.
+    /// The chunk and the phase of each message in `Timeline.passages`.
     let steps: [(chunk: Int, phase: Phase)]
 
     init(of timeline: Timeline) {

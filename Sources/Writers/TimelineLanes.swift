@@ -7,8 +7,8 @@ struct TimelineLanes {
     enum Kind: String {
         /// A posted message waits until the receiving port is free.
         case waiting
-        /// The latency of the switch. `pipelined` ports are not occupied during this time, and only receive lanes show
-        /// it.
+        /// A message spends the switch's latency in transit. `pipelined` ports are free during this time, and only
+        /// receive lanes show it.
         case latency
         /// A message is transferred.
         case transfer
@@ -18,7 +18,7 @@ struct TimelineLanes {
         case coding
         /// A stage of an iteration, which may take no time.
         case stage
-        /// An activity of a worker, in a time without a gradient or coding of its own.
+        /// A worker does something other than computing a gradient or coding, according to its activity log.
         case activity
     }
 
@@ -31,9 +31,8 @@ struct TimelineLanes {
         let kind: Kind
         let start: Double
         let end: Double
-        /// The index of the message in `Timeline.passages`. In a processor's lane, it is the index of the work in
-        /// `Timeline.work`, and in a lane of stages the index in `Timeline.stages`. An activity has its index in
-        /// `Timeline.spans`.
+        /// The index of the item that the segment shows. It points into `Timeline.passages` for a message,
+        /// `Timeline.work` for a computation, `Timeline.stages` for a stage, and `Timeline.spans` for an activity.
         let index: Int
     }
 
@@ -111,8 +110,8 @@ struct TimelineLanes {
         for rank in 0..<timeline.ranks { fill(rank, until: .infinity) }
     }
 
-    /// Adds the messages of a network with `access` or `site` lines. A lane shows when its own port is busy, which may
-    /// end long before the message arrives.
+    /// Adds the messages of a network whose description has `access` or `site` lines. Each lane shows when its own port
+    /// is busy, which may end long before the message arrives.
     private mutating func addHolds(of timeline: Timeline, over links: NetworkLinks) {
         let passages = timeline.passages
         let holds = passages.map {
@@ -128,7 +127,8 @@ struct TimelineLanes {
             lanes[lane].append(.waiting, from: passage.at, to: passage.start, index: index)
             add(holds[index].send, of: index, from: passage.start, to: lane)
         }
-        // With sites, a message can also wait after its start. The receiver's lane shows it later by that time.
+        // On a network with sites, a message can also wait on its way. The receiver's lane shifts the message by that
+        // wait.
         let starts = passages.map {
             let seconds = timeline.cost.between($0.from, $0.to).messageSeconds(megabytes: $0.megabytes)
             return links.site == nil ? $0.start : max($0.start, $0.end - seconds)
@@ -143,7 +143,7 @@ struct TimelineLanes {
 }
 
 extension Timeline {
-    /// The activities of all ranks; empty if they have kept no logs.
+    /// The logged activities of all ranks; empty if the ranks kept no logs.
     var spans: [RunActivities.Span] { activities?.spans ?? [] }
 }
 

@@ -107,7 +107,8 @@ extension Timeline {
                     if stage.start == stage.end { (start, width) = (stage.kind == .fetch ? start : start - 4, 4) }
                     style = stage.kind.rawValue
                     tooltip = "\(HTML.escaped(stage.name)), start \(stage.start) s, end \(stage.end) s"
-                    // The last word is enough to tell gradients from models.
+                    // If the full name of a communication stage does not fit, use its last word, such as "gradients" or
+                    // "models".
                     let short = stage.kind == .communicate ? String(stage.name.split(separator: " ").last ?? "") : style
                     label = [stage.name, short].first { 6 * Double($0.count) <= width }.map { HTML.escaped($0) }
                 } else if segment.kind == .activity {
@@ -153,9 +154,9 @@ extension Timeline {
         svg += "</svg>\n"
     }
 
-    /// `value` with at most two decimals, without trailing zeros. It must not be negative, and must be below 2^53.
+    /// Formats `value` with at most two decimals and no trailing zeros. It must be at least 0 and below 2^53.
     ///
-    /// Faster than `NumberText`, because a drawing has five such numbers for each message.
+    /// This is faster than `NumberText`, which matters because a drawing has five such numbers for each message.
     package static func hundredths(_ value: Double) -> String {
         let (whole, rest) = Int((value * 100).rounded()).quotientAndRemainder(dividingBy: 100)
         if rest == 0 { return String(whole) }

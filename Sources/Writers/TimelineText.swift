@@ -58,7 +58,7 @@ extension Timeline {
     private func axisLine(_ axis: TimelineAxis, columns: Int, column: (Double) -> Int) -> String {
         var line: [Character] = []
         for mark in axis.marks {
-            // A label is to the right of its mark, but to the left at the end of the line.
+            // A label goes to the right of its mark, or to the left if the line ends there.
             let place = 1 + column(mark)
             let label = axis.label(mark) + (mark == axis.marks.first ? " " + axis.unit : "")
             let isAtEnd = place + 1 + label.count > columns + 2

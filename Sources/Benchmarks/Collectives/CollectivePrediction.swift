@@ -12,7 +12,7 @@ extension CollectiveSweep {
         return boundingPattern?.messageCount(workers: workers, updates: 0) ?? 0
     }
 
-    /// With a codec, the pattern of the same exchange without it.
+    /// The collective's message pattern. For a compressed collective, this is the pattern of the uncompressed exchange.
     private var boundingPattern: Pattern? {
         guard case .compressed(let compressed, _) = collective else { return collective.pattern }
         return compressed.pattern ?? .ringAllReduce
@@ -24,8 +24,8 @@ extension CollectiveSweep {
         return UInt64(before)..<UInt64(before + iterations[size])
     }
 
-    /// Predicts how long each of these steps of the straggler model takes without a codec, in seconds. It lasts from
-    /// the common beginning until all computations have finished and the last message has arrived.
+    /// Predicts the seconds of one iteration, without a codec, for each of the straggler model's `steps`. An iteration
+    /// lasts from the common start until all computations have finished and the last message has arrived.
     ///
     /// - Precondition: the collective sends messages.
     package func predictedSeconds(over cost: NetworkCost, bytes: Int, steps: Range<UInt64>) -> [Double] {
@@ -51,7 +51,7 @@ extension CollectiveSweep {
     }
 }
 
-/// The messages of `pairs`.
+/// The messages of the `pairs` benchmark, in which each rank exchanges its vector with one partner.
 private struct PairPrograms: RankPrograms {
     let rankCount: Int
     let megabytes: Double

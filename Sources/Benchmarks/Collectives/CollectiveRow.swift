@@ -3,7 +3,7 @@
 package import Platform
 import SwitchModel
 
-/// One collective at one size in one round. Each round has threads and memory of its own.
+/// The measurements of one collective at one size, in one round. Each round has its own threads and memory.
 package struct CollectiveRound: Sendable {
     /// The time of each iteration. On the native clock it is the mean of the ranks' times. On modelled clocks it is the
     /// time until the last rank has finished.
@@ -17,11 +17,11 @@ package struct CollectiveRound: Sendable {
     let compressionRatio: Double?
 }
 
-/// One collective at one size, over all rounds.
+/// The measurements of one collective at one size, combined over all rounds.
 package struct CollectiveRow: Sendable {
     package let algorithm: SweptCollective
     package let workers: Int
-    /// The number of groups of `hierarchical`.
+    /// The number of groups, if the collective is the hierarchical AllReduce.
     package let groups: Int?
     package let bytes: Int
     package let iterations: Int
@@ -32,11 +32,12 @@ package struct CollectiveRow: Sendable {
     /// The ranks with the smallest and the largest median time.
     package let fastest: (rank: Int, seconds: Double)
     package let slowest: (rank: Int, seconds: Double)
-    /// The largest delay, in each iteration, with which a wait for the wall clock ended. Empty on other clocks.
+    /// For each iteration, the longest time by which a wait overshot its deadline. Empty unless the clock is `wall`.
     package let lateSeconds: [Double]
-    /// The number of wrong elements in a separate, checked run; nil if there was none.
+    /// The number of wrong elements in a separate verification run; nil if there was no such run.
     package let wrong: Int?
-    /// With a codec: how many times smaller the messages of rank 0 are, and |result - mean|^2 / |mean|^2 in the checked run.
+    /// These two are nil without a codec. `compressionRatio` says how many times smaller rank 0's messages are.
+    /// `relativeSquaredError` is |result - mean|^2 / |mean|^2 in the verification run.
     package let compressionRatio: Double?
     package let relativeSquaredError: Double?
     /// The memcpy rate of the slowest worker while all workers copy vectors of this size; nil on modelled clocks and for
@@ -44,10 +45,10 @@ package struct CollectiveRow: Sendable {
     package let copyBytesPerSecond: Double?
     /// The median time that the switch model predicts. Modelled clocks only.
     package let predictedSeconds: Double?
-    /// Where its ranks ran; nil unless the benchmark compares distances.
+    /// The cores on which the ranks ran; nil unless the benchmark compares several placements.
     package var compared: Placement?
 
-    /// `rounds` is not empty. Its first round has the check.
+    /// Combines `rounds`, which must not be empty. The result of the verification is taken from the first round.
     package init(_ rounds: [CollectiveRound], of sweep: CollectiveSweep, bytes: Int, predictedSeconds: Double?) {
         algorithm = sweep.collective
         workers = sweep.workers

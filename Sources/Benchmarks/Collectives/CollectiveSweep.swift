@@ -20,17 +20,17 @@ package struct CollectiveSweep: Sendable {
     /// The number of timed iterations for each size, in one round.
     package var iterations: [Int] = []
     package let warmups: Int
-    /// The number of messages and computations in the timeline, which only the virtual clock records.
+    /// The number of messages and computations to keep in the timeline. Only the virtual clock records a timeline.
     let keptEvents: Int
     /// After this time, the remaining timed iterations of a size are skipped. One always runs.
     package var secondsPerSize = Double.infinity
-    /// The same for the warm-up iterations.
+    /// After this time, the remaining warm-up iterations of a size are skipped.
     package var warmupSeconds = Double.infinity
     /// The processes among which the ranks are divided; nil for this process alone.
     package var processes: RankLayout?
     /// The groups, which `hierarchical` requires.
     package var hierarchy: Hierarchy?
-    /// The seed of a codec and of its input, and the codec's time on a modelled clock.
+    /// The seed of the codec and of its input.
     package var seed: UInt64 = 1
     package var codecTime = CodecTime.measured
 
@@ -47,10 +47,12 @@ package struct CollectiveSweep: Sendable {
         (self.warmups, self.keptEvents) = (warmups, keptEvents)
     }
 
-    /// Where the time limits have cut the iterations of one size. Iterations count from the first warm-up.
+    /// The iterations at which the time limits ended the warm-up and the timing of one size. Iterations are counted
+    /// from the first warm-up.
     ///
-    /// Relaxed: rank 0 stores the number of an iteration before the barrier that begins it, and the others load it
-    /// after that barrier. A larger number, which they may see early, does not change what they do.
+    /// Relaxed ordering suffices: rank 0 stores an iteration's number before the barrier that begins that iteration,
+    /// and the other ranks load it after the barrier. They may see a later iteration's number early, but that does not
+    /// change what they do.
     private final class Cuts: Sendable {
         let firstTimed = Atomic(Int.max)
         let end = Atomic(Int.max)
@@ -67,7 +69,7 @@ package struct CollectiveSweep: Sendable {
 
         init() {}
 
-        /// Rows need the codec's figures only from rank 0, so they do not travel.
+        /// The message has no codec metrics, because the results need only those of rank 0.
         init(from message: inout ControlMessage) {
             starts = message.takeAll()
             ends = message.takeAll()
@@ -81,8 +83,8 @@ package struct CollectiveSweep: Sendable {
         }
     }
 
-    /// The number of further vectors that a rank needs: two for the vectors of its neighbours in a ring exchange,
-    /// otherwise one as the target of the memcpy measurement. Modelled clocks need one only to check a codec.
+    /// The number of extra vectors that a rank needs. A ring exchange needs two, for the neighbours' vectors. Other
+    /// collectives need one, as the target of the memcpy measurement. Modelled clocks need one only to check a codec.
     private var others: Int { clock.isModel && collective.codec == nil ? 0 : collective == .ringExchange ? 2 : 1 }
 
     /// The approximate memory for the ranks' vectors and the messages between them.
@@ -101,8 +103,8 @@ package struct CollectiveSweep: Sendable {
             codecTime: clock.isModel ? codecTime : .none)
     }
 
-    /// Runs one round, and returns a result for each size. `placement` is that of this process's ranks; nil if it has
-    /// none. Of several processes, only process 0 gets results.
+    /// Runs one round, and returns a result for each size. `placement` places this process's ranks; it is nil if the
+    /// process has no ranks. If there are several processes, only process 0 gets results.
     package func run(placement: Placement?, isChecked: Bool) throws -> (round: [CollectiveRound], timeline: Timeline?) {
         let fabric = try Fabric(
             count: collective.ranks(workers: workers), clock: clock, straggler: straggler, placement: placement,
@@ -215,7 +217,7 @@ package struct CollectiveSweep: Sendable {
         cuts.end.store(max(iteration, warmups + Int(number[0])) + 1, ordering: .relaxed)
     }
 
-    /// Times a memcpy of the vector, the limit for a collective, while all workers copy.
+    /// Times a memcpy of the vector while all workers copy. This is the speed limit of a collective.
     private func measureCopy(
         _ communicator: Communicator, from source: FloatVector, to target: FloatVector, _ count: Int
     ) throws -> [Double] {

@@ -6,10 +6,10 @@ import Kernels
 import Messaging
 import Platform
 
-/// The mean of the workers' compressed vectors. These have heavy-tailed random numbers, as gradients have.
+/// Averages the workers' compressed vectors. The vectors hold heavy-tailed random numbers, which resemble gradients.
 @safe final class CompressedAllReduce: TimedCollective {
-    /// A longer vector repeats the numbers, because drawing them would take longer than the benchmark. The period is
-    /// prime, so that no two buckets or rows of a codec are equal.
+    /// The random numbers repeat after this many elements, because drawing more would take longer than the benchmark.
+    /// The period is prime, so that no two buckets or rows of a codec are equal.
     private static let period = 65_521
 
     private let average: CompressedAverage
@@ -36,7 +36,8 @@ import Platform
         average.encodedBytes > 0 ? Double(average.uncompressedBytes) / Double(average.encodedBytes) : nil
     }
 
-    /// Each iteration begins at another number. Otherwise the processor would learn to predict the codec's branches.
+    /// Each iteration starts at a different offset in the random numbers. Otherwise the processor would learn to
+    /// predict the codec's branches.
     func prepare(iteration: Int) {
         unsafe numbers.withUnsafeBufferPointer { numbers in
             var (from, to) = (61 * (iteration & 15), 0)
@@ -53,7 +54,7 @@ import Platform
         return communicator.now
     }
 
-    /// An element is wrong if it is not finite, or differs from that of rank 0.
+    /// Counts the elements that are not finite or that differ from rank 0's result.
     func check() throws -> CollectiveCheck {
         let (vector, spare) = unsafe (vector, spare)
         prepare(iteration: 0)
@@ -68,7 +69,7 @@ import Platform
         }
         _ = unsafe spare.update(fromContentsOf: vector)
         try unsafe communicator.broadcast(spare)
-        // A dedicated server keeps the mean as it was before the second compression.
+        // A dedicated server is not compared, because it keeps the mean from before the second compression.
         if communicator.rank == average.workers { return CollectiveCheck(wrong: 0) }
         let wrong = (0..<vector.count).count { i in unsafe !vector[i].isFinite || vector[i] != spare[i] }
         return CollectiveCheck(wrong: wrong, relativeSquaredError: norm > 0 ? error / norm : nil)

@@ -6,7 +6,7 @@ import Messaging
 import Platform
 import SwitchModel
 
-/// A collective whose result is exact for whole numbers.
+/// A collective without a codec. Its result can be checked exactly if the inputs are whole numbers.
 @safe final class ExactCollective: TimedCollective {
     private let collective: SweptCollective
     private let workers: Int
@@ -38,7 +38,7 @@ import SwitchModel
         case .allGather: try unsafe communicator.allGather(vector)
         case .broadcast: try unsafe communicator.broadcast(vector)
         case .barrier: try communicator.barrier()
-        // Only the call itself counts, not our lock around it.
+        // Only the MPI call is timed, without our lock around it.
         case .library: return start + (unsafe communicator.libraryAllReduce(vector))
         case .ringExchange, .pairs:
             try unsafe exchange { place, _, found in
@@ -70,7 +70,7 @@ import SwitchModel
     /// sum is at most 2^24, up to which float32 represents every whole number.
     private func factor(_ rank: Int) -> Int { 1 + rank % max(1, (1 << 25) / (31 * workers) - 1) }
 
-    /// Uses whole numbers that differ by rank and element.
+    /// Checks the result on inputs of whole numbers, which differ by rank and by element.
     func check() throws -> CollectiveCheck {
         let (rank, vector) = unsafe (communicator.rank, vector)
         let own = factor(rank)

@@ -4,8 +4,8 @@ package import Platform
 package import SwitchModel
 
 extension Hierarchy {
-    /// A group for each socket of the workers, else for each node, else for each L3 cache: the first of these that
-    /// gives several equal groups of several workers. Otherwise about sqrt(N) groups of consecutive ranks.
+    /// Groups the workers by socket, by memory node or by L3 cache. It uses the first of these that gives several equal
+    /// groups of several workers. If none does, it makes about sqrt(N) groups of consecutive ranks.
     package init(following workers: [Placement.Worker], at place: String) throws(InputError) {
         let parts: [(Placement.Worker) -> Int?] = [\.package, \.node, \.cache]
         let found = parts.map { part in

@@ -4,10 +4,10 @@ package import Collectives
 package import Compression
 package import SwitchModel
 
-/// AllReduce with one of its algorithms, or another collective.
+/// A collective that the benchmark can time: one of the AllReduce algorithms, or another exchange.
 package enum SweptCollective: Hashable, Sendable {
     case allReduce(AllReduceAlgorithm)
-    /// AllReduce within groups, then between them. Without a number, the groups follow the placement.
+    /// AllReduce within groups, then between them. If `groups` is nil, the groups follow the workers' placement.
     case hierarchical(groups: Int?)
     /// The mean of compressed vectors, with all encoding and decoding.
     case compressed(CompressedCollective, CodecConfiguration)
@@ -54,7 +54,7 @@ package enum SweptCollective: Hashable, Sendable {
     /// The name, and the codec if there is one.
     package var label: String { name + (codec.map { " \($0)" } ?? "") }
 
-    /// Whether it sends messages, to which a modelled clock gives a time.
+    /// Whether the collective sends messages. A modelled clock charges time only for messages.
     package var sendsMessages: Bool { ![.allReduce(.direct), .barrier, .library].contains(self) }
 
     package func ranks(workers: Int) -> Int {
@@ -62,11 +62,11 @@ package enum SweptCollective: Hashable, Sendable {
         return pattern?.ranks(workers: workers) ?? workers
     }
 
-    /// The number of ranks whose times count. They are the first ones.
+    /// The number of ranks that take part, counted from rank 0. Only their times are reported.
     func busyRanks(workers: Int) -> Int { self == .pairs ? max(1, workers / 2 * 2) : ranks(workers: workers) }
 
-    /// The ratio of busbw to algbw: the least number of vectors that each worker must move (nccl-tests,
-    /// PERFORMANCE.md).
+    /// The ratio of bus bandwidth to algorithm bandwidth, as defined in PERFORMANCE.md of nccl-tests. It is the minimum
+    /// number of vectors that each worker must transfer.
     package func busFactor(workers: Int) -> Double {
         let others = Double(workers - 1) / Double(workers)
         return switch self {

@@ -10,7 +10,7 @@ protocol TimedCollective {
     func perform(from start: Double, iteration: Int) throws -> Double
     /// Performs the collective once more, on a vector for which the result is known.
     func check() throws -> CollectiveCheck
-    /// The size of the floats that this rank has encoded, divided by that of the messages; nil without a codec.
+    /// The bytes of the floats that this rank has encoded, divided by the bytes of the messages; nil without a codec.
     var compressionRatio: Double? { get }
 }
 
@@ -18,7 +18,7 @@ extension TimedCollective {
     var compressionRatio: Double? { nil }
 }
 
-/// What one rank finds in the result of a collective.
+/// The outcome of checking a collective's result on one rank.
 struct CollectiveCheck {
     /// The number of wrong elements.
     var wrong: Int

@@ -1,4 +1,4 @@
-// Finds the file that the bundled data lie next to.
+// Finds the path of this library or program. The bundled data are stored next to it.
 
 #define _GNU_SOURCE
 #include "CBundledData.h"
@@ -10,7 +10,7 @@
 
 static char *path;
 
-// The loader's path can be relative, and a host program may change its working folder later.
+// Resolves the path at load time, because it can be relative and a host program may change its working folder later.
 __attribute__((constructor)) static void find_path(void) {
     Dl_info info;
     if (dladdr(&path, &info) == 0 || info.dli_fname == NULL) return;

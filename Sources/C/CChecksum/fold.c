@@ -9,8 +9,8 @@
 // Prefetching this many bytes ahead is 15% faster on inputs that are not in the cache.
 enum { BLOCK = 256, AHEAD = 2048 };
 
-// x^(2048 + 32) and x^(2048 - 32) modulo the polynomial, bit-reflected and shifted by one. Multiplying the two halves of
-// 16 bytes by them moves these bytes one block ahead without changing the CRC.
+// The folding constants: x^(2048 + 32) and x^(2048 - 32) modulo the polynomial, bit-reflected and shifted by one.
+// Multiplying the two halves of a 16-byte word by them moves the word one block ahead without changing the CRC.
 static const long long LOW = 0x11542778a, HIGH = 0x1322d1430;
 
 #define DEFINE_FOLD(name, features, Vector, multiply, ...)                                                  \

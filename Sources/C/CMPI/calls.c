@@ -42,12 +42,12 @@ NUMBERS(CONSTANT)
 
 // Our own communicator, so that the program's other messages cannot match ours.
 static Handle group;
-// Whether the program ends MPI itself, and whether we have stopped using it.
+// `program_ends`: the host program finalizes MPI itself. `has_left`: we have stopped using MPI.
 static bool program_ends, has_left;
 static void (*leave)(void);
 // Whether the library is Open MPI.
 static bool is_open;
-// The receive of `cmpi_take` that waits for a message, or 0.
+// The pending receive request of `cmpi_take`, or 0.
 static Handle taking;
 
 static void check(int code, const char *name) {
@@ -58,7 +58,8 @@ static void check(int code, const char *name) {
 #define CALL(name, ...) check(name(__VA_ARGS__), #name)
 
 enum cmpi_kind cmpi_adopt(void *library) {
-    // Libraries with the standard ABI of MPI 5 have neither symbol, and other constants.
+    // Each MPI library is recognised by a symbol of its own. Libraries with the standard ABI of MPI 5 have neither
+    // symbol, and use different constants.
     is_open = dlsym(library, "ompi_mpi_comm_world") != NULL;
     if (!is_open && dlsym(library, "MPIR_Dup_fn") == NULL) return CMPI_OTHER;
 #define FIND(name, ...) \
@@ -134,7 +135,8 @@ bool cmpi_test(Handle request) {
     return is_complete;
 }
 
-// Over UCX, MPICH 5.0 may never complete an MPI_Irecv from any source. In Open MPI, that is a third faster than a probe.
+// Open MPI uses an MPI_Irecv from any source, which is a third faster than a probe. MPICH uses a probe, because over
+// UCX its version 5.0 may never complete such a receive.
 bool cmpi_take(void *bytes, int count, int tag) {
     if (is_open) {
         if (taking == 0) taking = cmpi_receive(bytes, count, (int)ANY_SOURCE, tag);
@@ -161,7 +163,7 @@ void cmpi_end(void) {
 }
 
 void cmpi_abort(int code) {
-    // The launcher drops output that it has not passed on yet.
+    // Give the launcher time to forward our output, which it would otherwise drop.
     usleep(200000);
     if (group != 0) Abort(COMM_WORLD, code);
     _exit(code);

@@ -1,5 +1,6 @@
-// What mpi.h defines in Open MPI and in MPICH. Tests/Python/test_mpi_libraries.py compares both real headers with it.
-// A handle is a pointer in one and an int in the other. Our processors pass both in a register, and are little-endian.
+// The constants that mpi.h defines in Open MPI and in MPICH. Tests/Python/test_mpi_libraries.py compares them with both
+// real headers. A handle is a pointer in Open MPI and an int in MPICH. One type serves for both, because the supported
+// processors are little-endian and pass both in a register.
 
 // The name, the symbol in Open MPI, the value in MPICH.
 #define HANDLES(X)                                   \

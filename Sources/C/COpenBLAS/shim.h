@@ -10,8 +10,8 @@ void dgeev_(const char *jobvl, const char *jobvr, const int *n, double *a, const
             const int *ldvl, double *vr, const int *ldvr, double *work, const int *lwork, int *info, size_t jobvl_length,
             size_t jobvr_length);
 
-// Not in OpenBLAS's header. The reference is weak, because some builds lack the function. dlsym would not do: in a host
-// program, it would find the host's OpenBLAS.
+// OpenBLAS exports this function, but its header omits it. The reference is weak, because some builds lack it. We avoid
+// dlsym, because inside a host program it would find the host's OpenBLAS.
 int blas_thread_shutdown_(void) __attribute__((weak));
 
 // Ends the idle threads of OpenBLAS, which spin for 80 ms before they sleep. OpenBLAS does the same before a fork, and

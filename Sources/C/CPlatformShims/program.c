@@ -15,7 +15,7 @@ __attribute__((constructor)) static void keep_arguments(int count, char **values
 
 char **relaxed_arguments(void) { return arguments; }
 
-// FNV-1a.
+// The FNV-1a hash of `bytes`, continued from `sum`.
 static uint64_t checksum(uint64_t sum, const unsigned char *bytes, size_t count) {
     for (size_t i = 0; i < count; i++) sum = (sum ^ bytes[i]) * 0x100000001b3;
     return sum;
@@ -31,7 +31,8 @@ static const ElfW(Nhdr) *build_note(const unsigned char *notes, size_t count) {
     return NULL;
 }
 
-// Stops at the object that has this code: the program, or our library inside another program.
+// A callback of dl_iterate_phdr. It stops at the ELF object that contains this code: the program, or our library inside
+// another program.
 static int identify(struct dl_phdr_info *program, size_t size, void *result) {
     (void)size;
     uint64_t *sum = result;

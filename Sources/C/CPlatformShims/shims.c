@@ -1,5 +1,5 @@
-// What a header cannot define: one constant, one variable of each thread, the check of arm64 processors, and stack
-// switching for processors for which StackShims.h has no assembly.
+// Definitions that cannot be in a header: a constant, a thread-local variable, the feature check for arm64, and stack
+// switching on processors for which StackShims.h has no assembly.
 #include "CPlatformShims.h"
 
 // glibc's RSEQ_SIG, the signature with which it registers each thread.
@@ -12,7 +12,7 @@ static const struct { uint32_t signature, next; } target = {0x53053053, 0};
 const struct relaxed_empty_sequence relaxed_no_code = {.abort = &target.next};
 
 struct relaxed_memory_count *relaxed_thread_memory(void) {
-    // Half of the largest number, so that no difference of two counts overflows.
+    // `most` starts at half of INT64_MAX, so that no difference of two counts overflows.
     static _Thread_local struct relaxed_memory_count count = {.most = INT64_MAX / 2, .start = INT64_MIN};
     return &count;
 }

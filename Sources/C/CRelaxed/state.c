@@ -1,4 +1,4 @@
-// Keeps the state of ProcessState.h. It is C because it must work when no lock of the Swift runtime can be taken.
+// Implements ProcessState.h. It is written in C, because it must work when the Swift runtime's locks cannot be taken.
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -34,7 +34,7 @@ uint64_t relaxed_fork_count(void) { return forks; }
 
 void relaxed_set_error(const char *text) {
     size_t length = strnlen(text, sizeof error - 1);
-    // A text that is too long ends between two characters of UTF-8.
+    // Truncate a long text at a UTF-8 character boundary.
     while (length > 0 && (text[length] & 0xC0) == 0x80) length--;
     memcpy(error, text, length);
     error[length] = 0;

@@ -1,5 +1,5 @@
-// The calls of MPI that the link makes, in a library that is loaded at run time. A process has one such library.
-// An error of MPI prints one line and ends all processes.
+// Wraps the MPI calls that MPILink needs. The MPI library is loaded at run time, one per process. An MPI error prints
+// one line and ends all processes.
 #pragma once
 
 #include <stdbool.h>
@@ -7,21 +7,24 @@
 
 enum cmpi_kind { CMPI_OTHER, CMPI_OPEN_MPI, CMPI_MPICH };
 
-/// Uses the result of `dlopen` from now on, unless it is of another kind.
+/// Makes `library`, a result of `dlopen`, the MPI library of this process, unless it is of an unsupported kind.
 enum cmpi_kind cmpi_adopt(void *library);
 
-/// Starts MPI unless it runs already. Returns false if this thread may not call it. With `is_shared`, others may call it, too.
+/// Starts MPI unless it is already running. Returns false if this thread may not call MPI. `is_shared` requests that
+/// other threads may call MPI, too.
 bool cmpi_start(bool is_shared, int *process, int *count);
-/// Calls `body` if the program calls MPI_Finalize before `cmpi_end`. It must wait for `cmpi_end`.
+/// Calls `body` if the program calls MPI_Finalize before `cmpi_end`. `body` must wait until `cmpi_end` is called.
 void cmpi_before_finalize(void (*body)(void));
-/// Writes for each process the lowest process on its machine. All processes must call this.
+/// Fills `machines` with, for each process, the lowest process number on the same machine. All processes must call
+/// this.
 void cmpi_machines(int process, int *machines);
 uintptr_t cmpi_send(const void *bytes, int count, int process, int tag);
 uintptr_t cmpi_receive(void *bytes, int count, int process, int tag);
-/// Returns whether `bytes` now has a message from any process. If not, the next call must have the same arguments.
+/// Polls for a message from any process, and returns whether `bytes` now holds one. If not, the next call must have the
+/// same arguments.
 bool cmpi_take(void *bytes, int count, int tag);
 bool cmpi_test(uintptr_t request);
 void cmpi_sum(float *floats, int count);
-/// Also ends MPI, if `cmpi_start` has started it.
+/// Stops using MPI, and finalizes it if `cmpi_start` initialized it.
 void cmpi_end(void);
 _Noreturn void cmpi_abort(int code);

@@ -21,15 +21,16 @@
 #include <arm_neon.h>
 #endif
 
-// Includes neither time.h nor immintrin.h (which includes time.h): this module would then own C types such as timespec, and Swift would no
-// longer find them in Glibc.
+// This header must not include time.h, or immintrin.h, which includes it. Otherwise this module would own C types such
+// as timespec, and Swift would no longer find them in Glibc.
 
 /// Tells the processor that this is a spin loop.
 static inline void relaxed_pause(void) {
 #if defined(__x86_64__)
     __builtin_ia32_pause();
 #elif defined(__aarch64__)
-    // Not `yield`: it does nothing on cores without SMT, which are almost all. `isb` takes about as long as x86's pause.
+    // `isb` takes about as long as x86's pause. `yield` would do nothing on cores without SMT, and almost no Arm core
+    // has SMT.
     __asm__ volatile("isb");
 #endif
 }
@@ -67,7 +68,7 @@ struct relaxed_memory_count {
     int64_t reserved;  // address space that will be mapped, but never touched
 };
 
-/// The calling thread's count.
+/// Returns the calling thread's memory accounting.
 struct relaxed_memory_count *relaxed_thread_memory(void);
 
 /// Resizes a mapping without copying; its address may change. Returns NULL if the kernel refuses.
@@ -130,8 +131,9 @@ static inline void relaxed_prefetch_for_writing(const void *address) {
 #endif
 }
 
-/// Returns `found`, an address that another core has written and that nearly always equals `known`. The processor predicts that they are equal
-/// and reads from `known` before `found` has arrived. This saves a tenth of the time of a short AllReduce.
+/// Returns `found`, an address that another core has written and that nearly always equals `known`. The comparison lets
+/// the processor speculate: it reads from `known` before the load of `found` has completed. This saves a tenth of the
+/// time of a short AllReduce.
 static inline uintptr_t relaxed_foreseen(uintptr_t found, uintptr_t known) {
     uintptr_t foreseen = known;
     // Hides from the compiler that both branches return `found`.

@@ -11,16 +11,19 @@ struct relaxed_empty_sequence {
     uint32_t flags;
     const void *start;
     uint64_t length;
-    /// Never jumped to. The kernel still checks that the registered signature precedes this address, and kills the process if it does not.
+    /// The kernel never jumps to this address. It still checks that the registered signature precedes the address, and
+    /// kills the process otherwise.
     const void *abort;
 };
 extern const struct relaxed_empty_sequence relaxed_no_code;
 
-// In glibc since 2.35. Declared here because older headers and other C libraries lack them; their addresses are then NULL.
+// glibc has these symbols since 2.35. They are declared weak here, so their addresses are NULL with older versions and
+// other C libraries.
 extern const ptrdiff_t __rseq_offset __attribute__((weak));
 extern const unsigned int __rseq_size __attribute__((weak));
 
-/// The address of the word in which the calling thread names its restartable sequence, or NULL if the kernel keeps none for it.
+/// The address of the word that points to the calling thread's current restartable sequence; NULL if the thread is not
+/// registered with the kernel.
 static inline void *relaxed_sequence_word(void) {
 #if defined(__x86_64__) || defined(__aarch64__)
     if (&__rseq_size == NULL || &__rseq_offset == NULL || __rseq_size == 0) return NULL;

@@ -1,5 +1,5 @@
-// Comparisons and selections on sixteen lanes, for which Swift emits code lane by lane.
-// Each target that calls them compiles them for its own instruction set.
+// Comparisons and selections on sixteen lanes, which Swift would compile to scalar code. Each target that calls them
+// compiles them for its own instruction set.
 #ifndef MASKSHIMS_H
 #define MASKSHIMS_H
 
@@ -18,7 +18,7 @@ RELAXED_VECTOR relaxed_word16 relaxed_above16(relaxed_word16 a, relaxed_word16 b
     return (relaxed_word16)((lanes)a > (lanes)b);
 }
 
-/// `minus` in lane i if bit i is set, otherwise `plus`.
+/// Lane i of the result is `minus` if bit i is set, and `plus` otherwise.
 RELAXED_VECTOR relaxed_float16 relaxed_choose16(uint32_t bits, relaxed_float16 minus, relaxed_float16 plus) {
     typedef float lanes __attribute__((ext_vector_type(16)));
     typedef uint32_t words __attribute__((ext_vector_type(16)));

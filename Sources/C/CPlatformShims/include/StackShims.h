@@ -10,8 +10,8 @@
 
 #if defined(__x86_64__)
 
-/// Leaves the current stack and calls body(argument), which must not return, on the stack between `bottom` and `top`, a multiple of 16.
-/// relaxed_switch_stack(..., *save) returns to the current stack.
+/// Leaves the current stack and calls body(argument) on the stack between `bottom` and `top`. `top` must be a multiple
+/// of 16, and `body` must not return. relaxed_switch_stack(..., *save) returns to the current stack.
 static __attribute__((noinline, unused)) void relaxed_start_stack(
     void **save, void *bottom, void *top, void (*body)(void *), void *argument
 ) {
@@ -35,7 +35,8 @@ static __attribute__((noinline, unused)) void relaxed_start_stack(
         : "rax", "r8", "r9", "r10", "r11", "r12", "r13", "r14", "r15", "memory", "cc");
 }
 
-/// Leaves the current stack as relaxed_start_stack does and resumes the stack whose state is at `target`, a value stored in a *save.
+/// Leaves the current stack as relaxed_start_stack does, and resumes another one. `target` is the value that was stored
+/// in *save when that stack was left.
 static __attribute__((noinline, unused)) void relaxed_switch_stack(void **save, void *target) {
     __asm__ volatile(
         "leaq -128(%%rsp), %%rsp\n\t"
@@ -57,7 +58,8 @@ static __attribute__((noinline, unused)) void relaxed_switch_stack(void **save, 
 
 #else
 
-// Defined in shims.c: this module would own the types of ucontext.h, and Swift would no longer find them in Glibc.
+// These functions are defined in shims.c. If this header included ucontext.h, the module would own its types, and Swift
+// would no longer find them in Glibc.
 void relaxed_start_stack(void **save, void *bottom, void *top, void (*body)(void *), void *argument);
 void relaxed_switch_stack(void **save, void *target);
 
@@ -67,7 +69,7 @@ void relaxed_switch_stack(void **save, void *target);
 extern void __tsan_init(void) __attribute__((weak));
 extern void __asan_init(void) __attribute__((weak));
 
-/// Whether the program runs with a sanitizer. Sanitizers know only the threads' own stacks.
+/// Whether the program runs with a sanitizer. Sanitizers cannot follow a switch to another stack.
 static inline int relaxed_is_sanitized(void) { return &__tsan_init != NULL || &__asan_init != NULL; }
 
 #endif

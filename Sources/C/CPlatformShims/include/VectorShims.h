@@ -1,5 +1,5 @@
-// Vector instructions on eight or sixteen lanes that Swift cannot express.
-// Each target that calls them compiles them for its own instruction set: AVX2, AVX-512, or what the compiler makes of the plain C elsewhere.
+// Vector instructions on eight or sixteen lanes that Swift cannot express. Each target that calls them compiles them
+// for its own instruction set: AVX2, AVX-512, or portable C on other processors.
 #ifndef VECTORSHIMS_H
 #define VECTORSHIMS_H
 
@@ -65,8 +65,9 @@ RELAXED_VECTOR relaxed_block4 relaxed_aes_round4(relaxed_block4 state, relaxed_b
 }
 #endif
 
-/// The same round on each of two blocks. Requires relaxed_has_aes_round2: Zen 3 has this instruction but no AVX-512. Written in assembly because
-/// the target that calls it is also compiled for processors without the instruction.
+/// One round of AES encryption on each of two blocks. Requires relaxed_has_aes_round2: Zen 3 has this instruction but
+/// no AVX-512. It is written in assembly, because the calling target is also compiled for processors without the
+/// instruction.
 typedef unsigned long long relaxed_block2 __attribute__((vector_size(32)));  // SIMD4<UInt64>
 RELAXED_VECTOR int relaxed_has_aes_round2(void) {
 #if defined(__AVX__)
@@ -122,7 +123,7 @@ RELAXED_VECTOR relaxed_float16 relaxed_join8(relaxed_float8 low, relaxed_float8 
     return __builtin_shufflevector(low, high, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15);
 }
 
-/// `relaxed_totals8` of the halves of two vectors.
+/// Splits two vectors into four halves, and returns the sum of each half as `relaxed_totals8` does.
 RELAXED_VECTOR relaxed_float4 relaxed_totals16(relaxed_float16 a, relaxed_float16 b) {
     return relaxed_totals8(
         __builtin_shufflevector(a, a, 0, 1, 2, 3, 4, 5, 6, 7), __builtin_shufflevector(a, a, 8, 9, 10, 11, 12, 13, 14, 15),
@@ -142,7 +143,8 @@ RELAXED_VECTOR void relaxed_transpose4(const float *from, long from_stride, floa
     for (int i = 0; i < 4; i++) __builtin_memcpy(to + i * to_stride, &r[i], 16);
 }
 
-/// `then` in the lanes selected by a mask of all ones, by x > y or by x == y, and `otherwise` in the others. Swift compares lane by lane.
+/// Selects `then` in the lanes where a condition holds, and `otherwise` in the others. The condition is a mask of all
+/// ones, x > y, or x == y. Swift would compare lane by lane.
 RELAXED_VECTOR relaxed_float8 relaxed_choose8(relaxed_word8 mask, relaxed_float8 then, relaxed_float8 otherwise) {
     return (relaxed_float8)((mask & (relaxed_word8)then) | (~mask & (relaxed_word8)otherwise));
 }
@@ -247,8 +249,8 @@ RELAXED_VECTOR uint32_t relaxed_largest_word16(relaxed_word16 v) { return __buil
 /// All ones in the lanes where a < b, and zero in the others.
 RELAXED_VECTOR relaxed_word16 relaxed_less16(relaxed_word16 a, relaxed_word16 b) { return (relaxed_word16)(a < b); }
 
-/// Bit 16 of each lane as 0 or 1. The empty assembly hides the computation: the compiler would otherwise continue with 16-bit lanes, which takes
-/// far more instructions.
+/// Extracts bit 16 of each lane as 0 or 1. The empty assembly hides the computation from the compiler, which would
+/// otherwise continue with 16-bit lanes and need far more instructions.
 RELAXED_VECTOR relaxed_word16 relaxed_bit_16_of16(relaxed_word16 v) {
     const relaxed_word16 bit = v >> 16 & 1;
 #if defined(__AVX2__) && !defined(__AVX512F__)
@@ -277,7 +279,7 @@ RELAXED_VECTOR relaxed_half16 relaxed_narrow16(relaxed_word16 v) {
 }
 RELAXED_VECTOR relaxed_word16 relaxed_widen16(relaxed_half16 v) { return __builtin_convertvector(v, relaxed_word16); }
 
-/// Eight floats from their upper 16 bits (bfloat16) at `halves`. Swift would load them one by one.
+/// Loads eight bfloat16 values from `halves` and widens them to floats. Swift would load them one by one.
 RELAXED_VECTOR relaxed_float8 relaxed_float_of_halves8(const uint16_t *halves) {
     typedef uint16_t half8 __attribute__((vector_size(16), aligned(2), may_alias));
     return (relaxed_float8)(__builtin_convertvector(*(const half8 *)halves, relaxed_word8) << 16);
@@ -314,7 +316,8 @@ RELAXED_VECTOR relaxed_float16 relaxed_float_of_fp16(relaxed_half16 v) {
 #endif
 }
 
-/// Narrows 32 words below 2^8 to bytes, or widens 16 bytes to words, or to 16-bit halves with copies of their sign bit.
+/// Conversions between bytes and wider lanes: 32 words below 2^8 to bytes, 16 bytes to words, and bytes to
+/// sign-extended 16-bit values.
 typedef uint8_t relaxed_byte16 __attribute__((vector_size(16)));  // SIMD16<UInt8>
 typedef uint8_t relaxed_byte32 __attribute__((vector_size(32)));  // SIMD32<UInt8>
 RELAXED_VECTOR relaxed_byte32 relaxed_bytes_of32(relaxed_word16 a, relaxed_word16 b) {
@@ -386,7 +389,8 @@ RELAXED_VECTOR relaxed_word16 relaxed_look_up16(relaxed_word8 table, relaxed_wor
 #endif
 }
 
-/// Stores past the caches (non-temporal). The address is a multiple of 16. Call relaxed_store_fence before other threads read the values.
+/// A non-temporal store, which bypasses the caches. The address must be a multiple of 16. Call relaxed_store_fence
+/// before other threads read the values.
 RELAXED_VECTOR void relaxed_stream4(float *to, relaxed_float4 v) { __builtin_nontemporal_store(v, (relaxed_float4 *)to); }
 
 #endif

@@ -1,12 +1,13 @@
-// What the module CInterface keeps for each thread and across a fork. The library does not export these functions.
+// The per-thread state of the module CInterface, and its state across a fork. The library does not export these
+// functions.
 #ifndef PROCESSSTATE_H
 #define PROCESSSTATE_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-/// Counts a call or a job as being in progress. Returns false, and counts nothing, if one was in progress when this process
-/// was forked: its thread may have held a lock, which nobody will release.
+/// Registers the start of a call or a job. Returns false, and registers nothing, if this process was forked during a
+/// call or a job. In that case a thread of the parent may have held a lock that is never released.
 bool relaxed_begin_work(void);
 void relaxed_end_work(void);
 

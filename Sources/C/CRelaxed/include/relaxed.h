@@ -36,8 +36,9 @@ enum relaxed_result {
     RELAXED_UNAVAILABLE = -6
 };
 
-/// The reason for the calling thread's last negative result, in one line. Valid until its next call. Never null.
-/// Options are spelled as on the command line, such as --step-size. Text in double quotes is the user's own.
+/// The reason for the calling thread's last negative result, in one line. The text is never null, and is valid until
+/// the thread's next call. Options are spelled as on the command line, such as --step-size. Text in double quotes
+/// repeats the user's input.
 const char *relaxed_last_error(void);
 
 // MARK: The command
@@ -58,7 +59,8 @@ int relaxed_describe(char *text, size_t capacity, size_t *length);
 
 // MARK: Jobs
 
-/// One command line of train, staleness or report, which runs on threads of its own. 0 is never a handle.
+/// A handle of a job: one command line of train, staleness or report, which runs on its own threads. 0 is never a
+/// handle.
 typedef uint64_t relaxed_job;
 
 /// A model whose gradients and losses the caller computes. Fields that are 0 or null have their defaults.
@@ -76,11 +78,11 @@ typedef struct relaxed_problem {
     int64_t test_row_count;
     /// `row_count` finite labels, for --partition. Default: none.
     const float *labels;
-    /// The parameters of each of `layer_count` layers, in the order of x, for lars, --layerwise and --overlap. Their sum is
-    /// `parameter_count`. Default: one layer.
+    /// The number of parameters in each of `layer_count` layers, in the order of x. lars, --layerwise and --overlap use
+    /// them. Their sum is `parameter_count`. Default: one layer.
     const int64_t *layer_sizes;
     int64_t layer_count;
-    /// The most rows in one request. A larger minibatch becomes several requests. Default: no limit.
+    /// The maximum number of rows in one request. A larger minibatch becomes several requests. Default: no limit.
     int64_t max_rows;
     /// The value of --step-size auto, ideally 1/L. Default: 0.1, with a note that this is a guess.
     double step_size;
@@ -91,8 +93,9 @@ typedef struct relaxed_problem {
 /// the words.
 int relaxed_job_start(int count, const char *const *words, const relaxed_problem *problem, relaxed_job *job);
 
-/// Waits at most `seconds` for the end of the job, which needs the replies to its requests. Returns RELAXED_TIMEOUT, or
-/// how the job has ended: RELAXED_OK (also if runs have diverged), RELAXED_INVALID, RELAXED_FAILED or RELAXED_CANCELLED.
+/// Waits at most `seconds` for the job to end. A job cannot end while its requests are unanswered. Returns
+/// RELAXED_TIMEOUT, or how the job has ended: RELAXED_OK (also if runs have diverged), RELAXED_INVALID, RELAXED_FAILED
+/// or RELAXED_CANCELLED.
 int relaxed_job_wait(relaxed_job job, double seconds);
 
 /// Asks the job to end, and returns at once. No further request is handed out. Requests that were taken stay valid, and
@@ -111,36 +114,39 @@ typedef struct relaxed_progress {
     /// The largest number of workers of a run in real time; 0 if all runs are in virtual time. To measure real staleness,
     /// serve each of these ranks with a thread. Known before the first request.
     int64_t threads;
-    /// The number of finished runs, whose results can be read. It is 0 until the job has ended, in whatever way.
+    /// The number of finished runs, whose results can be read. It is 0 until the job has ended, successfully or not.
     int64_t runs;
 } relaxed_progress;
 
 int relaxed_job_progress(relaxed_job job, relaxed_progress *progress);
 
 enum relaxed_text {
-    /// What the command would have printed to standard output so far: the tables.
+    /// The command's standard output so far: the tables.
     RELAXED_OUTPUT = 0,
-    /// What it would have printed to standard error so far: lines that begin with "note: " or "error: ".
+    /// The command's standard error so far: lines that begin with "note: " or "error: ".
     RELAXED_NOTES = 1,
     /// What is running, such as "1 of 3 runs done, diloco".
     RELAXED_ACTIVITY = 2,
     /// The records of all runs, as --json writes them and report reads them. Empty until the job has ended.
     RELAXED_RECORDS = 3,
-    /// What the job's error is about: an option such as --workers, a file, or "ranks" if these could not continue.
+    /// The subject of the job's error: an option such as --workers, a file, or "ranks" if the ranks could not continue.
     RELAXED_ERROR_PLACE = 4
 };
 
 /// Copies a `relaxed_text` of the job, in the same way as `relaxed_describe`.
 int relaxed_job_text(relaxed_job job, int which, char *text, size_t capacity, size_t *length);
 
-/// Copies the record of one run as JSON, in the same way. Runs count from 0, in the order of the table.
+/// Copies the record of one run as JSON, in the same way as `relaxed_describe`. Runs count from 0, in the order of the
+/// table.
 int relaxed_run_record(relaxed_job job, int64_t run, char *text, size_t capacity, size_t *length);
 
-/// Summarises a JSON list with the records of one series, as an entry of `summary` does. Writes in the same way.
+/// Summarises a JSON list of records that differ only in their seeds. The result has the form of an entry of `summary`
+/// in a record file. It is copied in the same way as by `relaxed_describe`.
 int relaxed_summarise(const char *records, char *text, size_t capacity, size_t *length);
 
-/// Groups and names the runs of a record file's JSON, as report does. Writes a JSON list in the same way: each series has a
-/// `name`, and the indices of its `runs`.
+/// Groups the runs of a record file's JSON into series, and names them as `relaxed report` does. The result is a JSON
+/// list in which each series has a `name` and the indices of its `runs`. It is copied in the same way as by
+/// `relaxed_describe`.
 int relaxed_series(const char *record, char *text, size_t capacity, size_t *length);
 
 typedef struct relaxed_run_facts {
@@ -161,21 +167,21 @@ enum relaxed_request_kind {
     RELAXED_GRADIENT = 1,
     /// Compute the mean loss over all training rows at x, then call `relaxed_reply_figures`.
     RELAXED_LOSS = 2,
-    /// The same for the test rows.
+    /// Compute the mean loss over all test rows at x, then call `relaxed_reply_figures`.
     RELAXED_TEST = 3,
     /// Only with `relaxed_additions`: read the arguments with `relaxed_request_call`, then call `relaxed_reply_call`.
     RELAXED_CALL = 4
 };
 
 enum {
-    /// The rank of requests that belong to no worker's minibatch: losses, and gradients that measure something.
+    /// The rank of requests that belong to no worker's minibatch: losses, and gradients that are only measured.
     RELAXED_NO_RANK = -1,
     /// For `relaxed_next_request`: requests of all ranks, and those without a rank.
     RELAXED_ANY_RANK = -2
 };
 
-/// A question of a run, which waits for the reply. The pointers lead into the run's own memory and are valid only until
-/// the reply. Within a run, the minibatches of a worker usually have the same `x` and `gradient`.
+/// A request from a run to the caller. The run waits for the reply. The pointers lead into the run's own memory and are
+/// valid only until the reply. Within a run, the minibatches of a worker usually have the same `x` and `gradient`.
 typedef struct relaxed_request {
     uint64_t id;
     /// A `relaxed_request_kind`.
@@ -184,8 +190,9 @@ typedef struct relaxed_request {
     int32_t rank;
     /// Grows whenever a new run, or a trial of --tune, begins. The runs of a job never overlap.
     uint64_t serial;
-    /// For random numbers such as dropout: the run's seed, and the number of the worker's minibatch from 0. An algorithm
-    /// that needs the same minibatch at two points asks twice with the same step. Both are 0 without a rank.
+    /// `seed` is the run's seed, and `step` counts the worker's minibatches from 0. Use them to seed random numbers
+    /// such as dropout. An algorithm that needs the same minibatch at two points asks twice with the same step. Both
+    /// are 0 for RELAXED_NO_RANK.
     uint64_t seed;
     uint64_t step;
     /// `parameter_count` floats.
@@ -204,12 +211,14 @@ int relaxed_next_request(relaxed_job job, int32_t rank, double seconds, relaxed_
 /// `relaxed_job_cancel`, this releases a request of any kind without reading its answer.
 int relaxed_reply_gradient(relaxed_job job, uint64_t id);
 
-/// `relaxed_reply_gradient` for `request->id`, then `relaxed_next_request`. It saves a call where calls are slow.
+/// Calls `relaxed_reply_gradient` for `request->id`, then `relaxed_next_request`. It saves one call in languages whose
+/// calls to C are slow.
 int relaxed_reply_and_next(relaxed_job job, int32_t rank, double seconds, relaxed_request *request);
 
-/// Replies with at most 64 named figures, of which one must be "loss". Tables also show "accuracy" and "auc" (both from
-/// 0 to 1) and "r2". Other names appear under `figures` in the record's points. Figures that are not finite are left out,
-/// but such a loss ends the run as "diverged". After an error, the request still needs its reply.
+/// Replies with at most 64 named metrics, one of which must be "loss". Tables also show "accuracy" and "auc" (both from
+/// 0 to 1) and "r2". Other names appear under `figures` in the record's points. Metrics that are not finite are left
+/// out, but a loss that is not finite ends the run as "diverged". If this call fails, the request still needs its
+/// reply.
 int relaxed_reply_figures(relaxed_job job, uint64_t id, int count, const char *const *names, const double *values);
 
 /// Keeps `x` and `gradient` of a taken request mapped until `relaxed_release`, even after the job is closed. This is for
@@ -231,35 +240,39 @@ enum relaxed_part_kind {
     RELAXED_ALGORITHM = 4
 };
 
-/// Which parameters are the model of an algorithm.
+/// Where an algorithm keeps the model that is evaluated and saved.
 enum relaxed_home {
     /// The mean of the workers' x.
     RELAXED_MEAN = 0,
     /// The x of rank 0, because all workers have the same. The run fails if they differ at an evaluation.
     RELAXED_RANK_ZERO = 1,
-    /// The window of a server that runs no program. A step is one push.
+    /// The window (shared vector) of a passive server, which runs no program. A step is one push.
     RELAXED_WINDOW = 2,
-    /// The x of a server, rank N. Only the server takes steps, which are rounds, and its end ends the workers.
+    /// The x of a server, which is rank N. Only the server takes steps, one per round. When it ends, the workers end.
     RELAXED_SERVER = 3
 };
 
-/// A part whose work the caller does. Each kind uses only its own fields.
+/// An optimizer, codec, schedule or algorithm that the caller implements. Each kind uses only its own fields.
 typedef struct relaxed_part {
     /// A `relaxed_part_kind`.
     int32_t kind;
     /// The name in options and records: letters, digits, - and _. It hides a built-in part of that name.
     const char *name;
-    /// Optimizer: its default step size; whether its steps do not grow with the gradient; the size of its state.
+    /// For an optimizer: its default step size.
     double step_size;
+    /// For an optimizer: whether its steps are independent of the gradient's scale.
     int32_t is_adaptive;
+    /// For an optimizer: the size of its state.
     int64_t state_bytes;
-    /// Codec: whether it needs no error feedback; whether each place that encodes needs an instance of its own; the
-    /// largest error of an element between -1 and 1, or 0 if that is unknown.
+    /// For a codec: whether it is unbiased, and so needs no error feedback.
     int32_t is_unbiased;
+    /// For a codec: whether it keeps state, so that each place that encodes needs its own instance.
     int32_t has_memory;
+    /// For a codec: the largest error of an element between -1 and 1, or 0 if that is unknown.
     double largest_error;
-    /// Algorithm: a `relaxed_home`, and a line `key=default` for each setting, or null. `topology` and `weights` choose a
-    /// graph, `period` is the steps of a worker in a round, and `participants` is the share of workers in a round.
+    /// The next two fields are for an algorithm. `home` is a `relaxed_home`. `settings` has a line `key=default` for
+    /// each setting, or is null. Some keys have a fixed meaning: `topology` and `weights` choose a graph, `period` is a
+    /// worker's steps per round, and `participants` is the share of workers in a round.
     int32_t home;
     const char *settings;
 } relaxed_part;
@@ -270,44 +283,48 @@ typedef struct relaxed_setting {
     const char *value;
     /// Whether the value is text with any characters. Otherwise it is read as on the command line.
     int32_t is_text;
-    /// Whether it counts as written after the algorithm's name. Otherwise it is a default.
+    /// Whether the value counts as given by the user after the algorithm's name. Otherwise it is a default.
     int32_t is_given;
 } relaxed_setting;
 
-/// More about a part. Fields that are 0 or null have their defaults.
+/// Optional details of a `relaxed_part`. Fields that are 0 or null have their defaults.
 typedef struct relaxed_part_details {
-    /// Codec: whether each instance gets RELAXED_SHAPES first. Its default collective is then all-gather.
+    /// For a codec: whether each instance first gets the call RELAXED_SHAPES. Its default collective is then
+    /// all-gather.
     int32_t takes_shapes;
-    /// A text that changes whenever the part's results would. Runs with different ones are never seeds of one series.
+    /// A text that changes whenever the part's results would change. Runs with different fingerprints are never
+    /// averaged as repetitions of one experiment.
     const char *fingerprint;
-    /// Algorithm: its name in tables and records, which several parts may share. Default: `name`.
+    /// For an algorithm: its name in tables and records, which several parts may share. Default: `name`.
     const char *shown_name;
-    /// Algorithm: they replace the part's `settings`. In RELAXED_START, each then ends with a 0 instead of a line break.
+    /// For an algorithm: these settings replace `settings` of `relaxed_part`. In RELAXED_START, each setting then ends
+    /// with a 0 byte instead of a line break.
     const relaxed_setting *settings;
     int64_t setting_count;
 } relaxed_part_details;
 
-/// What a job has besides its problem. Fields that are 0 or null have their defaults.
+/// Optional inputs of a job, besides its problem. Fields that are 0 or null have their defaults.
 typedef struct relaxed_additions {
     /// sizeof(relaxed_additions).
     size_t size;
     const relaxed_part *parts;
     int64_t part_count;
-    /// The client of each row of the problem, from 0. With --partition by:client, each client is a worker.
+    /// For each row of the problem, the client that owns it, counted from 0. With --partition by:client, each client is
+    /// a worker.
     const int32_t *owners;
     /// Whether a worker skips the rows at the end of a pass that do not fill a minibatch.
     int32_t drops_last;
     /// Whether each evaluation of the problem is followed by a RELAXED_POINT.
     int32_t reports_points;
-    /// One for each part.
+    /// One entry for each element of `parts`.
     const relaxed_part_details *details;
     /// For codecs: `shape_count` numbers that describe the row-major tensors in x. Each tensor has its number of
     /// extents, and then the extents. Default: a vector for each layer.
     const int64_t *shapes;
     int64_t shape_count;
-    /// That of the problem: see `relaxed_part_details`.
+    /// The fingerprint of the problem. See `fingerprint` in `relaxed_part_details`.
     const char *fingerprint;
-    /// Whether the job makes the calls from RELAXED_PLAN on.
+    /// Whether the job also makes RELAXED_PLAN and the calls listed after it.
     int32_t follows_runs;
 } relaxed_additions;
 
@@ -317,8 +334,9 @@ int relaxed_job_start_with(int count, const char *const *words, const relaxed_pr
                            const relaxed_additions *additions, relaxed_job *job);
 
 enum relaxed_call_kind {
-    /// Move `values`, which are the `count` parameters from `first` on, by a step of `step_size` along `factor` times
-    /// `gradient`. Forget all earlier steps if `number` has changed. The ranges of an instance are equal or disjoint.
+    /// Make an optimizer step on `values`, which are the `count` parameters from `first` on. The step size is
+    /// `step_size`, and the gradient is `factor` times `gradient`. Reset the optimizer's state if `number` has changed.
+    /// The ranges that one instance gets are equal or disjoint.
     RELAXED_STEP = 0,
     /// Encode the `count` `values` to at most `length` `bytes`, and answer with the message's `length`. `seed`, `rank`
     /// and `number` determine random numbers. Do not change `values`.
@@ -327,22 +345,22 @@ enum relaxed_call_kind {
     RELAXED_DECODE = 2,
     /// Write the sizes of the `count` steps from `first` on to `values`. Steps count as --steps does.
     RELAXED_STEP_SIZES = 3,
-    /// Begin the program of `rank`, and answer with its first operation. `values` and `gradient` are the rank's x and
-    /// gradient for the whole run, and `relaxed_hold` can hold them. `number` is N, `first` the rank's number of rows,
-    /// and `factor` N times its share of all rows. `bytes` has a line `key=value` for each setting.
+    /// Start the program of `rank`, and answer with its first operation. `values` and `gradient` are the rank's x and
+    /// gradient for the whole run, and `relaxed_hold` can keep them mapped. `number` is N, `first` is the rank's number
+    /// of rows, and `factor` is N times its share of all rows. `bytes` has a line `key=value` for each setting.
     RELAXED_START = 4,
     /// Take the result of the rank's operation, and answer with its next one. A run can end without resuming a rank.
     /// `first` is the task: 0 for the program itself, otherwise a result of RELAXED_START_TASK.
     RELAXED_RESUME = 5,
-    /// `bytes` is JSON with `run`, `algorithm` and `point`. The model is that of the first RELAXED_LOSS or RELAXED_TEST
-    /// since the run's previous point. Answer with `number` 1 to end the run.
+    /// An evaluation has finished. `bytes` is JSON with `run`, `algorithm` and `point`. The evaluated model is the x of
+    /// the first RELAXED_LOSS or RELAXED_TEST since the run's previous point. Answer with `number` 1 to end the run.
     RELAXED_POINT = 6,
     /// `bytes` is JSON with the shapes of the tensors in the vectors of this instance of a codec, such as [[8, 3], [8]].
     /// A chunk of a model is one vector.
     RELAXED_SHAPES = 7,
-    /// Before the first run. `bytes` is a JSON list with each run's `identity`, `series`, `isTuned` and `measuresCompute`.
-    /// `relaxed_reply_text` may answer with JSON: `records` has a finished record or null for each run, and `skipped` the
-    /// indices of runs to leave out. The job makes the others.
+    /// Sent before the first run. `bytes` is a JSON list with each run's `identity`, `series`, `isTuned` and
+    /// `measuresCompute`. You may answer with JSON through `relaxed_reply_text`: `records` has a finished record or
+    /// null for each run, and `skipped` has the indices of runs to leave out. The job executes the remaining runs.
     RELAXED_PLAN = 8,
     /// Run `number` of the plan has ended. `bytes` is its record, and `values` are the parameters that it has kept.
     RELAXED_FINISHED = 9,
@@ -350,16 +368,18 @@ enum relaxed_call_kind {
     /// workers make the same steps, 2 if they are clients of a server, and otherwise 0. Answer with `number` 1 to get
     /// RELAXED_ROUND.
     RELAXED_BEGIN = 10,
-    /// Worker `rank` of a built-in algorithm begins local steps from the common model. `number` grows with that model.
+    /// Worker `rank` of a built-in algorithm begins local steps from the common model. `number` increases whenever that
+    /// model is updated.
     RELAXED_ROUND = 11,
     /// Write the labels of the `count` rows to `values`, and answer with `number` 1; or with 0 if there are none.
     RELAXED_LABELS = 12,
     /// With --clock mpi, before an evaluation: `relaxed_reply_content` may describe the state of this process's worker.
     RELAXED_EXPORT_STATE = 13,
-    /// In process 0: `bytes` is such a state of another process.
+    /// Sent in process 0. `bytes` is the state that another process has given for RELAXED_EXPORT_STATE.
     RELAXED_IMPORT_STATE = 14,
-    /// In the process of a window: `bytes`, the content of a push by `rank`, has arrived. Change the window, `values`.
-    /// `number` is tau, and there is a `step_size`. This call does not need `follows_runs`.
+    /// Sent in the process that owns a window, when a push by `rank` has arrived. `bytes` is the content of the push:
+    /// apply it to the window, `values`. `number` is the staleness tau, and `step_size` is set. This call does not need
+    /// `follows_runs`.
     RELAXED_APPLY = 15
 };
 
@@ -368,8 +388,8 @@ typedef struct relaxed_call {
     /// A `relaxed_call_kind`, and the index in `parts`.
     int32_t kind;
     int32_t part;
-    /// Each optimizer of a run, each user of a codec and each run of an algorithm is an instance of its part. The part's
-    /// instances below `oldest_instance` are never called again.
+    /// Identifies an instance of the part. There is one instance for each optimizer of a run, each user of a codec and
+    /// each run of an algorithm. Instances below `oldest_instance` are never called again.
     uint64_t instance;
     uint64_t oldest_instance;
     int64_t rank;
@@ -389,7 +409,7 @@ typedef struct relaxed_call {
 
 /// What a rank does next. Arguments are fields of `relaxed_answer`, and results are fields of the next `relaxed_call`.
 enum relaxed_operation {
-    /// The program has ended. This is also the operation of all answers that are not an algorithm's.
+    /// The program has ended. Answers of optimizers, codecs and schedules also use this value.
     RELAXED_RETURN = 0,
     /// Begins a step. Results: its `number`, or -1 at the end of the run, and its `step_size`.
     RELAXED_NEXT_STEP = 1,
@@ -412,7 +432,7 @@ enum relaxed_operation {
     RELAXED_SEND = 9,
     /// Waits for a message of rank `number`, or of any rank if that is -1. Result: the sender as `number`.
     RELAXED_RECEIVE = 10,
-    /// The same for one rank, without waiting. `number` is -1 if no message has arrived.
+    /// Receives a message of rank `number` without waiting. Result: `number` is -1 if no message has arrived.
     RELAXED_TRY_RECEIVE = 11,
     /// Copies the window to x. Result: the window's updates so far as `number`.
     RELAXED_PULL = 12,
@@ -425,7 +445,7 @@ enum relaxed_operation {
     RELAXED_DRAW_CLIENTS = 15,
     /// Records the staleness `number`. A server records it for the sender of its latest message. A window measures its own.
     RELAXED_RECORD_STALENESS = 16,
-    /// RELAXED_RECEIVE for a message that arrives until the time `real`. `number` is -1 if none does.
+    /// Like RELAXED_RECEIVE, but waits only until the time `real`. Result: `number` is -1 if no message arrived.
     RELAXED_RECEIVE_UNTIL = 17,
     /// Begins a task, which communicates beside the program. Result: its `number`, from 1. It gets RELAXED_RESUME until it
     /// returns, and exchanges messages only with the same task of other ranks.
@@ -436,9 +456,9 @@ enum relaxed_operation {
     RELAXED_LEAVE = 20,
     /// Result: the number of each worker's rows, in `bytes` as int64_t.
     RELAXED_WORKER_ROWS = 21,
-    /// RELAXED_COMPUTE_GRADIENT for the rank's latest minibatch. Its rows and its time count again.
+    /// Like RELAXED_COMPUTE_GRADIENT, but reuses the rank's latest minibatch. Its rows and its time count again.
     RELAXED_REPEAT_GRADIENT = 22,
-    /// Answers the arrival of a RELAXED_PUSH_OWN: it makes no update and has no tau, and its result is -1.
+    /// Discards an arrived RELAXED_PUSH_OWN. The push then counts as no update, has no tau, and has the result -1.
     RELAXED_DROP = 23,
     /// Add this to an operation whose messages do not grow with --as-parameters.
     RELAXED_FIXED_SIZE = 256,
@@ -461,9 +481,9 @@ typedef struct relaxed_answer {
 int relaxed_request_call(relaxed_job job, uint64_t id, relaxed_call *call);
 int relaxed_reply_call(relaxed_job job, uint64_t id, const relaxed_answer *answer);
 int relaxed_reply_text(relaxed_job job, uint64_t id, const char *text);
-/// `relaxed_reply_call` with the content of a message, in any encoding; the answer's `length` is what counts as sent. A
-/// receive gets it as `bytes`. For RELAXED_PUSH_OWN, RELAXED_APPLY replaces the extra RELAXED_RESUME. Use it for all
-/// messages of a run, or for none.
+/// Like `relaxed_reply_call`, but also passes the content of a message, in any encoding. The receiver gets the content as
+/// `bytes`. The traffic is still counted from the answer's `length`. For RELAXED_PUSH_OWN, RELAXED_APPLY replaces the
+/// extra RELAXED_RESUME. Use this function for all messages of a run, or for none.
 int relaxed_reply_content(relaxed_job job, uint64_t id, const relaxed_answer *answer, const void *bytes, size_t length);
 
 // MARK: MPI
@@ -484,7 +504,7 @@ int relaxed_mpi_on_stall(void (*report)(const char *line));
 
 // MARK: Codecs
 
-/// A codec with its workspace for the latest shape. Calls with the same handle take turns.
+/// A handle of a codec, with its workspace for the latest shape. Concurrent calls with one handle are serialized.
 typedef uint64_t relaxed_codec;
 
 /// Opens a codec of `relaxed codecs`, such as "eden:bits=2". With `has_feedback`, each encoding adds what the earlier ones
@@ -492,7 +512,7 @@ typedef uint64_t relaxed_codec;
 int relaxed_codec_open(const char *name, int has_feedback, relaxed_codec *codec);
 int relaxed_codec_close(relaxed_codec codec);
 
-/// The most extents of an array.
+/// The maximum number of dimensions of an array.
 enum { RELAXED_MAX_DIMENSIONS = 64 };
 
 /// Stores the `capacity` that `relaxed_encode` needs for an array of this shape.

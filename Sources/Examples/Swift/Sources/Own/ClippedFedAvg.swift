@@ -1,6 +1,7 @@
 import RelaxedSGD
 
-/// fedavg whose clients shorten their changes to a norm of at most `clip`, as in private training (McMahan et al. 2018).
+/// FedAvg in which each client clips its update to a norm of at most `clip`, as in private training (McMahan et al.
+/// 2018).
 struct ClippedFedAvg: FederatedAlgorithm, StatefulAlgorithm {
     static let facts = AlgorithmFacts.federated(
         name: "clipped-fedavg", summary: "fedavg with changes of a limited norm", section: "McMahan et al. 2018",

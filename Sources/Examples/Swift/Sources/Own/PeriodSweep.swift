@@ -2,8 +2,8 @@
 
 import RelaxedSGD
 
-/// Tunes the step size for each period, and repeats the run with each seed. Runs that the record at `path` already has
-/// are kept. Returns the table, and the number of kept runs.
+/// Tunes the step size for each period, and repeats the run with each seed. Runs that are already saved at `path` are
+/// reused. Returns the table and the number of reused runs.
 func sweepPeriods(_ periods: [Int], seeds: [UInt64] = [1, 2, 3], savingTo path: String) throws -> (String, Int) {
     let problem = HuberProblem(rows: 512, features: 10, seed: 1)
     let requests = try periods.map { period in
