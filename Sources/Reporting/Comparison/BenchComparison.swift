@@ -13,11 +13,11 @@ package struct BenchComparison: Sendable {
         case same
     }
 
-    /// The answer for all rows.
+    /// The overall result of the comparison.
     package enum Conclusion: String, Codable, Sendable {
         /// A row, or all rows together, changed by more than the threshold and the noise.
         case slower, faster
-        /// The runs could hide a slowdown by more than the threshold.
+        /// The runs are so noisy that they could hide a slowdown beyond the threshold.
         case inconclusive
         case same
     }
@@ -29,9 +29,9 @@ package struct BenchComparison: Sendable {
         package let newSeconds: Double
         /// The standard error of the logarithm of `timeRatio`.
         let relativeError: Double
-        /// The largest `timeRatio` that noise explains.
+        /// The largest `timeRatio` that noise alone could explain.
         package let noiseRatio: Double
-        /// The largest part of that noise; nil if there is none.
+        /// The source that contributes most to the noise; nil if there is no noise.
         let noiseSource: RatioError.Source?
         package let verdict: Verdict
 
@@ -50,17 +50,19 @@ package struct BenchComparison: Sendable {
         }
     }
 
-    /// The rows that both records have, in the order of the new one. Never empty.
+    /// The rows that occur in both records, in the order of the new record. Never empty.
     package let rows: [Row]
     package let onlyOld: Int
     package let onlyNew: Int
-    /// The time of memcpy and of a cache line between workers, new / old; nil if unknown or not comparable.
+    /// How the machine itself changed between the runs: the new time divided by the old one, for memcpy and for passing
+    /// a cache line between workers. Nil if unknown or not comparable.
     package let copyTimeRatio: Double?
     package let latencyRatio: Double?
     /// The settings that differ between the runs, such as `placement: compact, then scatter`.
     package let differences: [String]
 
-    /// The median of the rows' time ratios, the largest such median that noise explains, and their verdict.
+    /// The median of the rows' time ratios. `shiftNoiseRatio` is the largest median that noise could explain, and
+    /// `shift` is the verdict on the median.
     package let medianTimeRatio: Double
     package let shiftNoiseRatio: Double
     package let shift: Verdict
@@ -68,18 +70,19 @@ package struct BenchComparison: Sendable {
     /// Why the comparison is inconclusive; nil if it is not.
     package let reason: String?
 
-    /// The share by which a time may grow.
+    /// The fraction by which a time may grow without counting as slower.
     private let threshold: Double
 
     package static let usualThreshold = 0.1
-    /// The probability of a false alarm, for all single rows together and for their median.
+    /// The accepted probabilities of a false alarm: `rows` for any single row, and `shift` for the median over all
+    /// rows.
     private static let falseAlarms = (rows: 0.01, shift: 0.005)
 
     package var medianNoiseRatio: Double { BenchNoise.median(rows.map(\.noiseRatio)) ?? 1 }
 
     package func count(_ verdict: Verdict) -> Int { rows.count { $0.verdict == verdict } }
 
-    /// The conclusion and its grounds, in one or two lines.
+    /// The conclusion and its reasons, in one or two lines.
     package var answer: String {
         let together = "all rows together take \(Quantity.number(medianTimeRatio, digits: 3)) times as long\n"
         let isShifted = rows.count > 1 && shift.rawValue == conclusion.rawValue && shift != .same
@@ -88,7 +91,7 @@ package struct BenchComparison: Sendable {
             + "by more than \(Quantity.plain(100 * threshold))% and than their noise"
     }
 
-    /// `threshold` is the share by which a time may grow, such as 0.1.
+    /// Compares two records. `threshold` is the fraction by which a time may grow, such as 0.1.
     ///
     /// Throws unless both are records of `relaxed bench` on the same clock, with at least one row in common.
     package init(old oldRecord: StoredRecord, new newRecord: StoredRecord, threshold: Double) throws(InputError) {
@@ -98,7 +101,7 @@ package struct BenchComparison: Sendable {
                 at: newRecord.path, found: "times of the \(new.clock) clock",
                 expected: "the \(old.clock) clock, as in \(oldRecord.path)")
         }
-        // A subject that a record has several times is matched in order.
+        // If a record has the same operation and size several times, the occurrences are paired in order.
         var waiting = Dictionary(grouping: old.timings.reversed(), by: \.subject)
         let pairs = new.timings.compactMap { timing in waiting[timing.subject]?.popLast().map { (old: $0, new: timing) }
         }

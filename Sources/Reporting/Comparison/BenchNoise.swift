@@ -2,33 +2,34 @@
 
 import Glibc
 
-/// The errors of the logarithms of time ratios, new / old.
+/// Estimates the standard error of log(new time / old time) for each row of a benchmark.
 ///
-/// The standard error of a median within one run is far too small for this: iterations that follow each other share
-/// their memory, the clock rate and the other programs on the machine. So the error has these parts, added in squares:
+/// The standard error of a median within one run would be far too small, because successive iterations share their
+/// memory, the clock rate and the machine's other load. So the error is the root of the summed squares of these parts:
 ///
-/// - rounds: the spread of the row's medians over the rounds of each run,
-/// - scatter: the typical difference between the ratios of adjacent rows, beyond what the rounds explain. Slower code
-///   changes adjacent rows alike,
-/// - outlier: signs that the row alone was disturbed,
-/// - drift: the change of memcpy and of a cache line's time, which the code does not affect,
-/// - a floor for what one run cannot show, such as where its code lies in memory.
+/// - rounds: the spread of the row's medians over the rounds of each run.
+/// - scatter: the typical difference between the ratios of adjacent rows, beyond what the rounds explain. It counts as
+///   noise, because slower code would change adjacent rows alike.
+/// - outlier: signs that only this row was disturbed.
+/// - drift: the change in the times of memcpy and of a cache line transfer, which our code does not affect.
+/// - floor: a minimum for effects that one run cannot show, such as where its code lies in memory.
 struct BenchNoise {
     typealias Pair = (old: BenchTimes.Timing, new: BenchTimes.Timing)
 
     private static let floor = 0.03
-    /// The standard error of a median of normal numbers, divided by that of their mean.
+    /// For normally distributed numbers, the standard error of the median is this many times that of the mean.
     private static let medianFactor = (Double.pi / 2).squareRoot()
-    /// With fewer rows, real changes would count as scatter.
+    /// The scatter is estimated only from this many rows on. With fewer, real changes would be mistaken for scatter.
     private static let leastRowsForScatter = 8
-    /// Collectives time a single memcpy. Below this size, that mostly measures the clock.
+    /// The memcpy time is ignored below this size. The collectives benchmark times a single memcpy, and a short one
+    /// mostly measures the clock.
     private static let leastCopyBytes = 16 << 10
 
-    /// The machine's own change, as times new / old; nil if it is unknown, or if the runs used different CPUs.
+    /// How the machine itself changed, as new time / old time; nil if unknown, or if the runs used different CPUs.
     let copyTimeRatio: Double?
     let latencyRatio: Double?
     private let pairs: [Pair]
-    /// The logarithm of each row's time ratio, and of its memcpy's.
+    /// The logarithm of each row's time ratio. `copyChanges` has the same for the memcpy that was timed with the row.
     private let changes: [Double]
     private let copyChanges: [Double]
     private let scatter: Double?
@@ -42,7 +43,7 @@ struct BenchNoise {
         self.pairs = pairs
         changes = pairs.map { log($0.new.seconds / $0.old.seconds) }
         let steps = zip(changes, changes.dropFirst()).map { abs($0 - $1) }
-        // The median of |a - b| is 0.954 standard deviations for independent normal numbers.
+        // For independent normal numbers a and b, the median of |a - b| is 0.954 standard deviations.
         scatter = pairs.count < Self.leastRowsForScatter ? nil : Self.median(steps).map { $0 / 0.954 }
         rounds = pairs.map { Self.error(ofRounds: [$0.old, $0.new].map { $0.roundSeconds.map(log) }) }
         let explained = Self.median(rounds.map(\.standardError)) ?? 0
@@ -78,15 +79,16 @@ struct BenchNoise {
     }
 
     func error(ofRow row: Int) -> RatioError {
-        // Adjacent rows ran at about the same time, so their memcpy met the same programs.
+        // Use the memcpy of the adjacent rows, too. They ran at about the same time, and so under the same load.
         let copy = (row - 1...row + 1).filter(pairs.indices.contains).map { abs(copyChanges[$0]) }.max() ?? 0
-        // A median of absolute differences is as precise as a standard deviation of a third as many numbers.
+        // Use a third of the rows as degrees of freedom, because a median of absolute differences is that much less
+        // precise than a standard deviation.
         let scatter = RatioError.Part(source: .scatter, standardError: furtherScatter, freedom: Double(pairs.count) / 3)
         return RatioError(
             parts: [rounds[row], scatter, .init(source: .outlier, standardError: outlier(row))] + common(copy: copy))
     }
 
-    /// The error of `shift`. What disturbs single rows averages out, but what disturbs whole rounds or runs does not.
+    /// The error of `shift`. Disturbances of single rows average out, but those of whole rounds or runs do not.
     var errorOfShift: RatioError {
         guard pairs.count > 1 else { return error(ofRow: 0) }
         let runs = [pairs.map(\.old), pairs.map(\.new)].map { timings -> [Double] in
@@ -96,20 +98,21 @@ struct BenchNoise {
             }
         }
         let rounds = Self.error(ofRounds: runs)
-        // With few rows that have rounds, their differences say less about noise than the rounds do.
+        // If there are too few rows to estimate the scatter, prefer the spread of the rounds to the spread of the rows.
         let hasRounds = runs.allSatisfy { !$0.isEmpty }
         let spread = scatter != nil ? furtherScatter : hasRounds ? 0 : Self.variance(changes).squareRoot()
         let rows = RatioError.Part(
             source: .scatter, standardError: Self.medianFactor * spread / Double(pairs.count).squareRoot(),
             freedom: scatter == nil ? Double(pairs.count - 1) : Double(pairs.count) / 3)
-        // The median over the rows of their medians is less precise than the median of the rounds' means.
+        // The rounds' error was estimated from means over the rows. `shift` is a median over the rows, which is less
+        // precise.
         let both = RatioError.Part(
             source: .rounds, standardError: Self.medianFactor * rounds.standardError, freedom: rounds.freedom)
         return RatioError(parts: [both, rows] + common(copy: log(copyTimeRatio ?? 1)))
     }
 
-    /// The parts that all rows share. A control that has changed by c counts as c / 2, because two estimates of one
-    /// quantity have half their difference as their standard error.
+    /// The error parts that all rows share. A control, such as memcpy, that has changed by c adds an error of c / 2.
+    /// That is the standard error of two estimates that differ by c.
     private func common(copy: Double) -> [RatioError.Part] {
         [
             .init(source: .drift, standardError: hypot(copy, log(latencyRatio ?? 1)) / 2),
@@ -117,10 +120,12 @@ struct BenchNoise {
         ]
     }
 
-    /// Slower code also changes the minimum, whereas another program moves only the median. And without rounds, an
-    /// unlucky place in memory can double the time of one size, but not that of the next size, too.
+    /// The error from signs that only this row was disturbed. One sign is a median that moved without the minimum,
+    /// because slower code would move both. In runs without rounds, another sign is a change that the neighbouring
+    /// sizes do not share: an unlucky memory layout can double the time of a single size.
     ///
-    /// If all other rows agree closely, neither is likely, so the result is at most 10 times the scatter.
+    /// The result is at most 10 times the scatter, because such disturbances are unlikely if all other rows agree
+    /// closely.
     private func outlier(_ row: Int) -> Double {
         let ((old, new), change) = (pairs[row], changes[row])
         let shape = Self.ratio(new.minimumSeconds, old.minimumSeconds).map { abs(change - log($0)) / 2 } ?? 0
@@ -131,13 +136,13 @@ struct BenchNoise {
         return min(max(shape, alone), 10 * scatter)
     }
 
-    /// The error of the difference between the medians of two runs, from the logarithms of their rounds' times. The
-    /// degrees of freedom are Welch's.
+    /// The error of the difference between the medians of two runs. `runs` has the logarithms of each run's round
+    /// times. The degrees of freedom come from Welch's formula.
     private static func error(ofRounds runs: [[Double]]) -> RatioError.Part {
         var (sum, squares) = (0.0, 0.0)
         for run in runs where run.count > 1 {
             var rounds = run.sorted()
-            // One round that is far slower than all others was disturbed, and has not moved the median.
+            // Drop one round if it is far slower than all others. It was disturbed, and it has not moved the median.
             let last = rounds.count - 1
             if last >= 4, rounds[last] - rounds[last - 1] > 3 * (rounds[last - 1] - rounds[0]) { rounds.removeLast() }
             let part = medianFactor * medianFactor * variance(rounds) / Double(rounds.count)

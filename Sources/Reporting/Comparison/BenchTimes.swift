@@ -15,10 +15,10 @@ struct BenchTimes: Decodable, Sendable {
         let copyBytesPerSecond: Double?
     }
 
-    /// In the order of the record, but the decoding of all codecs follows their encoding.
+    /// The timings in the order of the record, except that all decoding times come after all encoding times.
     let timings: [Timing]
     let clock: String
-    /// The time of a message that hardly depends on the code: that of a cache line, and a round trip of 8 bytes.
+    /// Two reference times that hardly depend on our code: a cache line transfer, and a round trip of 8 bytes.
     let cacheLineSeconds: Double?
     let pingPongSeconds: Double?
     /// The settings on which times depend, by name. The first two describe the CPUs that were used.
@@ -48,11 +48,12 @@ struct BenchTimes: Decodable, Sendable {
         let roundSeconds: [Double]?
         let copyBytesPerSecond, encodeBytesPerSecond, decodeBytesPerSecond: Double?
 
-        /// Nil if the row has no time for this operation. `rate` stands in for missing `times`.
+        /// The timing of one operation of this row; nil if the row has none. If `times` is missing, the time is derived
+        /// from `rate`.
         func timing(_ operation: String?, _ times: Times?, rate: Double? = nil) -> Timing? {
             guard let seconds = times?.p50Seconds ?? rate.map({ Double(bytes) / $0 }), Self.isUsable(seconds)
             else { return nil }
-            // Released versions ran codecs on one worker, and did not say so.
+            // Older records have no worker count for codecs, which then ran on one worker.
             let subject = BenchSubject(
                 algorithm: algorithm, mailbox: mailbox, codec: codec, operation: operation, tensor: tensor,
                 workers: operation != nil && workers == 1 ? nil : workers, distance: distance, bytes: bytes)
@@ -62,7 +63,7 @@ struct BenchTimes: Decodable, Sendable {
                 copyBytesPerSecond: Self.usable(copyBytesPerSecond))
         }
 
-        /// Ratios of such numbers and their logarithms are finite.
+        /// Whether the value is in a range where ratios and their logarithms stay finite.
         private static func isUsable(_ value: Double) -> Bool { (1e-100...1e100).contains(value) }
         static func usable(_ value: Double?) -> Double? { value.flatMap { isUsable($0) ? $0 : nil } }
     }
@@ -90,19 +91,19 @@ struct BenchTimes: Decodable, Sendable {
     }
 }
 
-/// What a row of a benchmark is about. Rows of two records are compared if their subjects are equal.
+/// Identifies what a benchmark row measured. Rows of two records are compared if their subjects are equal.
 package struct BenchSubject: Codable, Hashable, Sendable {
     let algorithm: String?
     let mailbox: String?
     let codec: String?
-    /// For a codec alone: `encode` or `decode`.
+    /// `encode` or `decode`, if the row times a codec without a collective.
     let operation: String?
     let tensor: String?
     let workers: Int?
     let distance: String?
     package let bytes: Int
 
-    /// Everything but the size, such as `ring-allreduce, N = 4`.
+    /// The subject as text, without the size. Example: `ring-allreduce, N = 4`.
     package var name: String { [series, tensor].compactMap(\.self).joined(separator: ", ") }
 
     /// The name without the tensor.

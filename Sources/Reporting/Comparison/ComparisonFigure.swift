@@ -4,7 +4,7 @@ import Glibc
 import Platform
 import Writers
 
-/// A point of the figure. It is also the part of a row of `relaxed bench compare` that the figure needs.
+/// The fields of a row of `relaxed bench compare` that the figure needs. Each row becomes one point.
 struct StoredRatio: Decodable, Sendable {
     let subject: BenchSubject
     let timeRatio: Double
@@ -29,14 +29,14 @@ struct StoredRatio: Decodable, Sendable {
 extension ReportFigures {
     private var timedRecords: [StoredRecord] { records.filter { $0.benchTimes?.timings.isEmpty == false } }
 
-    /// Nil unless exactly two records have times, and they can be compared.
+    /// The comparison of the report's two benchmark records; nil unless there are exactly two and they can be compared.
     private var comparison: BenchComparison? {
         let runs = timedRecords
         guard runs.count == 2 else { return nil }
         return try? BenchComparison(old: runs[0], new: runs[1], threshold: BenchComparison.usualThreshold)
     }
 
-    /// The answer of `bench compare` for a page; empty without a comparison.
+    /// The conclusion of `bench compare` for an HTML page; empty without a comparison.
     var verdict: String {
         guard let comparison else { return "" }
         let files = StoredRecord.shortNames(of: timedRecords)

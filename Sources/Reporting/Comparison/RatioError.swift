@@ -1,8 +1,9 @@
-// Turns estimated errors into limits that also hold for few measurements. Any thread may use these plain values.
+// Turns estimated errors into confidence limits that are valid even for few measurements. Any thread may use these
+// plain values.
 
 import Glibc
 
-/// The error of the logarithm of a time ratio, as parts that add in squares.
+/// The error of the logarithm of a time ratio, split into independent parts whose squares add up.
 struct RatioError: Sendable {
     enum Source: Sendable { case rounds, scatter, outlier, drift, floor }
 
@@ -17,10 +18,10 @@ struct RatioError: Sendable {
 
     var standardError: Double { parts.reduce(0) { $0 + $1.standardError * $1.standardError }.squareRoot() }
 
-    /// The ratio that chance exceeds with at most this `probability`, and the part that contributes most to it.
+    /// Returns the time ratio that noise exceeds with at most this `probability`, and the largest source of that noise.
     ///
-    /// An error from five rounds can be far too small by chance. So each part is widened by its own quantile of
-    /// Student's t before they are added (Banerjee 1961).
+    /// An error estimated from five rounds can be far too small by chance. So each part is multiplied by its own
+    /// quantile of Student's t before the parts are combined (Banerjee 1961).
     func limit(probability: Double) -> (ratio: Double, source: Source?) {
         let parts = parts.filter { $0.standardError > 0 }
         let widths = parts.map { $0.standardError * Self.quantile(above: probability, freedom: $0.freedom) }
@@ -30,7 +31,7 @@ struct RatioError: Sendable {
 
     /// The value that Student's t exceeds with this `probability`, which is below 1/2.
     static func quantile(above probability: Double, freedom: Double) -> Double {
-        // A bisection of the angle atan(t) needs no upper bound.
+        // Bisect on the angle atan(t), because t itself has no upper bound.
         var (low, high) = (0.0, Double.pi / 2)
         for _ in 0..<40 {
             let middle = (low + high) / 2

@@ -1,16 +1,17 @@
-// Says which of some series of runs is the best, or that their seeds cannot tell. Any thread may use it.
+// Decides which of several methods is the best, or that the noise between seeds is too large to tell. Any thread may
+// use it.
 
 package import Measurement
 internal import Platform
 
-/// The answer of a comparison. A contestant wins if Welch's test at 5 percent separates it from each other one.
+/// The verdict of a comparison. A contestant wins if Welch's test at the 5% level separates it from every other one.
 package struct RunVerdict: Encodable, Sendable {
     typealias Contestant = (label: String, summary: RunSummary)
 
-    /// What a contestant has achieved. Lower is better.
+    /// A contestant's results. Lower is better.
     private struct Score {
         let label: String
-        /// For each seed: the result, and the least that it can have been.
+        /// `values` has the result of each seed, and `least` a lower bound on each result.
         let values, least: [Double]
         /// False if some seeds have missed the target.
         var canWin = true
@@ -20,10 +21,11 @@ package struct RunVerdict: Encodable, Sendable {
     }
 
     let text: String
-    /// Nil unless one contestant leads by more than the noise.
+    /// The winner's name; nil unless one contestant leads by more than the noise.
     private(set) var winner: String?
 
-    /// Each of `series` has the seeds of one contestant. Nil if there are fewer than two.
+    /// Compares contestants. Each element of `series` has one contestant's runs, one per seed. Returns nil for fewer
+    /// than two contestants.
     package init?(of series: [[RunRecord]]) { self.init(series.map { ($0[0].variantName, RunSummary(ofAll: $0)) }) }
 
     init?(_ all: [Contestant]) {
@@ -69,8 +71,9 @@ package struct RunVerdict: Encodable, Sendable {
         }
     }
 
-    /// Compares the gradients of runs that had a given length, with those that a server has dropped. Nil if they are
-    /// about equal: runs round their lengths to whole steps, and end with gradients in flight.
+    /// Warns if one contestant computed gradients for far more rows than another, counting those that a server dropped.
+    /// Only runs of a fixed length are compared. Returns nil for small differences, because runs round their lengths to
+    /// whole steps and end with gradients in flight.
     private static func unequalWork(of all: [Contestant], best: String) -> (text: String, favoursBest: Bool)? {
         func rows(_ run: RunRecord) -> Double {
             Double(run.samples) + Double(run.exchange?.droppedGradients ?? 0) * Double(run.settings.batchSize)
@@ -93,7 +96,8 @@ package struct RunVerdict: Encodable, Sendable {
             ? nil : Score(label: contestant.label, values: values, least: values)
     }
 
-    /// A seed that has missed the target would have needed more than its whole time. Nil if all have missed it.
+    /// Scores a contestant by its time to the target; nil if no seed reached it. A seed that missed the target counts
+    /// with its whole run time, which is a lower bound.
     private static func time(of contestant: Contestant) -> Score? {
         let runs = contestant.summary.runs
         let reached = runs.count { $0.secondsToTarget != nil }

@@ -1,11 +1,11 @@
-// Says where compared times depend on the defaults for messages, and not only on the methods. Any thread may use it.
+// Warns when a comparison of times is skewed by different defaults for messages. Any thread may use it.
 
 import Measurement
 import Platform
 
-/// The runs of a comparison that lose time because of a default that their rivals do not have.
+/// Finds the runs of a comparison that lose time because of a default that the other runs do not have.
 struct UnlikeMessages {
-    /// Messages that take a smaller share of a run's time decide no comparison.
+    /// Messages are ignored if they take less than this share of a run's time.
     private static let smallestShare = 0.1
 
     private let runs: [RunRecord]
@@ -17,7 +17,7 @@ struct UnlikeMessages {
         dense = self.runs.filter { $0.exchange?.codec == nil && Self.shareOfSending($0) >= Self.smallestShare }
     }
 
-    /// The differences, and the options that remove them; nil if there are none.
+    /// A sentence on the differences, with the options that remove them; nil if there are none.
     var text: String? {
         let parts = [onZeros, onServer].compactMap(\.self)
         if parts.isEmpty { return nil }
@@ -27,14 +27,14 @@ struct UnlikeMessages {
 
     private var onZeros: (fact: String, option: String)? {
         let names = Set(dense.map(\.settings.algorithmName))
-        // A sweep of one algorithm shows the difference in its own column.
+        // Only other algorithms count. Within a sweep of one algorithm, the table already shows the codec.
         let sparse = runs.filter { $0.exchange?.codec == "nonzeros" && !names.contains($0.settings.algorithmName) }
         guard !dense.isEmpty, let name = sparse.map(\.settings.algorithmName).min() else { return nil }
         let others = names.count > 2 ? "\(names.count) others" : names.sorted().listed("and")
         return ("\(name) omits zeros, unlike \(others)", "\(Setting.denseMessages)")
     }
 
-    /// Only `asgd` can divide its model among servers.
+    /// The warning that `asgd` used a single server. It is the only algorithm that can divide its model among several.
     private var onServer: (fact: String, option: String)? {
         let served = runs.filter { $0.settings.algorithmName == "asgd" }
         let hasDefault = served.allSatisfy { $0.settings.algorithmSettings?["servers"] == "1" }
@@ -49,7 +49,8 @@ struct UnlikeMessages {
         ["server", "parameter-server", "fastest-workers"].contains(run.exchange?.collective ?? "")
     }
 
-    /// The share of the time in which a port sends. A single server sends half of all bytes.
+    /// The share of the run's time that a sending port is busy. With one server, the server's port sends half of all
+    /// bytes.
     private static func shareOfSending(_ run: RunRecord) -> Double {
         guard let exchange = run.exchange, let perMegabyte = exchange.secondsPerMegabyte,
             exchange.secondsPerIteration > 0

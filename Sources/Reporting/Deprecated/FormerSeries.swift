@@ -1,9 +1,9 @@
-// Pools the seeds of records that have no identity. Any thread may use it.
+// Groups the seeds of old records, which have no run identity. Any thread may use it.
 
 internal import Measurement
 
 extension Series {
-    /// Such runs are seeds of one series if their names and N are equal.
+    /// The series of a run without an identity. Such runs belong to one series if their names and N are equal.
     init(formerly run: RunRecord, named name: String) {
         self.init(RunIdentity(typedOptions: ["name": name]), workers: run.settings.workers)
     }

@@ -1,9 +1,9 @@
 // Gives each algorithm its colour. Any thread may use it.
 
-/// The colours of algorithms, as indices into `FigurePalette.curves`. A built-in algorithm has the same one in every
-/// report, whatever it is compared with.
+/// The colours of algorithms, as indices into `FigurePalette.curves`. A built-in algorithm has the same colour in every
+/// report.
 package enum AlgorithmColors {
-    /// The names for each colour. Algorithms that are usually compared have different colours.
+    /// The algorithms that have each colour. Algorithms that are usually compared have different colours.
     package static let names = [
         ["asgd", "gd", "d2", "choco-sgd", "fedavg", "adam", "gradient-coding"],
         ["hogwild", "csgd", "gradient-tracking", "svrg", "easgd", "dcd-psgd", "scaffold", "model-aggregation"],
@@ -17,7 +17,7 @@ package enum AlgorithmColors {
         ["sgd", "ad-psgd", "relay-sum", "diloco", "quasi-global-momentum", "ringmaster-asgd"],
     ]
 
-    /// The colour of each of `algorithms`. Those of other programs get the colours that the others use least.
+    /// The colour of each of `algorithms`. An algorithm that is not built in gets the least used colour.
     static func hues(of algorithms: [String]) -> [Int] {
         var hues: [String: Int] = [:]
         for name in algorithms { hues[name] = names.firstIndex { $0.contains(name) } }

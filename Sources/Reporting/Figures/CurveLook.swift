@@ -1,10 +1,11 @@
-// Says how a curve differs from the others of its figure. Any thread may use these plain values.
+// Chooses the colour, dashes and shade that distinguish a curve from the others in its figure. Any thread may use these
+// plain values.
 
 internal import Platform
 
 /// A colour, a dash pattern and a shade.
 struct CurveLook {
-    /// Five dash patterns in three shades.
+    /// The number of distinguishable curves per colour: five dash patterns in three shades.
     private static let mostOfOneHue = 15
 
     let color: Int
@@ -19,10 +20,12 @@ struct CurveLook {
 }
 
 extension CurveLook {
-    /// The look of a curve among those of one hue. Pale dots are hard to see in print, so shades come last.
+    /// The look of curve number `place` among the curves of one hue. Dash patterns vary first and shades last, because
+    /// pale dots are hard to see in print.
     init(hue: Int, place: Int) { self.init(color: hue, dash: place % 5, shade: place / 5 % 3) }
 
-    /// The looks of curves whose algorithms have these hues. If the curves do not `fit`, each gets a colour of its own.
+    /// The look of each curve, given the hue of its algorithm. If too many curves share a hue (see `fit`), each curve
+    /// gets its own colour instead.
     static func all(hues: [Int]) -> [CurveLook] {
         guard fit(hues) else { return hues.indices.map { CurveLook(color: Figure.Curve.color(ofSeries: $0)) } }
         return hues.indices.map { index in
@@ -30,7 +33,8 @@ extension CurveLook {
         }
     }
 
-    /// Whether curves can keep these hues. If all have the same one, colours are of more use to tell many curves apart.
+    /// Whether there are enough dash patterns and shades for the curves to keep these hues. If all curves have the same
+    /// hue, the limit is lower, because different colours then distinguish them better.
     static func fit(_ hues: [Int]) -> Bool {
         let counts = hues.grouped { $0 }.map(\.count)
         return counts.allSatisfy { $0 <= (counts.count == 1 ? 5 : mostOfOneHue) }

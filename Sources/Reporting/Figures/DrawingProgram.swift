@@ -24,14 +24,14 @@ extension Gnuplot {
 struct DrawingProgram {
     let name: String
     let arguments: [String]
-    /// How to install it.
+    /// The installation hint for the error that says the program is missing.
     let installation: String
 
     /// Throws `InputError` if the program is not installed, and `FileWriteError` if it fails.
     func run(
         _ input: String, as format: Gnuplot.Format, environment: [String: String] = ProcessInfo.processInfo.environment
     ) throws -> [UInt8] {
-        // Standard input, output and errors of the process.
+        // Temporary files for the standard input, output and error of the process.
         let files = unsafe (0..<3).compactMap { _ in unsafe tmpfile() }
         defer { for index in unsafe files.indices { unsafe fclose(files[index]) } }
         guard unsafe files.count == 3, unsafe fputs(input, files[0]) >= 0, unsafe fflush(files[0]) == 0 else {
@@ -60,7 +60,7 @@ struct DrawingProgram {
             throw FileWriteError(path: "\(name)'s drawing", reason: message.printable)
         }
         let drawing = unsafe Self.content(of: files[1])
-        // gnuplot does not notice when a full disk or a limit keeps it from writing.
+        // Check that the drawing is complete, because gnuplot does not report a full disk or a file size limit.
         guard String(decoding: drawing.suffix(16), as: UTF8.self).contains(format.ending) else {
             throw FileWriteError(
                 path: "\(name)'s drawing", reason: "it ends after \(drawing.count) bytes; is /tmp full?")

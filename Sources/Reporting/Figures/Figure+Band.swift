@@ -27,7 +27,7 @@ extension Figure {
 }
 
 extension Figure.Axis {
-    /// The share of the drawn distance from `start` to `end` at which `value` lies.
+    /// Where `value` is drawn between `start` and `end`, as a fraction of the distance between them.
     func share(of value: Double, from start: Double, to end: Double) -> Double {
         (position(value) - position(start)) / (position(end) - position(start))
     }

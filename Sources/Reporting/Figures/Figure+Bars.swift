@@ -4,8 +4,8 @@ import Glibc
 internal import Platform
 
 extension Figure {
-    /// The commands that fit both axes to histograms of whole numbers, and to the lines between them. At most `marks`
-    /// labels follow the first on a linear axis.
+    /// The gnuplot commands that fit both axes to histograms of whole numbers and their fitted lines. `marks` limits
+    /// the number of labels after the first on a linear axis.
     func ranges(ofBars own: [Curve], _ colors: FigurePalette, marks: (x: Int, y: Int) = (6, 6)) -> String {
         let right = max(2.5, (sharesRanges ? curves : own).map(\.rightEnd).max() ?? 0)
         // Labels of one or two digits need less room.
@@ -26,7 +26,7 @@ extension Figure {
         let end = Axis.end(above: top, step: gap)
         script += "set yrange [0:\(end)]\nset xtics \(step)\nset ytics \(gap)\n"
         for curve in own where curve.isHistogram {
-            // A bar that leaves the panel has its height next to it.
+            // A bar that is cut off at the top of the panel is labelled with its height.
             guard let peak = curve.points.max(by: { $0.y < $1.y }), peak.y > end else { continue }
             let side =
                 peak.x < 0.6 * last
@@ -37,21 +37,21 @@ extension Figure {
         return script
     }
 
-    /// The height up to which all panels show their histograms; nil if each has its own.
+    /// The top of the vertical axis if all panels share it; nil if each panel has its own.
     var commonTop: Double? {
         guard sharesRanges else { return nil }
         let tops = curves.grouped(by: \.panel).map(Self.top(ofBars:))
         return tops.max().flatMap { highest in tops.allSatisfy { highest <= 2 * $0 } ? highest : nil }
     }
 
-    /// The height up to which a panel shows its histograms. A nearly constant delay would flatten the distribution beside
-    /// it, so its bar may leave the panel.
+    /// The top of a panel's vertical axis. A nearly constant delay makes one very high bar, which would flatten the
+    /// other histograms. Such a bar is cut off.
     static func top(ofBars own: [Curve]) -> Double {
         let histograms = own.filter(\.isHistogram)
         guard let broad = histograms.filter({ !$0.isSpike }).map(\.peak).max(),
             histograms.contains(where: { $0.peak > 2 * broad })
         else { return own.flatMap(\.points).map(\.y).filter(\.isFinite).max() ?? 1 }
-        // This leaves room for the height of the bar, and for a fitted line.
+        // Leave room for the label of the cut-off bar, and for a fitted line.
         return 1.25 * broad
     }
 }
@@ -65,9 +65,9 @@ extension Figure.Curve {
     /// Whether one bar has at least half of all updates.
     fileprivate var isSpike: Bool { zip(points, barWidths).contains { $0.y * $1 >= 0.5 } }
 
-    /// The corners of the line around the bars. It shows each histogram where two overlap.
+    /// The corners of the outline around the bars. Outlines keep both histograms visible where two overlap.
     var outline: [(x: Double, y: Double)] {
-        // Below every axis, but allowed on a logarithmic one.
+        // The base of the bars. It is below every axis range, but positive, so that it works on a logarithmic axis.
         let ground = 1e-100
         var corners: [(x: Double, y: Double)] = []
         for (point, width) in zip(points, barWidths) {

@@ -5,7 +5,7 @@ internal import Platform
 import Writers
 
 extension Figure {
-    /// The figure as it is drawn: with a line at its target, and a label at both ends of its vertical axis.
+    /// The figure prepared for drawing. It gets a line at its target, and its vertical axis starts and ends at a label.
     var framed: Figure {
         guard case .curves(var curves, let marks) = content, panels.isEmpty else { return self }
         var figure = self
@@ -29,14 +29,14 @@ extension Figure {
     }
 
     func drawnPoints(of curve: Curve) -> [Point] {
-        // A logarithmic axis has no place for an error range that reaches 0.
+        // A logarithmic axis cannot show an error range that reaches 0.
         curve.points.filter(isDrawn).map { point in
             guard y.scale == .logarithmic, let low = point.low, low <= 0 else { return point }
             return Point(point.x, point.y, low: point.y / 10, high: point.high)
         }
     }
 
-    /// The size of a dot on the target's line. It grows for each later curve whose dots would hide it.
+    /// The size of a dot on the target line. The dot is larger for each later curve whose dot would cover it.
     func dotSize(at place: Double, under later: ArraySlice<Curve>) -> Double {
         0.8 + 0.4 * Double(min(4, later.count { $0.reachedAt.contains { abs($0 - place) <= 0.02 * place } }))
     }
@@ -54,7 +54,8 @@ extension Figure {
 }
 
 extension Figure.Axis {
-    /// Moves both ends outwards to the next labels. An end that is not set yet begins at the extreme of `values`.
+    /// Extends both ends of the axis to the next labels. An end that is not set yet starts from the minimum or maximum
+    /// of `values`.
     fileprivate mutating func cover(_ values: [Double]) {
         guard let low = least ?? values.min(), let high = most ?? values.max(), max(-low, high) < 1e100,
             high - low > max(1e-100, 1e-5 * abs(high))
@@ -77,7 +78,8 @@ extension Figure.Axis {
         (least, most) = (least.map { min($0, low) }, most.map { max($0, high) })
     }
 
-    /// A round distance between the labels of an axis from 0 to `end`, such that at most `marks` follow the first.
+    /// A round distance between the labels of an axis from 0 to `end`. It gives at most `marks` labels after the one at
+    /// 0.
     static func step(to end: Double, marks: Int = 6) -> Double {
         TimelineAxis(from: 0, to: end, marks: marks).marks.dropFirst().first ?? end
     }

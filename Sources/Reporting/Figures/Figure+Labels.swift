@@ -5,13 +5,14 @@ package import Platform
 extension Figure {
     private static let separator = ", "
 
-    /// The figure whose labels have only the parts that tell its curves apart, and the parts that all share.
+    /// Returns the figure with shortened labels, and the text that was removed because all labels shared it.
     ///
-    /// Reference curves keep their labels. The figure's CSV keeps the whole labels, because it has no caption.
+    /// Reference curves keep their labels. The figure's CSV keeps the full labels, because it has no caption for the
+    /// shared text.
     var withShortLabels: (figure: Figure, shared: String?) {
         let lists = curves.filter { !$0.isDashed && $0.points.contains(where: isDrawn) }
             .map(\.label).distinct.map { $0.split(separator: Self.separator) }
-        // What the other labels share need not be true of a renamed curve.
+        // Do not shorten if a curve was renamed, because the text that the other labels share may not apply to it.
         guard lists.count > 1, !hasSeparatePanels, !curves.contains(where: \.isRenamed) else { return (self, nil) }
         var shared = lists[0].filter { part in lists.allSatisfy { $0.contains(part) } }
         if lists.contains(where: { $0.allSatisfy(shared.contains) }) { shared = Array(shared.dropFirst()) }
@@ -23,10 +24,10 @@ extension Figure {
         return (short, shared.joined(separator: Self.separator))
     }
 
-    /// The figure whose labels say nothing about a single panel, so that one key serves all panels.
+    /// The figure with each curve's `sharedLabel` as its label, so that one legend serves all panels.
     package var withSharedLabels: Figure { withCurves { $0.label = $0.sharedLabel ?? $0.label } }
 
-    /// The figure with `names` for its curves, in the order of its key. An empty name keeps a curve's label.
+    /// The figure with its curves renamed to `names`, in the order of the legend. An empty name keeps a curve's label.
     ///
     /// Throws at `place` if there are more names than curves.
     package func renamed(_ names: [String], at place: String) throws(InputError) -> Figure {

@@ -1,9 +1,10 @@
-// Keeps the names of a figure's points apart. Any thread may use it.
+// Keeps the labels of a figure's points from overlapping. Any thread may use it.
 
 internal import Glibc
 
 extension Figure {
-    /// The figure with the names of points that have room in a smaller plot. Names that qualify values all stay.
+    /// The figure without the point labels that do not fit into a plot of this size. Labels that qualify their values
+    /// (`hasMarksInTable`) are always kept.
     func withRoomForNames(plot: (width: Double, height: Double)) -> Figure {
         guard case .curves(var curves, let marks) = content, !hasMarksInTable,
             curves.contains(where: { !$0.pointNames.isEmpty })
@@ -14,10 +15,10 @@ extension Figure {
         return figure
     }
 
-    /// Leaves out each name of a point that would cover an earlier name or another point. The plot has logarithmic
-    /// axes, and its size is in pixels.
+    /// Removes each point label that would cover an earlier label or another point. The plot has logarithmic axes, and
+    /// its size is in pixels.
     static func dropCrowdedNames(of curves: inout [Curve], plot: (width: Double, height: Double) = (440, 300)) {
-        // In shares of the plot.
+        // The size of one character, as fractions of the plot's width and height.
         let (letter, line) = (7.5 / plot.width, 12 / plot.height)
         let points = curves.filter { !$0.isDashed }.flatMap(\.points)
         func span(_ values: [Double]) -> Double { max(1, log((values.max() ?? 1) / (values.min() ?? 1))) }

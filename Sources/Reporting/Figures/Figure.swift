@@ -62,7 +62,7 @@ public struct Figure: Sendable {
             self.high = high
         }
 
-        /// A point whose range is `error` on either side.
+        /// A point with the error range y ± `error`.
         init(_ x: Double, _ y: Double, error: Double?) {
             self.init(x, y, low: error.map { y - $0 }, high: error.map { y + $0 })
         }
@@ -74,35 +74,35 @@ public struct Figure: Sendable {
         public internal(set) var label: String
         public let points: [Point]
         public let style: Style
-        /// The number of its colour. Related curves have the same colour.
+        /// The index of the curve's colour. Related curves have the same colour.
         public let color: Int
         /// Whether the curve is a reference for others, such as a limit or a prediction.
         public let isDashed: Bool
-        /// The dash pattern that distinguishes it from other curves with its colour; 0 for a solid line.
+        /// The dash pattern, which distinguishes curves of the same colour; 0 for a solid line.
         var dash = 0
-        /// How pale it is next to other curves with its colour: 0, 1 or 2.
+        /// How pale the curve is drawn: 0, 1 or 2. This distinguishes curves of the same colour.
         var shade = 0
         /// Whether a user has chosen the label.
         var isRenamed = false
-        /// Its label in a key that serves all panels; nil for `label`.
+        /// The label for a legend that serves all panels; nil to use `label`.
         var sharedLabel: String?
         /// The text next to each point; empty for none.
         var pointNames: [String] = []
-        /// From this x on, a point's name stands at its left, because at its right it would leave the plot.
+        /// The x beyond which a point's label is drawn to its left, so that the label stays inside the plot.
         static func rightEdge(of curves: [Curve]) -> Double {
             0.9 * (curves.filter { !$0.isDashed }.flatMap(\.points).map(\.x).max() ?? 0)
         }
         /// Whether errors are drawn as bars instead of a band.
         var hasErrorBars = false
-        /// Whether its points are large, with a shape that distinguishes it from other curves with its colour.
+        /// Whether the points are drawn as large markers, whose shape distinguishes curves of the same colour.
         var hasMarkers = false
         /// The title of the panel that the curve belongs to; nil if the figure is not divided into panels.
         var panel: String?
         /// If not empty, the curve is a histogram, and these are the widths of the bars at its points.
         var barWidths: [Double] = []
-        /// The values of x at which a run diverged. They have a cross at the top of the figure instead of a point.
+        /// The values of x at which a run diverged. Each is drawn as a cross at the top of the figure.
         var divergedAt: [Double] = []
-        /// The values of x at which its runs met the figure's target.
+        /// The values of x at which the curve's runs reached the figure's target.
         var reachedAt: [Double] = []
 
         public init(_ label: String, _ points: [Point], style: Style = .line, color: Int, isDashed: Bool = false) {
@@ -137,26 +137,27 @@ public struct Figure: Sendable {
     /// The name that selects the figure on the command line, such as `loss-seconds`.
     public let name: String
     public internal(set) var title: String
-    /// One sentence on how to read it.
+    /// One sentence on how to read the figure.
     public let caption: String
     public let x: Axis
     public internal(set) var y: Axis
     public internal(set) var content: Content
     /// The figure's numbers as CSV; nil for the standard columns of `csv`.
     var table: String?
-    /// Whether the names of the points qualify their values, so that the CSV needs them.
+    /// Whether the point labels qualify the values, for example as bounds. The CSV then includes the labels.
     var hasMarksInTable = false
-    /// The line above a drawing in a file; nil for none.
+    /// The heading above the drawing when it is saved as a file; nil for none.
     package var heading: String?
     /// The value of y that the runs should reach. Drawings have a line there; the CSV does not.
     var target: Double?
-    /// The colour scale of a matrix of results; nil for a matrix of workers or CPUs.
+    /// The colour scale if the matrix shows results; nil for a matrix of workers or CPUs.
     var heatMap: HeatMap?
-    /// Whether each panel has its own ranges and key.
+    /// Whether each panel has its own axis ranges and legend.
     var hasSeparatePanels = false
-    /// Whether separate panels still have one horizontal range, and one vertical range if their heights are alike.
+    /// Whether separate panels still share their horizontal range. They then also share the vertical range if their
+    /// heights are similar.
     var sharesRanges = false
-    /// The number of panels in a row of a file; nil to choose it by their number.
+    /// The number of panels per row when the figure is saved as a file; nil to derive it from the number of panels.
     var panelColumns: Int?
 
     public init(_ name: String, title: String, caption: String, x: Axis, y: Axis, _ content: Content) {
@@ -179,7 +180,7 @@ public struct Figure: Sendable {
     /// The titles of the panels in order; empty if the figure is not divided into panels.
     var panels: [String] { curves.compactMap(\.panel).distinct }
 
-    /// Whether no panel has two different points, apart from reference curves and fitted laws.
+    /// Whether each panel has at most one distinct point, not counting reference curves and fitted distributions.
     var isSinglePoint: Bool {
         if case .matrix = content { return false }
         let measured = curves.filter { !$0.isDashed && (!hasSeparatePanels || !$0.barWidths.isEmpty) }
@@ -189,7 +190,7 @@ public struct Figure: Sendable {
         }
     }
 
-    /// Empty for a matrix.
+    /// The figure's curves; empty for a matrix.
     var curves: [Curve] { if case .curves(let curves, _) = content { curves } else { [] } }
 
     func isDrawn(_ point: Point) -> Bool {

@@ -31,9 +31,9 @@ struct FigurePalette: Sendable {
         }
     }
 
-    /// Placeholder colours for drawings on an HTML page. `PageDrawing` replaces these colours by CSS variables: `--c0`
-    /// for paper, `--c1` for ink, `--c2` for the grid, then one for each colour of curves. For a matrix, the last byte
-    /// of a colour is the opacity of `--heat`.
+    /// Placeholder colours for drawings on an HTML page. `PageDrawing` replaces them by CSS variables: `--c0` for the
+    /// background, `--c1` for text, `--c2` for the grid, then one for each curve colour. For a matrix, the last byte of
+    /// a colour is the opacity of `--heat`.
     static let placeholder: FigurePalette = {
         func color(_ index: Int) -> String { "#0102" + (index < 16 ? "0" : "") + String(index, radix: 16) }
         let light = of(.light)

@@ -5,7 +5,7 @@ package import Platform
 /// The size of a figure on paper, in inches.
 package struct FigureSize: Sendable {
     let width: Double
-    /// Nil for the height that the figure needs.
+    /// The height; nil lets the figure be as high as it needs.
     let height: Double?
     /// The option that gave the size, for errors.
     let place: String

@@ -11,7 +11,7 @@ public enum Gnuplot {
     public enum Format: String, CaseIterable, Sendable {
         case svg, pdf, png
 
-        /// Every complete drawing has this text in its last bytes.
+        /// The text with which every complete drawing in this format ends.
         var ending: String {
             switch self {
             case .svg: "</svg>"
@@ -47,7 +47,7 @@ public enum Gnuplot {
         let layout = try PaperLayout(whole.withoutCaption, size: size)
         let palette = FigurePalette.of(theme)
         let (width, height) = (size.width, size.height ?? layout.height / Sheet.pixelsPerInch)
-        // Cairo's text has 4/3 of the given size, times `fontscale`.
+        // The Cairo terminals draw text at 4/3 of the given size, times `fontscale`.
         let terminal =
             switch format {
             case .svg: "svg size \(Int(layout.width)),\(Int(layout.height)) font 'sans-serif,12' linewidth 0.8"
@@ -73,10 +73,10 @@ public enum Gnuplot {
         return Array(text.replacing("<title>Gnuplot</title>", with: element, maxReplacements: 1).utf8)
     }
 
-    /// Draws a figure for an HTML page, in the page's colours, with the key below.
+    /// Draws a figure for an HTML page, in the page's colours, with the legend below.
     ///
-    /// The page does not scale drawings, so that all have one size of type. A figure has a drawing for each panel, or
-    /// one for wide screens and one for narrow screens.
+    /// The page does not scale drawings, so that all have the same font size. Instead, a figure gets one drawing per
+    /// panel, or one for wide screens and one for narrow screens.
     static func element(_ figure: Figure) throws -> String {
         func drawing(_ panel: String?, width: Int, height: Int, screens: String) throws -> String {
             let drawn = try run(
@@ -95,15 +95,16 @@ public enum Gnuplot {
         return "<div class=\"panels\">" + panels.joined() + "</div>" + key
     }
 
-    /// The text as a gnuplot string in single quotes. The only special characters in such a string are single quotes,
-    /// which are joined in by their code: gnuplot misreads doubled ones next to each other.
+    /// The text as a gnuplot string in single quotes. A single quote in the text is concatenated by its character code,
+    /// because gnuplot misreads adjacent doubled quotes.
     static func text(_ text: String) -> String {
         "'" + text.printable.replacing(scalar: "'", with: #"'."\047".'"#) + "'"
     }
 }
 
 extension Figure {
-    /// The figure as a file has it. Its heading says what the labels of all curves share.
+    /// The figure as it is saved to a file, which has no caption. The text that all curve labels share moves into the
+    /// heading.
     fileprivate var withoutCaption: Figure {
         var (figure, shared) = framed.withShortLabels
         if let shared { figure.heading = figure.heading.map { "\($0) (\(shared))" } ?? shared }
@@ -127,29 +128,30 @@ extension Figure {
         return columns == 0 ? (0, 0) : ((panels.count + columns - 1) / columns, columns)
     }
 
-    /// The share of the plot's height that a line of crosses takes.
+    /// The share of the plot's height for one row of the crosses that mark diverged runs.
     private static let crossHeight = 0.04
 
-    /// The end of a vertical axis that has room for the crosses of diverged runs above the values from `low` to `high`.
+    /// The top of a vertical axis for values from `low` to `high`, with room above them for the crosses of diverged
+    /// runs.
     static func top(of y: Axis, from low: Double, to high: Double, curves: [Curve]) -> Double {
         let lines = min(8, curves.count { !$0.divergedAt.isEmpty })
         return y.value(at: 1.1 / (1 - crossHeight * Double(lines)), from: low, to: high)
     }
 
-    /// The most lines in the key above a panel.
+    /// The largest number of lines in the legend above any panel.
     private var panelKeyLines: Int {
         hasSeparatePanels ? Dictionary(grouping: curves, by: \.panel).values.map(\.count).max() ?? 0 : 0
     }
 
     fileprivate var panelHeight: Int { hasSeparatePanels ? 250 + 18 * panelKeyLines : 280 }
 
-    /// Whether the key is next to the curves instead of above them, because its lines are many or long.
+    /// Whether the legend goes next to the plot instead of above it, because it has many or long lines.
     private var hasLongKey: Bool {
         panels.isEmpty && (curves.count > 8 || curves.contains { $0.label.count > (curves.count > 4 ? 32 : 72) })
     }
 
-    /// The gnuplot commands that draw the figure, or only `panel`. Before them, the caller adds the command that sets
-    /// the terminal, which is `width` pixels wide. A page has the heading and the key outside the drawing.
+    /// The gnuplot commands that draw the figure, or only `panel`. The caller must first set the terminal, which is
+    /// `width` pixels wide. On an HTML page, the heading and the legend are not part of the drawing.
     fileprivate func script(
         _ colors: FigurePalette, width: Double, isOnPage: Bool = false, only panel: String? = nil
     ) -> String {
@@ -174,20 +176,20 @@ extension Figure {
         return (units.x.label + (curves.contains { !$0.divergedAt.isEmpty } ? " (×: diverged)" : ""), units.y.label)
     }
 
-    /// The room below the plot for names on the horizontal axis that are too long to stand side by side; otherwise 0.
+    /// The extra height below the plot for slanted labels on the horizontal axis; 0 if the labels fit side by side.
     func heightOfSlantedTics(width: Double) -> Double {
         let longest = 7.5 * Double((x.ticNames.map(\.count).max() ?? 0) + 1)
         let isCrowded = Double(min(x.ticNames.count, Axis.mostTics)) * longest > width - (heatMap == nil ? 110 : 170)
         return isCrowded && !x.ticNames.isEmpty ? 0.65 * longest : 0
     }
 
-    /// The commands that set up the frame, the axes and the key of a plot that is `width` pixels wide.
+    /// The commands that set up the frame, the axes and the legend of a plot that is `width` pixels wide.
     func axisScript(_ colors: FigurePalette, width: Double) -> String {
         let points = curves.flatMap(\.points)
         let units = units
         let labels = axisLabels
         let ink = "textcolor rgb '\(colors.ink)'"
-        // With the default `pointintervalbox`, white discs hide short error bars. Below 0.01 the SVG is invalid.
+        // With the default `pointintervalbox`, white discs hide short error bars. A value below 0.01 gives invalid SVG.
         var script = """
             set encoding utf8
             set border 3 linecolor rgb '\(colors.ink)'
@@ -217,7 +219,7 @@ extension Figure {
             }
             let tics = axis.ticList
             if !tics.isEmpty { script += "set \(letter)tics noenhanced (\(tics))\n" }
-            // Gnuplot would extend the axis to the next power of ten.
+            // Otherwise gnuplot would extend the axis to the next power of ten.
             if axis.scale == .logarithmic, !tics.isEmpty { script += "set autoscale \(letter)fix\n" }
         }
         if let most = y.most { script += "set yrange [:\(most / units.y.size)]\n" }
@@ -245,7 +247,7 @@ extension Figure {
             script +=
                 "set xrange [\(x.value(at: -0.04, from: first, to: last)):\(x.value(at: 1.04, from: first, to: last))]\n"
         }
-        // The crosses of each curve have a line of their own.
+        // Each curve gets its own row of crosses for its diverged runs.
         for (index, curve) in diverged.enumerated() {
             for place in curve.divergedAt {
                 script +=
@@ -271,19 +273,20 @@ extension Figure {
 
     /// The commands that draw all panels under `title`, or only `single`.
     ///
-    /// Unless the panels are separate, all have the same axes, and only the first panel with a curve names it.
+    /// Unless the panels are separate, they share their axis ranges, and a curve is named only in the first panel that
+    /// has it.
     private func panelScript(_ colors: FigurePalette, title: String, only single: String?) -> String {
         let (rows, columns) = panelLayout
         let ink = "noenhanced textcolor rgb '\(colors.ink)'"
         var script = x.scale == .linear ? "" : "set xtics (0, \((0...15).map { "1e\($0)" }.joined(separator: ", ")))\n"
         if hasSeparatePanels {
-            // Above a narrow panel, the key also uses the room of the axis labels.
+            // Above a narrow panel, the legend extends left into the margin of the axis labels.
             let left = single != nil || panels.count > 1 ? -0.2 : 0
             script += "set key at graph \(left), graph 1.05 left bottom vertical Left reverse samplen 1.5 \(ink)\n"
             script += "set tmargin \(Double(panelKeyLines) + 2.8)\nset lmargin 10\n"
         } else {
             script += commonRanges
-            // Above the panel, where it covers no curve. All panels leave the same room.
+            // Put the legend above the panel, where it covers no curve. All panels reserve the same height for it.
             let lines = Double(Set(curves.map(\.label)).count)
             if single == nil {
                 script +=
@@ -384,14 +387,14 @@ extension Figure {
         return script + "plot " + (plots.isEmpty ? "NaN notitle" : plots.joined(separator: ", ")) + "\n"
     }
 
-    /// The curves with an entry in the key. Curves of several panels that have the same name share an entry.
+    /// The curves that have an entry in the legend. Curves with the same name in several panels share an entry.
     var keyCurves: [Curve] {
         curves.filter { $0.points.contains(where: isDrawn) }.reduce(into: []) { shown, curve in
             if !shown.contains(where: { $0.label == curve.label }) { shown.append(curve) }
         }
     }
 
-    /// The index in the key for each plot of gnuplot, in drawing order. A curve with errors has two plots.
+    /// The legend index of each gnuplot plot, in drawing order. A curve with errors takes two plots.
     fileprivate func keyPlaces(in panel: String?) -> [Int] {
         let named = keyCurves.map(\.label)
         return curves.filter { $0.panel == panel }.flatMap { curve -> [Int] in
@@ -401,7 +404,7 @@ extension Figure {
         }
     }
 
-    /// The key for an HTML page. A click on a name hides its curve.
+    /// The legend for an HTML page. A click on a name hides its curve.
     fileprivate var key: String {
         let dashes = ["", "5 3", "1.5 3", "6 3 1.5 3", "6 3 1.5 3 1.5 3"]
         let lines = keyCurves.enumerated().map { place, curve in
@@ -410,7 +413,7 @@ extension Figure {
             let line =
                 "<path d=\"M0 5h28\" stroke=\"\(color)\" stroke-width=\"2\" stroke-dasharray=\"\(dashes[curve.dashes])\"/>"
             let sign = curve.hasMarkers || curve.style == .points ? shape : curve.round > 0 ? line + shape : line
-            // Settings of a codec have no spaces, so this allows line breaks after their commas.
+            // Allow line breaks after commas, because the settings of a codec have no spaces.
             let label = HTML.escaped(curve.label).replacing(",", with: ",<wbr>")
             return """
                 <li><label><input type="checkbox" class="k\(place)" checked>\
@@ -421,7 +424,8 @@ extension Figure {
     }
 
     private static func script(of rows: [[Double]], _ colors: FigurePalette) -> String {
-        // With more than 10 workers, only some have labels. Caches and sockets usually begin at powers of two.
+        // With more than 10 workers, label only the multiples of a power of two. Caches and sockets usually begin
+        // there.
         let step = sequence(first: 1) { 2 * $0 }.first { 10 * $0 >= rows.count } ?? 1
         let most = max(rows.joined().max() ?? 0, 1e-300)
         var script = """
@@ -447,17 +451,18 @@ extension Figure.Curve {
     /// The dash pattern, from 0 for solid to 4. It distinguishes curves with the same colour, such as the first and the ninth.
     var dashes: Int { (dash + (isDashed ? 1 : 0) + 3 * (color / FigurePalette.placeholder.curves.count)) % 5 }
 
-    /// How often all pairs of a colour and a dash pattern were used before this curve. Later rounds have markers.
+    /// How many times all combinations of colour and dash pattern were used up before this curve. From 1 on, markers
+    /// tell the curves apart.
     var round: Int { color / (5 * FigurePalette.placeholder.curves.count) }
 
-    /// The shape of its points, as gnuplot's number and as a path of SVG: a disc, a triangle, a square, a diamond or a
-    /// triangle that points down.
+    /// The shape of the curve's points, as gnuplot's point type and as an SVG path: a disc, a triangle, a square, a
+    /// diamond or an inverted triangle.
     var marker: (gnuplot: Int, path: String) {
         let shapes = [
             (7, "M10 5a4 4 0 1 0 8 0a4 4 0 1 0 -8 0"), (9, "M9 9h10l-5 -9z"), (5, "M10 1h8v8h-8z"),
             (13, "M9 5l5 5l5 -5l-5 -5z"), (11, "M9 1h10l-5 9z"),
         ]
-        // A curve without a dash pattern has a shape in its place.
+        // A curve that shows no dash pattern is distinguished by its shape instead.
         let isDashless = hasMarkers || style == .points
         return shapes[(isDashless ? dash + color / FigurePalette.placeholder.curves.count : round) % shapes.count]
     }
@@ -467,17 +472,17 @@ extension Figure.Curve {
     /// The colour with its shade. gnuplot takes the first byte of a colour for its transparency.
     func shadedColor(in colors: FigurePalette) -> String { ["#", "#66", "#a6"][shade] + color(in: colors).dropFirst() }
 
-    /// Whether these points have errors to draw. They need a separate plot.
+    /// Whether these points have an error band, which gnuplot draws as a separate plot.
     fileprivate func hasBand(_ points: [Figure.Point]) -> Bool {
         points.contains { $0.low != nil && $0.low != $0.high }
     }
 }
 
 extension Figure.Axis {
-    /// Of more named values, only some have labels.
+    /// The maximum number of labels on an axis. With more values, some get no label.
     fileprivate static let mostTics = 24
 
-    /// The command that keeps gnuplot's labels of a horizontal axis with these values apart; empty if they have room.
+    /// The gnuplot command that keeps the labels of a horizontal axis from overlapping; empty if they have enough room.
     fileprivate func shortTics(for values: [Double], isNarrow: Bool) -> String {
         guard let first = values.min(), let last = values.max(), (1e-12...1e18).contains(last) else { return "" }
         if scale == .logarithmic, first >= 1, last >= 1e4 { return "set format x '%.0s%c'\n" }
@@ -494,10 +499,10 @@ extension Figure.Axis {
         return "set ytics (\(labels.joined(separator: ", ")))\n"
     }
 
-    /// `tics` as a list for gnuplot.
+    /// The axis labels in gnuplot's list syntax.
     fileprivate var ticList: String {
         if ticNames.isEmpty { return tics.map { Quantity.plain($0) }.joined(separator: ", ") }
-        // gnuplot takes the label for a format of printf.
+        // gnuplot reads each label as a printf format.
         return stride(from: 0, to: tics.count, by: (tics.count - 1) / Self.mostTics + 1)
             .map { "\(Gnuplot.text(ticNames[$0].replacing(scalar: "%", with: "%%"))) \(tics[$0])" }.joined(
                 separator: ", ")

@@ -8,7 +8,7 @@ struct HeatMap: Sendable {
     let label: String
     /// Whether the scale may be logarithmic.
     let canSpanDecades: Bool
-    /// Larger values have the last colour, so that a run that nearly diverged does not use up the scale.
+    /// Values above this limit all get the last colour, so that a run that nearly diverged does not stretch the scale.
     var ceiling: Double?
     /// The cells in which a run diverged.
     var diverged: [(column: Int, row: Int)] = []
@@ -55,7 +55,7 @@ struct HeatMap: Sendable {
                 script += "textcolor rgb '\(share > 0.6 ? colors.paper : colors.ink)'\n"
             }
         }
-        // An empty cell would look like the palest colour.
+        // Label the cells without a result, which would otherwise look like the palest colour.
         for (row, values) in rows.enumerated() where hasNumbers {
             for column in values.indices where !values[column].isFinite {
                 if diverged.contains(where: { $0 == (column, row) }) { continue }
@@ -81,7 +81,7 @@ struct HeatMap: Sendable {
         guard size >= 1e5 || (size > 0 && size < 0.01) else {
             return Quantity.number(value, digits: isLogarithmic ? 2 : 3)
         }
-        // 9.96 is rounded to 1.0 of the next decade.
+        // Values such as 9.96 round up to 1.0 times the next power of ten.
         let exponent = floor(log10(size / 0.995))
         return "\(Quantity.fixed(value / pow(10, exponent), decimals: 1))e\(Int(exponent))"
     }

@@ -53,7 +53,7 @@ extension Timeline {
             let isServer = rank >= workers
             let (index, count, role) = isServer ? (rank - workers, servers, "server") : (rank, workers, "worker")
             let x = 10 + (width - 20) * (2 * index + 1) / (2 * count)
-            // Where the link meets the switch, and where it meets the machine.
+            // The heights at which the link meets the switch and the machine.
             let (near, far) = isServer ? (top, top - link) : (top + box, top + box + link)
             svg += machine("\(role) \(rank)", x: x, y: isServer ? far - box : far, width: 110, style: role)
             svg += port(megabytes[rank].sent, x: x, from: far, to: near, side: -1)

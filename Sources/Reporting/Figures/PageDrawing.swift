@@ -5,7 +5,7 @@ import Writers
 
 /// Converts gnuplot's SVG files to elements of an HTML page.
 enum PageDrawing {
-    /// The shapes of points, to which all drawings of a page refer. A page contains them once.
+    /// The SVG definitions of the point shapes. A page contains them once, and all its drawings refer to them.
     static let shapes = """
         <svg width="0" height="0" style="position:absolute" aria-hidden="true"><defs>\
         <path id="gpPt0" stroke-width="0.2" stroke="currentColor" d="M-1,0 h2 M0,-1 v2"/>\

@@ -6,13 +6,14 @@ struct PanelGrid {
     let columns: Int
     /// The lines of each panel's title.
     let titles: [[String]]
-    /// The height of a plot with its tics.
+    /// The height of a plot, including its axis labels.
     private(set) var plotHeight: Double
     private let leastPlotHeight: Double
 
     private static let leastCellWidth = 165.0
 
-    /// Without a `height`, the plots are wider than high. With one, the columns are those that give the best shape.
+    /// Arranges the panels. Without a `height`, each plot is wider than high. With a `height`, this picks the number of
+    /// columns that gives the largest plots.
     init(_ figure: Figure, width: Double, height: Double?) {
         let count = max(1, figure.panels.count)
         let most = max(1, min(count, Int(width / Self.leastCellWidth)))
@@ -26,7 +27,7 @@ struct PanelGrid {
             return grid
         }
         let fitting = grids.filter { $0.height >= $0.leastHeight }
-        // The best plot is the largest one, if only a part with the shape 2 : 1 counts.
+        // Choose the grid whose plots can hold the largest rectangle with an aspect ratio of 2 : 1.
         let best = fitting.max { min($0.cellWidth, 2 * $0.plotHeight) < min($1.cellWidth, 2 * $1.plotHeight) }
         self = best ?? grids.min { $0.leastHeight < $1.leastHeight } ?? grids[0]
     }
@@ -48,7 +49,8 @@ struct PanelGrid {
         }
     }
 
-    /// The figure's own columns if they fit. Otherwise as few rows as possible, and these as even as possible.
+    /// The number of columns. The figure's own choice is used if it fits. Otherwise the panels take as few rows as
+    /// possible, and are spread evenly over them.
     private static func columns(of figure: Figure, atMost most: Int) -> Int {
         let count = max(1, figure.panels.count)
         if let own = figure.panelColumns, own <= most { return own }

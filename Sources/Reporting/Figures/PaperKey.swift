@@ -1,13 +1,14 @@
-// Arranges and draws the key of a figure for paper. Any thread may use these plain values.
+// Arranges and draws the key (legend) of a figure for paper. Any thread may use these plain values.
 
-/// A key with as many columns as fit. gnuplot's own key cannot break long names, and does not say how high it is.
+/// A legend with as many columns as fit. It replaces gnuplot's own, which cannot wrap long names and does not report
+/// its height.
 struct PaperKey {
     private let curves: [Figure.Curve]
     /// The lines of each curve's name.
     private let names: [[String]]
     private let columnWidths: [Double]
 
-    /// The room for the sample of a curve, and that between columns.
+    /// The width reserved for a curve's sample line in the legend.
     private static let sampleWidth = 29.0
     private static let gap = 8.0
 
@@ -34,7 +35,7 @@ struct PaperKey {
 
     var height: Double { rows.map(height(of:)).reduce(0, +) }
 
-    /// The commands that draw the key from `top` on, in the middle of the sheet.
+    /// The gnuplot commands that draw the legend, centred on the sheet and starting at `top`.
     func script(on sheet: Sheet, top: Double) -> String {
         let total = columnWidths.count > 1 ? columnWidths.reduce(0, +) - Self.gap : Self.sampleWidth + widestLine
         var script = ""

@@ -3,8 +3,9 @@
 import Glibc
 import Platform
 
-/// From the top: the heading, one key, the plots, and the label of the horizontal axis. Text always has 7.5 points, so a
-/// smaller figure has fewer tics and fewer panels in a row, and its names take more lines.
+/// Lays out a figure from top to bottom: the heading, one legend, the plots, and the label of the horizontal axis. The
+/// font size is always 7.5 points, so a smaller figure gets fewer axis labels, fewer panels per row, and more line
+/// breaks.
 struct PaperLayout {
     private let figure: Figure
     private let heading: [String]
@@ -12,7 +13,7 @@ struct PaperLayout {
     private let xLabel: [String]
     private let yLabel: [String]
     let grid: PanelGrid
-    /// In pixels of a `Sheet`.
+    /// The width in pixels of a `Sheet`.
     let width: Double
     let height: Double
 
@@ -29,7 +30,8 @@ struct PaperLayout {
         xLabel = Sheet.lines(of: figure.axisLabels.x, within: inner - 2 * Sheet.lineHeight)
         let others = 2 * Self.margin + key.height + Sheet.lineHeight * Double(heading.count + xLabel.count)
 
-        // The label of the vertical axis takes its room from the plots, and their height decides on its lines.
+        // Lay out the grid twice. The plots' height decides how many lines the vertical axis label needs, and those
+        // lines reduce the plots' width.
         let room = size.height.map { ($0 * Sheet.pixelsPerInch).rounded() - others }
         let first = PanelGrid(figure, width: width - Sheet.lineHeight, height: room)
         yLabel = Sheet.lines(of: figure.axisLabels.y, within: max(first.height, first.leastHeight))
@@ -63,7 +65,7 @@ struct PaperLayout {
         return script + "unset multiplot\n"
     }
 
-    /// The most labels after the first on each axis of a plot.
+    /// The maximum number of labels on each axis of a plot, not counting the first.
     private var marks: (x: Int, y: Int) {
         (min(8, max(3, Int(grid.cellWidth / 48) - 1)), min(6, max(3, Int(grid.plotHeight / 28))))
     }
@@ -75,7 +77,7 @@ struct PaperLayout {
             + roomy.plotScript(colors, width: grid.cellWidth + 2 * Sheet.lineHeight)
     }
 
-    /// Fixed margins keep the frames of the panels in line.
+    /// The commands that draw one panel. Fixed margins keep the frames of all panels aligned.
     private func panel(_ title: String, _ colors: FigurePalette) -> String {
         let own = figure.curves.filter { $0.panel == title }
         let ranges = figure.hasSeparatePanels ? figure.ranges(ofBars: own, colors, marks: marks) : figure.commonRanges
@@ -95,7 +97,8 @@ struct PaperLayout {
 }
 
 extension Figure.Axis {
-    /// The command for about `marks` labels on a horizontal axis with these values; empty if the axis has its own.
+    /// The gnuplot command that puts about `marks` labels on a horizontal axis with these values; empty if the axis
+    /// defines its own labels.
     fileprivate func sparseTics(for values: [Double], marks: Int) -> String {
         guard tics.isEmpty, let low = values.min(), let high = values.max(), (1e-100...1e100).contains(high) else {
             return ""
@@ -106,10 +109,10 @@ extension Figure.Axis {
         }
         let first = scale == .logarithmic ? Int(floor(log10(max(low, 1e-100)))) : 0
         let last = max(first, Int(ceil(log10(high))))
-        // A few decades have room for the labels that the axis has anyway.
+        // If the axis spans only a few decades, its default labels fit.
         if 2 * (last - first) < marks { return "" }
         let powers = stride(from: first, through: last, by: (last - first - 1) / marks + 1).map { "1e\($0)" }
-        // On a scale that begins at 0, the labels 0 and 1 are close together.
+        // On a scale that includes 0, drop the label 1 if it would collide with the label 0.
         let labels = scale == .logarithmic ? powers : ["0"] + powers.dropFirst(last - first > marks ? 1 : 0)
         return "set xtics (\(labels.joined(separator: ", ")))\n"
     }

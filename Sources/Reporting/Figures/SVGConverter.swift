@@ -4,7 +4,7 @@ package import Platform
 
 /// Converts the drawings that do not come from gnuplot.
 package enum SVGConverter {
-    /// The content of a file in `format`. A PNG has two pixels for each unit of the SVG.
+    /// Converts `svg` to the content of a file in `format`. A PNG has two pixels for each unit of the SVG.
     ///
     /// Throws `InputError` if rsvg-convert is needed and not installed, and `FileWriteError` if it fails.
     package static func convert(_ svg: String, to format: Gnuplot.Format) throws -> [UInt8] {

@@ -5,7 +5,7 @@ import Writers
 
 /// A drawing for paper. Lengths are in pixels from its top left corner, and text is 12 pixels high, as on a page.
 struct Sheet {
-    /// Text of 12 pixels has 7.5 points.
+    /// At this resolution, text of 12 pixels is 7.5 points high.
     static let pixelsPerInch = 115.2
     static let lineHeight = 15.0
 
@@ -13,7 +13,7 @@ struct Sheet {
     let height: Double
     let colors: FigurePalette
 
-    /// A place, as gnuplot writes it.
+    /// A position in gnuplot's screen coordinates.
     func place(_ x: Double, _ y: Double) -> String { "screen \(x / width), screen \(1 - y / height)" }
 
     /// The commands that write `lines` one below the other, from `top` on. `alignment` is `left` or `center`.
@@ -23,7 +23,7 @@ struct Sheet {
         }.joined()
     }
 
-    /// The commands that write `lines` upwards at the left edge, centred at `y`.
+    /// The commands that write `lines` rotated by 90 degrees at the left edge, centred at `y`.
     func uprightText(_ lines: [String], y: Double) -> String {
         lines.enumerated().map { index, line in
             label(line, at: place((Double(index) + 0.55) * Self.lineHeight, y) + " center rotate by 90")
@@ -40,7 +40,8 @@ struct Sheet {
         "set label \(Gnuplot.text(text)) at \(place) noenhanced textcolor rgb '\(colors.ink)'\n"
     }
 
-    /// An estimate, because only gnuplot knows the font. It suits DejaVu Sans, which is wider than most.
+    /// Estimates the width of `text`, because only gnuplot knows the font. The estimate suits DejaVu Sans, which is
+    /// wider than most.
     static func width(of text: String) -> Double {
         text.printable.reduce(0) { sum, character in
             let width: Double =
@@ -51,8 +52,8 @@ struct Sheet {
         }
     }
 
-    /// The lines of `text`, none wider than `width`. They end after a comma, or else after a space or colon, if
-    /// that is possible.
+    /// Breaks `text` into lines no wider than `width`. It prefers to break after a comma, and then after a space or
+    /// colon.
     static func lines(of text: String, within width: Double) -> [String] {
         var lines: [String] = []
         var rest = text[...]

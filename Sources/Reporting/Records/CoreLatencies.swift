@@ -1,4 +1,4 @@
-// Stores the time that a cache line takes between the CPUs of a machine. Any thread may use it.
+// Stores how long a cache line takes to move between the CPUs of a machine. Any thread may use it.
 
 package import Platform
 
@@ -21,7 +21,7 @@ package struct CoreLatencies: Codable, Sendable {
         }
 
         init(_ a: Placement.Worker, _ b: Placement.Worker) {
-            // Core numbers can start again on each die, so equal numbers alone do not mean one core.
+            // Core numbers can restart on each die, so two CPUs share a core only if their cache and node match, too.
             self =
                 if a.package != b.package { .otherSocket } else if a.cache != b.cache {
                     .sameSocket
@@ -40,12 +40,12 @@ package struct CoreLatencies: Codable, Sendable {
 
     /// The CPU of each row and column.
     package let cpus: [Int]
-    /// The time of one way, as a symmetric matrix with zeros on its diagonal.
+    /// The one-way times, as a symmetric matrix with zeros on its diagonal.
     package let seconds: [[Double]]
-    /// From near to far, without distances that no pair has.
+    /// A summary for each distance that occurs, from near to far.
     package let byDistance: [Summary]
 
-    /// `workers` has the place of each row. All are pinned.
+    /// `workers` has the pinned worker that each row of `seconds` belongs to.
     package init(seconds: [[Double]], workers: [Placement.Worker]) {
         var times: [Distance: [Double]] = [:]
         for a in workers.indices {

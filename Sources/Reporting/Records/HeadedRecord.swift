@@ -1,4 +1,4 @@
-// Adds to a record where it comes from and how long it took. Any thread may use it.
+// Adds the environment and the elapsed time to a record. Any thread may use it.
 
 internal import FoundationEssentials
 internal import Glibc
@@ -17,7 +17,7 @@ public struct HeadedRecord<Body: Encodable>: Encodable {
 
     public func encode(to encoder: any Encoder) throws {
         try environment.encode(to: encoder)
-        // A record without a start time must have the same bytes in every run, so it has no durations either.
+        // A record without a start time is meant to be byte-for-byte reproducible, so it gets no durations either.
         if environment.startedAt != nil { try ProcessTimes().encode(to: encoder) }
         try body.encode(to: encoder)
     }

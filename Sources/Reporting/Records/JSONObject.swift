@@ -11,7 +11,7 @@ public struct JSONObject: Encodable, ExpressibleByDictionaryLiteral {
 
     private init(_ values: [(key: String, value: any Encodable)]) { self.values = values }
 
-    /// The keys of both objects, which must not have any in common.
+    /// Returns an object with the entries of both objects, which must not have any key in common.
     public func merging(_ other: JSONObject) -> JSONObject { JSONObject(values + other.values) }
 
     public func encode(to encoder: any Encoder) throws {

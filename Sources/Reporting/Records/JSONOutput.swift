@@ -28,7 +28,7 @@ public enum JSONOutput {
         return text.replacing("\"\(nonFinite)\"", with: "null") + "\n"
     }
 
-    /// Stands for NaN and infinity until `text` replaces it by null. This is necessary because the encoder can only
-    /// write strings for them. The string has private-use characters, which do not occur in other texts.
+    /// A placeholder for NaN and infinity, which `text` replaces by null. The encoder can write such values only as
+    /// strings. The placeholder has private-use characters, so it does not occur in other texts.
     private static let nonFinite = "\u{F8FE}\u{F8FF}\u{F8FE}"
 }

@@ -27,7 +27,8 @@ public enum OutputTargets {
         }
     }
 
-    /// Throws if a file that the user has not named exists, unless it has the `mark` of the verb that would replace it.
+    /// Protects a default output path. Throws if a file exists there, unless it contains `mark`, which shows that the
+    /// same verb wrote it.
     package static func requireOwn(_ path: String, mark: String, option: String) throws(InputError) {
         guard Target(of: path)?.isFile == true, unsafe access(path, F_OK) == 0 else { return }
         let bytes = (try? TextLines.contents(of: path, expected: "", atMost: 1 << 28))?.bytes

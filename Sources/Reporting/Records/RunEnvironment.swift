@@ -14,7 +14,7 @@ public struct RunEnvironment: Codable, Sendable {
         /// The number of online CPUs, including those that this process may not use.
         public let onlineCPUs: Int
         public let memoryBytes: UInt64
-        /// Its name and release, such as `Linux 6.1.0`.
+        /// The kernel's name and release, such as `Linux 6.1.0`.
         public let kernel: String
     }
 
@@ -87,9 +87,9 @@ extension RunEnvironment.Machine {
 
 extension RunEnvironment.Toolchain {
     static var current: Self {
-        // The third number is 0 in every release.
+        // Keep only the major and minor version. The patch number is 0 in every release.
         let library = _SwiftStdlibVersion.current.description.split(separator: ".").prefix(2)
-        // This module has assertions in release builds, too, so they do not show the kind of build.
+        // Test the DEBUG flag and not the assertion mode, because this module keeps its assertions in release builds.
         #if DEBUG
             let debug = true
         #else

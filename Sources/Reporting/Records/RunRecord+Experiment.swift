@@ -16,7 +16,7 @@ extension RunRecord {
     /// Whether the run was to stop at a loss or an accuracy.
     var hasTarget: Bool { settings.targetLoss != nil || targetAccuracy != nil }
 
-    /// What precedes the time to the target if that is only a bound.
+    /// The prefix "< " if the time to the target is only an upper bound; otherwise empty.
     var targetMark: String { targetCrossing?.isBound == true ? "< " : "" }
 
     /// The evaluation of the model that was kept.
@@ -29,7 +29,8 @@ extension RunRecord.Settings {
 }
 
 extension RunRecords {
-    /// Reads JSON that has records of runs, which `runs` finds. Throws unless all are complete.
+    /// Decodes JSON that contains run records. `runs` extracts them from the decoded value. Throws unless all are
+    /// complete.
     package static func decode<Value: Decodable>(_ json: String, runs: (Value) -> [RunRecord]) throws(InputError)
         -> Value
     {
@@ -42,7 +43,7 @@ extension RunRecords {
     /// The runs in the record at `path`. Throws if it is not a record of runs.
     package static func runs(in path: String) throws(InputError) -> [RunRecord] { try contents(of: path).runs }
 
-    /// The same, with the number of CPUs of the machine that has written the record.
+    /// The runs in the record at `path`, and the number of CPUs of the machine that wrote it.
     package static func contents(of path: String) throws(InputError) -> (runs: [RunRecord], cpus: Int?) {
         let record = try StoredRecord(readingFrom: path)
         let runs = record.runs

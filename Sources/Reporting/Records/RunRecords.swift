@@ -22,8 +22,8 @@ public struct RunRecords: Encodable, Sendable {
         self.isList = isList
     }
 
-    /// A list that is sorted by the number of workers. `table` has the runs in the order of the printed table, where
-    /// the seeds of a series share a line.
+    /// Makes a list that is sorted by the number of workers. `table` has the runs in the order of the printed table, in
+    /// which runs that differ only in their seeds share a line.
     package init(byWorkers table: [RunRecord], summary: [RunSummary]? = nil) {
         var lines: [Int] = []
         for (index, run) in table.enumerated() {

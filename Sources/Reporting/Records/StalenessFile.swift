@@ -3,7 +3,7 @@
 public import Measurement
 public import Platform
 
-/// A file with nothing but staleness: as CSV, or as the JSON object that run records have.
+/// Writes a file with only the staleness data, as CSV or as the JSON object that run records contain.
 @_documentation(visibility: internal)
 public enum StalenessFile {
     private static let option = "\(Setting.stalenessOut)"
@@ -25,7 +25,8 @@ public enum StalenessFile {
         try write(RunRecords(runs, isList: true), to: path)
     }
 
-    /// The same with a fourth column or key, `tableLine`, if the records have the lines of their table.
+    /// Writes several runs. If the records know their lines in the printed table, it adds the column or key
+    /// `tableLine`.
     package static func write(_ records: RunRecords, to path: String) throws {
         let runs = records.runs.enumerated().map { (run: $1, line: records.tableLines?[$0]) }
         if try isCSV(path) {

@@ -34,8 +34,8 @@ extension ReportFigures {
         ].filter { !$0.isEmpty }
     }
 
-    /// A curve of `value` for each sweep, and dashed curves for the limits. The limit is memcpy, which is the same for all
-    /// sweeps of a record, or a prediction for each.
+    /// Makes a figure with a curve of `value` for each sweep, and dashed reference curves. The reference is either
+    /// memcpy, once per record, or the prediction for each sweep.
     private static func figure(
         _ name: String, title: String, caption: String, y: String, _ sweeps: [BenchSweep],
         _ value: (StoredRecord.BenchRow) -> Double?, limit: (StoredRecord.BenchRow) -> Double?,
@@ -50,11 +50,11 @@ extension ReportFigures {
         let distances = sweeps.compactMap { $0.rows[0].distance }.distinct
         var curves: [Figure.Curve] = []
         for (index, sweep) in sweeps.enumerated() {
-            // Of two runs, the same sweep has the same colour, and the first run is dotted.
+            // When two runs are compared, matching sweeps share a colour, and the first run is dotted.
             let series = files.count == 2 ? names.firstIndex(of: sweep.name) ?? index : index
             let (file, color) = (files.count > 1 ? " (\(sweep.file))" : "", Figure.Curve.color(ofSeries: series))
             var look = CurveLook(color: color, dash: files.count == 2 && sweep.file == files[0] ? 2 : 0)
-            // An operation has one colour at all distances, and a distance has one dash pattern.
+            // When core distances are compared, the colour shows the operation and the dash pattern shows the distance.
             if files.count == 1, operations.count > 1, let distance = sweep.rows[0].distance {
                 look = CurveLook(
                     color: Figure.Curve.color(ofSeries: operations.firstIndex(of: sweep.rows[0].operation) ?? 0),
@@ -63,7 +63,7 @@ extension ReportFigures {
             curves.append(look.curve(sweep.name + file, sweep.points(value)))
             let limits = sweep.points(limit)
             guard !limits.isEmpty, isPrediction || index == 0 || sweeps[index - 1].file != sweep.file else { continue }
-            // The memcpy of one of several records has the colour of that record's first curve.
+            // With several records, each record's memcpy curve takes the colour of that record's first curve.
             curves.append(
                 Figure.Curve(
                     isPrediction ? sweep.name + file + ", predicted" : "memcpy" + file, limits,
@@ -83,11 +83,12 @@ private struct BenchSweep {
     let file: String
     var rows: [StoredRecord.BenchRow]
 
-    /// A record can have the same name twice. A row whose size does not increase begins another sweep.
+    /// Splits the records' rows into sweeps. A name can occur in two sweeps, so a new sweep begins whenever the size
+    /// does not increase.
     static func all(_ records: [StoredRecord]) -> [BenchSweep] {
         zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
             var sweeps: [BenchSweep] = []
-            // Tensors are not a sweep of sizes.
+            // For a file of tensors, use the totals, because the single tensors do not form a sweep of sizes.
             for row in record.content.totals ?? record.content.rows ?? [] {
                 let alike = sweeps.indices.filter { sweeps[$0].rows[0].name == row.name }
                 if let open = alike.first(where: { index in sweeps[index].rows.allSatisfy { $0.bytes < row.bytes } }) {
@@ -116,7 +117,8 @@ extension StoredRecord.BenchRow {
 
     fileprivate var name: String { operation + (distance.map { ", " + $0 } ?? "") }
 
-    /// The bus bandwidth at the median time. It is computed anew, because older records have it at the mean time.
+    /// The bus bandwidth at the median time. It is recomputed here, because older records computed it from the mean
+    /// time.
     fileprivate var medianBusBytesPerSecond: Double? {
         guard let bus = busBytesPerSecond, let plain = algorithmBytesPerSecond, plain > 0,
             let time = seconds?.p50Seconds, time > 0

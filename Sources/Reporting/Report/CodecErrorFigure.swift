@@ -23,7 +23,7 @@ extension ReportFigures {
         let bits = curves.flatMap(\.points).map(\.x)
         var x = Figure.Axis("bits per value", .logarithmic)
         if let least = bits.min(), let most = bits.max(), let lowest = curves.flatMap(\.points).map(\.y).min() {
-            // Reaches beyond the points on both sides, but not far below the lowest error.
+            // The limit curve extends past the points on both sides, but not far below the lowest error.
             let first = least / 1.25
             let last = min(most * 1.25, max(2 * first, -log2(lowest / 100) / 2))
             let limit = (0...48).map { first * pow(last / first, Double($0) / 48) }
@@ -49,7 +49,8 @@ extension StoredRecord {
         let largest = rows.map(\.bytes).max()
         var families: [(name: String, points: [(name: String, point: Figure.Point)])] = []
         for row in content.totals ?? rows.filter({ $0.bytes == largest }) {
-            // Smaller errors are below the rounding of float32, and would squeeze all others.
+            // Leave out errors below the rounding error of float32. They would stretch the axis and squeeze all other
+            // points.
             guard let codec = row.codec, let encoded = row.encodedBytes, let error = row.relativeSquaredError,
                 error > 1e-14
             else { continue }

@@ -1,19 +1,19 @@
-// Makes the figures that say what pays: more workers, and codecs. Any thread may use it.
+// Makes the figures that show the gain from more workers and from codecs. Any thread may use it.
 
 import Measurement
 import Platform
 
 extension RunGroup {
-    /// The speed-ups of the seeds that have one in time: over the fastest single worker, but in older records over
-    /// one of the same algorithm.
+    /// The speed-up of each seed that has a time to the target loss. The baseline is the fastest single worker; in
+    /// older records it is a single worker of the same algorithm.
     var speedUps: [RunRecord.SpeedUp] {
         runs.compactMap { $0.speedUpOverFastest ?? $0.speedUp }.filter { $0.inTimeToLoss != nil }
     }
 
-    /// How many times as fast as one worker the runs reached a loss; nil if one has diverged.
+    /// The mean speed-up over one worker in reaching the target loss; nil if a run has diverged.
     var speedUp: Estimate? { summary.divergedRuns > 0 ? nil : Estimate(any: speedUps.compactMap(\.inTimeToLoss)) }
 
-    /// What a reader must know about `speedUp`; empty if it is plain.
+    /// The marks that qualify `speedUp`, such as ">" for a bound; empty if it needs none.
     var speedUpMarks: String { speedUps.boundMark + speedUps.missMark + Quantity.some(speedUps.count, of: runs.count) }
 }
 
@@ -63,7 +63,7 @@ extension ReportFigures {
         return figure
     }
 
-    /// Each codec of a benchmark at its largest vector, by falling break-even bandwidth.
+    /// The benchmark's row for each codec at the largest vector size, with the highest break-even bandwidth first.
     var breakEvenRows: [(codec: String, ratio: Double, gigabits: Double)] {
         let found = records.map { $0.content.totals ?? $0.content.rows ?? [] }
             .map { $0.filter { $0.breakEvenBytesPerSecond ?? 0 > 0 } }.filter { !$0.isEmpty }

@@ -1,18 +1,18 @@
-// Makes the figure of the histograms of tau and their fitted laws. Any thread may use it.
+// Makes the figure of the histograms of the staleness tau, with their fitted distributions. Any thread may use it.
 
 import Measurement
 import Platform
 import Writers
 
 extension ReportFigures {
-    /// More panels would not fit into a PNG file, or onto a page of paper.
+    /// The maximum number of panels. More would not fit into a PNG file, or onto a page of paper.
     private static let mostPanels = 48
 
-    /// The histogram of tau and its fitted law over all seeds, with a panel for each point of a sweep.
+    /// The histogram of tau over all seeds and its fitted distribution, with a panel for each point of a sweep.
     var stalenessHistogram: Figure {
         func hasDistribution(_ run: RunRecord) -> Bool {
             let staleness = run.staleness
-            // Racing workers can have a tau of 0 throughout, and that is a result, too.
+            // Concurrent threads are shown even if their tau was always 0, because that is a result, too.
             let isRace = run.settings.workers > 1 && run.variesBy == .threads && staleness.all.count > 0
             return staleness.countsTau && (staleness.all.max > 0 || isRace && staleness.fit != nil)
         }
@@ -28,7 +28,7 @@ extension ReportFigures {
                 }
                 var pooled = group.runs[0]
                 pooled.staleness = StalenessSummary(poolingHistogramsOf: group.runs.map(\.staleness))
-                // More than two histograms in one panel would hide each other.
+                // With more than two series, each gets its own panel, because their histograms would hide each other.
                 return (
                     order: series.count > 2 ? [number] + place : place + [number], number: number, run: pooled,
                     seed: group.runs.count == 1 ? "\(pooled.settings.seed)" : "",
@@ -58,7 +58,7 @@ extension ReportFigures {
                     table += (fit?.law ?? "").asField + "\n"
                 }
                 guard shown.contains(panel) else { continue }
-                // Two histograms in one panel may have one hue.
+                // If both histograms of a panel have the same hue, distinguish them by dash and shade.
                 let place = series.count == 2 && hues[0] == hues[1] ? number : 0
                 let look = CurveLook(color: hues[number], dash: place, shade: place)
                 var drawn = bins.curves(of: name, shares, fitted: fitted, run.staleness, look)
@@ -76,12 +76,12 @@ extension ReportFigures {
                 hasWideBins ? "share of updates per tau" : "share of updates", hasLongTail ? .logarithmic : .linear),
             .curves(curves))
         (figure.table, figure.hasSeparatePanels) = (table, true)
-        // With one range, the eye can compare the panels, unless that would squeeze some of them.
+        // Give all panels the same range, so that they are easy to compare, unless that would squeeze some of them.
         let ends = curves.grouped(by: \.panel).compactMap { $0.flatMap(\.points).map { $0.x + 1 }.max() }
         figure.sharesRanges =
             Set(groups.map(\.workers)).count == 1 && (ends.max() ?? 0) <= 4 * (ends.min() ?? 0)
         figure.panelColumns = settings.count > 1 && settings[0].values.count <= 5 ? settings[0].values.count : nil
-        // No panel and no key names an N that all runs have.
+        // If all runs have the same N, no panel title or legend shows it. So put it into the heading.
         if let workers = groups.first?.workers, workers > 1, panels.count > 1,
             groups.allSatisfy({ $0.workers == workers })
         {
@@ -92,11 +92,12 @@ extension ReportFigures {
     }
 }
 
-/// The bins of the histograms in one panel. A bin's height is the mean share of its values, so wide bins are no higher.
+/// The bins of the histograms in one panel. A bin's height is its share of the updates divided by its width.
 struct TauBins {
     let ranges: [ClosedRange<Int>]
 
-    /// Bins that grow by a third each and cover all updates, or at most 300 equal bins that cover 99.5 percent.
+    /// Chooses the bins. Geometric bins each grow by a third and cover all updates. Otherwise there are at most 300
+    /// equal bins, which cover 99.5% of the updates.
     init(for distributions: [StalenessSummary.Distribution], isGeometric: Bool) {
         let last = distributions.map { Self.quantile(isGeometric ? 1 : 0.995, of: $0) }.max() ?? 0
         var ranges: [ClosedRange<Int>] = []
@@ -124,20 +125,20 @@ struct TauBins {
 
     func shares(of law: DelayDistribution) -> [Double] {
         ranges.map { range in
-            // Very wide bins are sampled.
+            // For a very wide bin, average the probability over a sample of its values.
             let values = stride(from: range.lowerBound, through: range.upperBound, by: range.count / 1024 + 1)
             return Double.mean(of: values.map { law.probability(of: $0) })
         }
     }
 
-    /// The bars of the series `name`, and the line of the fitted law, whose shares are `fitted`.
+    /// The bars of the series `name`, and the line of its fitted distribution. `fitted` has the heights of that line.
     fileprivate func curves(
         of name: String, _ shares: [Double], fitted: [Double]?, _ staleness: StalenessSummary, _ look: CurveLook
     ) -> [Figure.Curve] {
         let law = staleness.fit.map { fit in fit.law.map { $0 + staleness.remarkOnLaw } ?? "no law fits" }
         var line = look.curve(law ?? "", points(fitted ?? []))
         line.sharedLabel = name + ", fitted"
-        // A constant delay is a bar, and has no line.
+        // A constant delay has a single bar, so no line is drawn for it.
         let hasLine = line.points.count > 1
         var bars = look.curve(name + (hasLine ? "" : law.map { " (\($0))" } ?? ""), points(shares))
         bars.barWidths = zip(ranges, shares).filter { $1 > 0 }.map { range, _ in Double(range.count) }
@@ -145,12 +146,13 @@ struct TauBins {
         return hasLine ? [bars, line] : [bars]
     }
 
-    /// A point in the middle of each bin that has a share.
+    /// One point in the middle of each non-empty bin.
     private func points(_ shares: [Double]) -> [Figure.Point] {
         zip(ranges, shares).filter { $1 > 0 }.map { Figure.Point(Double($0.lowerBound + $0.upperBound) / 2, $1) }
     }
 
-    /// The limit keeps sums of bounds from overflowing, whatever a file contains.
+    /// The values of the histogram with their counts. Values are capped, so that sums of bin bounds cannot overflow
+    /// even with a corrupt file.
     private static func counts(of distribution: StalenessSummary.Distribution) -> [(tau: Int, count: Double)] {
         distribution.histogram.filter { $0.count == 2 }.map { (Int(min($0[0], 1 << 50)), Double($0[1])) }
     }

@@ -1,4 +1,4 @@
-// Puts the modelled time of runs beside the time that they took across processes. Any thread may use it.
+// Compares the modelled time of runs with the time that they really took across processes. Any thread may use it.
 
 import Measurement
 import Platform
@@ -13,7 +13,7 @@ struct ModelCheck {
 
     let modelled, measured: RunGroup
 
-    /// Each modelled group with each real one.
+    /// All pairs of a modelled group and a real one.
     private static func pairs(in groups: [RunGroup]) -> [ModelCheck] {
         func on(_ clocks: String?...) -> [RunGroup] { groups.filter { clocks.contains($0.runs[0].identity?[.clock]) } }
         let real = on("mpi")
@@ -22,8 +22,8 @@ struct ModelCheck {
 
     static func all(in groups: [RunGroup]) -> [ModelCheck] { pairs(in: groups).filter(\.differences.isEmpty) }
 
-    /// What else differs. It does not matter whether a step size was tuned or given. Parts count as they ran,
-    /// because defaults may depend on the clock or the version.
+    /// The settings in which the two groups differ, apart from the clock. It does not matter whether a step size was
+    /// tuned or given. The values actually used are compared, because defaults may depend on the clock or the version.
     private var differences: [Setting] {
         RunIdentity.differences(
             among: [modelled.runs[0], measured.runs[0]].compactMap { run in

@@ -3,10 +3,10 @@
 import Measurement
 import Platform
 
-/// One series of a report.
+/// One series of a report: runs that differ only in their seeds.
 package struct NamedSeries: Encodable {
     let name: String
-    /// The places of its seeds among all runs.
+    /// The indices of the series' runs among all runs.
     let runs: [Int]
 
     /// The series in the JSON of a record file.

@@ -10,11 +10,11 @@ struct PageLayout {
     let answers: [[Figure]]
     let details: [[Figure]]
 
-    /// The most matrices of one kind. A sweep can have hundreds.
+    /// The maximum number of heat maps of one kind on the page. A sweep can have hundreds.
     private static let mostMatrices = 4
 
     init(_ report: ReportFigures) {
-        /// The figures of a sweep's result, each in a section of its own.
+        /// The figures of the sweep result `name`, each in its own section.
         func sweep(_ name: String, withMaps: Bool = false) -> [[Figure]] {
             report.results.filter { $0.name == name }.flatMap { result in
                 (withMaps ? report.heatMaps(of: result).prefix(Self.mostMatrices) : []) + report.curves(of: result)
@@ -40,7 +40,8 @@ struct PageLayout {
         let matrices = report.delays.dropFirst(Self.mostMatrices).map(\.name)
         let training = report.training.filter { !matrices.contains($0.name) }.map { [$0] }
 
-        /// The curves of a large sweep cannot be read. Its heat maps and its table take their place.
+        /// Drops figures with too many curves to read. The heat maps and the table of a large sweep show the same
+        /// results.
         func readable(_ sections: [[Figure]]) -> [[Figure]] {
             sections.map { $0.filter { !$0.isSinglePoint && (report.swept.count < 2 || !$0.isCrowded) } }
                 .filter { !$0.isEmpty }
@@ -56,7 +57,8 @@ struct PageLayout {
 extension Figure {
     fileprivate var hasAllCurves: Bool { curves.allSatisfy { !$0.points.isEmpty } }
 
-    /// Whether it has more curves than pairs of a colour and a dash pattern, or more than six rows of panels.
+    /// Whether the figure is too crowded to read: it has more than six rows of panels, or more curves than there are
+    /// combinations of colour and dash pattern.
     fileprivate var isCrowded: Bool {
         panels.count > 18 || (!hasSeparatePanels && Set(curves.map(\.label)).count > 35)
     }

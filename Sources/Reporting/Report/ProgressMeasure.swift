@@ -2,13 +2,13 @@
 
 import Measurement
 
-/// A quantity of each evaluation. The raw value begins the names of its figures.
+/// A quantity that each evaluation measures. The raw value is the prefix of its figures' names.
 enum ProgressMeasure: String, CaseIterable {
     case loss, accuracy, r2, auc
     case trainLoss = "train-loss"
     case gradientNorm = "gradient-norm"
 
-    /// Nil if the evaluation did not measure it.
+    /// The measure at this evaluation; nil if it was not measured.
     func value(_ point: TrainingPoint) -> Double? {
         switch self {
         case .loss: point.loss
@@ -20,7 +20,7 @@ enum ProgressMeasure: String, CaseIterable {
         }
     }
 
-    /// Whether training lowers it towards 0. Only such measures can have a logarithmic axis.
+    /// Whether training drives the measure towards 0. Only such measures can have a logarithmic axis.
     var falls: Bool { self == .loss || self == .trainLoss || self == .gradientNorm }
 
     /// The label of its axis. `hasTest` says whether the runs have test rows.

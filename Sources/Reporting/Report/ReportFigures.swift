@@ -9,7 +9,7 @@ package import SwitchModel
 public struct ReportFigures: Sendable {
     let records: [StoredRecord]
     private(set) var groups: [RunGroup]
-    /// The loss at which figures have a line. Default: the target of the runs.
+    /// The loss at which figures draw a horizontal line. Default: the target of the runs.
     package var targetLoss: Double?
     let swept: [SweptSetting]
     /// The timelines of `simulate` records.
@@ -93,7 +93,8 @@ extension RunRecord {
     fileprivate func difference(from other: RunRecord) -> (found: String, expected: String)? {
         func rows(_ data: Data) -> String { "\(data.name) (\(Quantity.grouped(data.rows)) rows)" }
         func testRows(_ run: RunRecord) -> String { run.test.map { "test rows \(rows($0))" } ?? "no test rows" }
-        // Equal rows may have other names. A problem of another program has the checksum 0.
+        // Compare the data by checksum, because the same rows may have different file names. A problem from C or Python
+        // has the checksum 0, which proves nothing.
         let checksum = identity?[RunIdentity.data]
         let hasSameRows = checksum ?? "0" != "0" && checksum == other.identity?[RunIdentity.data]
         let ofRows = hasSameRows ? [] : [(rows(train), rows(other.train)), (testRows(self), testRows(other))]

@@ -8,8 +8,8 @@ extension ReportFigures {
     /// The HTML page with the main figures, a table of the runs, and the origin of the records.
     ///
     /// If `theme` is nil, the page follows the light or dark setting of the reader's system. The table shows the time
-    /// that each group of runs took to reach `targetLoss`. Default: the target of the runs, or else the largest of the groups'
-    /// mean final losses that are below their first.
+    /// that each group of runs took to reach `targetLoss`. The default is the target of the runs, or else the worst
+    /// mean final loss among the groups that improved.
     ///
     /// Throws if gnuplot is not installed.
     public func page(theme: FigureTheme?, targetLoss: Double?) throws -> String {
@@ -61,9 +61,9 @@ extension ReportFigures {
         """
     }
 
-    /// Empty for `relaxed staleness`, whose runs do not compete.
+    /// The paragraph that names the best run. It is empty for `relaxed staleness`, whose runs do not compete.
     private var verdictOnRuns: String {
-        // Nor does a run compete with its own simulation.
+        // A real run does not compete with its own simulation, so simulations are left out.
         let simulated = ModelCheck.all(in: groups).map(\.modelled.label)
         guard verb != "staleness",
             let verdict = RunVerdict(groups.filter { !simulated.contains($0.label) }.map { ($0.label, $0.summary) })
@@ -71,7 +71,7 @@ extension ReportFigures {
         return "<p class=\"verdict\">\(HTML.escaped(verdict.text.asTitle)).</p>\n"
     }
 
-    /// What the controls of `relaxed staleness` have found; empty for other records.
+    /// The findings from the control runs of `relaxed staleness`; empty for other records.
     private var stalenessFindings: String {
         let sentences = records.flatMap { StalenessFindings($0.runs).sentences }
         if sentences.isEmpty { return "" }
@@ -81,12 +81,12 @@ extension ReportFigures {
     /// The verb that wrote the first record with runs.
     var verb: String? { records.first { !$0.runs.isEmpty }?.content.commandLine?.dropFirst().first }
 
-    /// Every page has this heading.
+    /// The heading of the section on the records' origin. Every page has it.
     package static let originTitle = "Where the figures come from"
 
     var origin: String { "<section><h2>\(Self.originTitle)</h2>\n" + environments + "</section>\n" }
 
-    /// Why the figures of the page could mislead. Groups with the same warning share a line.
+    /// The warnings about results on the page that could mislead. Groups with the same warning share a line.
     var warnings: [String] {
         let lines = RunWarnings.lines(groups.map { ($0.label, $0.summary.warnings ?? []) })
         let kept = zip(records, StoredRecord.shortNames(of: records)).flatMap { record, file in
@@ -103,7 +103,7 @@ extension ReportFigures {
             texts.isEmpty
                 ? "" : "<ul class=\"\(name)\">" + texts.map { "<li>\(HTML.escaped($0))</li>" }.joined() + "</ul>\n"
         }
-        // The warnings of single runs are among those of their series.
+        // Skip the notes that are warnings, because `warnings` already includes them.
         let notes = groups.flatMap { $0.runs[0].notes }.filter { !$0.isWarning }.map(\.description).distinct
         return list(warnings, "warnings") + list(notes, "notes")
     }

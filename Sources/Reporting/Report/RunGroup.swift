@@ -1,4 +1,4 @@
-// Groups runs that differ only in their seeds, and averages their figures. Any thread may use it.
+// Groups runs that differ only in their seeds, and averages their metrics. Any thread may use it.
 
 import Measurement
 import Platform
@@ -25,7 +25,7 @@ enum ProgressAxis: String, CaseIterable {
         self == .seconds || self == .virtualSeconds ? Quantity.seconds(value) : Quantity.number(value, digits: digits)
     }
 
-    /// The position of an evaluation on the axis; nil if the run has no such figure.
+    /// The position of an evaluation on the axis; nil if the run did not record this quantity.
     func value(_ point: TrainingPoint, of run: RunRecord) -> Double? {
         let isModelled = run.exchange.map { $0.clock != "native" && $0.clock != "mpi" } ?? false
         switch self {
@@ -35,7 +35,7 @@ enum ProgressAxis: String, CaseIterable {
         case .virtualSeconds: return isModelled ? point.seconds : nil
         case .bytes:
             let bytes = run.exchange?.bytesPerIteration ?? 0
-            // The oldest records have only the mean.
+            // The oldest records have only the mean bytes per update, so the total is estimated from that.
             return bytes > 0 ? (point.bytesSent.map(Double.init) ?? Double(point.updates) * bytes) / 1e6 : nil
         }
     }
@@ -49,23 +49,23 @@ struct RunGroup {
     /// between groups.
     let algorithm: String
     let name: SeriesName
-    /// The places of its runs among those of all records.
+    /// The indices of the group's runs among the runs of all records.
     let places: [Int]
-    /// How the curve of all groups with this `algorithm` looks.
+    /// The look of the curve that joins all groups with this `algorithm`.
     private var seriesLine = CurveLook(color: 0)
-    /// How its own curves look. No other group has the same.
+    /// The look of this group's own curves. It is unique among the groups.
     private var line = CurveLook(color: 0)
-    /// The colour of its algorithm, whatever its settings.
+    /// The colour of the group's algorithm, regardless of its settings.
     private(set) var hue = 0
     private(set) var summary: RunSummary
 
     var workers: Int { summary.workers }
-    /// The runs that count: see `RunSummary`.
+    /// The runs that the summary includes. Interrupted runs are left out, as described in `RunSummary`.
     var runs: [RunRecord] { summary.runs }
 
     var label: String { "\(algorithm), N = \(workers)" }
 
-    /// What the runs of a group have in common. A seed that comes again begins another group.
+    /// The key by which runs are grouped. If a seed occurs twice, `repetition` puts the second run into another group.
     private struct Pool: Hashable {
         let series: Series
         let file: String?
@@ -112,7 +112,8 @@ struct RunGroup {
         return groups
     }
 
-    /// Each algorithm has one hue, and its curves differ in shade and dash, unless there are too many.
+    /// Assigns the look of each group's curves. Each algorithm has one hue, and its curves differ in shade and dash,
+    /// unless there are too many.
     private static func setLooks(of groups: inout [RunGroup]) {
         let hues = AlgorithmColors.hues(of: groups.map { $0.runs[0].settings.algorithmName })
         let series = Array(groups.indices).grouped { groups[$0].algorithm }
@@ -126,7 +127,8 @@ struct RunGroup {
                 let count = counts.firstIndex(of: groups[index].workers) ?? 0
                 groups[index].hue = hues[index]
                 groups[index].seriesLine = seriesLines[number]
-                // There are 7 colours, 5 dash patterns and 3 shades. If they suffice, one of them shows N.
+                // There are 7 colours, 5 dash patterns and 3 shades. If they suffice, either the dash pattern or the
+                // colour shows N.
                 groups[index].line =
                     switch (keepsHues, series.count, counts.count) {
                     case (true, _, 2...5) where variants.count <= 3:
@@ -139,7 +141,8 @@ struct RunGroup {
         }
     }
 
-    /// Runs of a host whose first steps differ are no seeds of one series, so their witnesses join their identities.
+    /// Adds the witness, a fingerprint of a host program's first steps, to the identities of runs whose witnesses
+    /// differ. Such runs then do not count as repetitions of one experiment.
     private static func separatingWitnesses(_ runs: [RunRecord]) -> [RunRecord] {
         let witnesses = runs.map { run -> String? in run.figures["witness"] }
         var separated = runs
@@ -166,7 +169,7 @@ struct RunGroup {
         return group
     }
 
-    /// A curve that differs from those of all other groups. Default for `label`: the group's label.
+    /// Makes a curve in this group's own look. Default for `label`: the group's label.
     func curve(_ points: [Figure.Point], style: Figure.Curve.Style = .line, label: String? = nil) -> Figure.Curve {
         line.curve(label ?? self.label, points, style: style)
     }
@@ -176,13 +179,14 @@ struct RunGroup {
         seriesLine.curve(label, points, style: style)
     }
 
-    /// The mean of `figure` over the runs. There is a point for each evaluation that all runs have. The error range is
-    /// ± one standard error. With `isOfRows`, points that were estimated from a sample of the rows are marked.
+    /// The mean of `figure` over the runs, with a point for each evaluation that all runs have. The error range is ±
+    /// one standard error. With `isOfRows`, points that were estimated from a sample of the rows are marked.
     func curvePoints(_ axis: ProgressAxis, isOfRows: Bool = false, _ figure: (TrainingPoint) -> Double?) -> [Figure
         .Point]
     {
         var points = runs.map(\.evaluations)
-        // The default schedule of evaluations depends on measured times, so it can differ between seeds.
+        // Keep only the epochs that all seeds evaluated. The default schedule depends on measured times, so it can
+        // differ.
         if Set(runs.map(\.epochsPerEvaluation)).count > 1 {
             let epochs = points.map { Set($0.map(\.epoch)) }
             points = points.map { $0.filter { point in epochs.allSatisfy { $0.contains(point.epoch) } } }
@@ -221,7 +225,7 @@ struct RunGroup {
         }
     }
 
-    /// `untilLoss` for a table.
+    /// The result of `untilLoss` as a table cell.
     func text(untilLoss loss: Double, _ axis: ProgressAxis) -> String? {
         untilLoss(loss, axis).map {
             ($0.isBound ? "< " + axis.text($0.estimate.mean, digits: 4) : $0.estimate.text(axis.text))

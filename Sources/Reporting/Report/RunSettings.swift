@@ -1,4 +1,4 @@
-// Lists the settings of a run that the name of its series can show. Any thread may use it.
+// Lists the settings of a run that can appear in the name of its series. Any thread may use it.
 
 import Measurement
 import Platform
@@ -18,16 +18,17 @@ struct RunSettings {
     /// A setting in the name of a series.
     struct Part {
         let name: String
-        /// Its value on the axis of a sweep.
+        /// The value as it appears on the axis of a sweep.
         let value: String
-        /// Such as `, step-size 0.1`; empty if the run does not have the setting.
+        /// The text for the series name, such as `, step-size 0.1`; empty if the run does not have the setting.
         let text: String
     }
 
     /// Settings whose defaults follow from other options.
     private static let derived: Set<String> = [Setting.stepSize.name, Setting.epochs.name]
 
-    /// Options that change no result, or whose effect another setting or the name of the series shows.
+    /// Options that never appear in names. They change no result, or another setting or the series name already shows
+    /// their effect.
     private static let ignored: Set<Setting> = [
         .algorithm, .workers, .seed, .seeds, .trainLoss, .gradientNorm, .measureCost, .codec, .latency, .bandwidth,
         .transferPerMb, .network, .test, .cache, .cacheFile, .intercept, .json, .csv, .quiet, .details, .out, .modelOut,
@@ -53,8 +54,8 @@ struct RunSettings {
 
     /// The settings of each run of a record.
     ///
-    /// One command can choose another default for each N or seed, such as the step size. Such runs belong together, so
-    /// their setting is the option as it was given.
+    /// One command can choose a different default, such as the step size, for each N or seed. Those runs still belong
+    /// together, so such a setting is replaced by the option as the user gave it.
     static func all(of record: StoredRecord) -> [RunSettings] {
         let runs = record.runs
         var all = runs.map { RunSettings($0, in: record.content) }
@@ -69,11 +70,11 @@ struct RunSettings {
         return all
     }
 
-    /// The names of the settings that tell series apart, in alphabetical order. `peers` has the indices of runs with the
-    /// same algorithm and N.
+    /// The names of the settings that distinguish the series, in alphabetical order. `peers` has the indices of runs
+    /// with the same algorithm and N.
     ///
-    /// Defaults that differ only between algorithms or worker counts are left out. So are default and tuned step sizes
-    /// and epochs that differ only with other options.
+    /// A default is left out if it differs only between algorithms or worker counts. A default or tuned step size or
+    /// number of epochs is left out if it differs only because other options differ.
     static func distinguishing(_ all: [RunSettings], peers: [[Int]]) -> [String] {
         var names = differing(all.map(\.given)).intersection(differing(all.map(\.values)))
         for members in peers.map({ $0.map { all[$0] } }) {
@@ -82,7 +83,7 @@ struct RunSettings {
                 names.formUnion(differing(alike.map(\.values)))
             }
         }
-        // The clock alone tells a real run from its simulation.
+        // The clock is enough to tell a real run from its simulation, so drop the settings that follow from the clock.
         let byClock = Dictionary(grouping: all.map(\.values)) { $0[Setting.clock.name] }
         if byClock["mpi"] != nil && names.contains(Setting.clock.name) {
             let implied = Set(ModelCheck.ofClocks.filter { $0 != .clock }.map(\.name) + ["on", "tune"])
@@ -91,7 +92,8 @@ struct RunSettings {
         return names.sorted()
     }
 
-    /// The settings `names`. An option with the name of a setting of the algorithm is called `option-NAME`.
+    /// The name parts for the settings `names`. If the algorithm has a setting with the same name as an option, the
+    /// option is shown as `option-NAME`.
     func parts(_ names: [String]) -> [Part] {
         names.map { name in
             // The record has the time of --compute in seconds, whatever unit was typed.
@@ -107,7 +109,8 @@ struct RunSettings {
         Set(all.flatMap(\.keys)).filter { name in all.contains { $0[name] != all[0][name] } }
     }
 
-    /// Records of older versions and of other programs have no options, so the record's own keys come first.
+    /// Collects the settings from the record's own fields. These come first, because records of older versions and of
+    /// other programs list no options.
     private mutating func note(_ record: RunRecord) {
         let settings = record.settings
         set(.stepSize, settings.stepSize)
@@ -147,12 +150,12 @@ struct RunSettings {
         set(.compute, exchange.computeWasMeasured ? "measured" : exchange.computeSeconds.map { "\($0) s" })
     }
 
-    /// Without a value, the option stays as it was given.
+    /// Stores the value of a setting. If `value` is nil, the setting is left unchanged.
     private mutating func set(_ setting: Setting, _ value: String?) {
         if let value { values[setting.name] = value }
     }
 
-    /// A number of 0 switches its setting off.
+    /// Stores a numeric setting. 0 means that the setting is off, so it is removed.
     private mutating func set(_ setting: Setting, number: Double?) {
         if let number { values[setting.name] = number == 0 ? nil : NumberText.exact(number) }
     }

@@ -5,7 +5,8 @@ import Platform
 import Writers
 
 extension ReportFigures {
-    /// The target of the runs, or else the largest of the groups' mean final losses that are below their first.
+    /// The loss at which the groups' times are compared. It is the target of the runs, or else the worst mean final
+    /// loss among the groups that improved.
     var commonLoss: Double? {
         target(of: .loss)
             ?? groups.filter { $0.summary.loss.mean < $0.runs[0].points[0].loss }.map(\.summary.loss.mean).max()
@@ -18,7 +19,7 @@ extension ReportFigures {
             target.map { target in groups.contains { $0.untilLoss(target, axis) != nil } } ?? false
         }
         let first = groups[0].runs[0]
-        // The page has its own target.
+        // Leave out the runs' own time to target, because the page adds a column for its own target loss.
         let columns = RunColumn.all(for: first).filter { column in
             column.key != RunColumn.secondsToTarget.key && groups.contains { $0.summary[column] != nil }
         }
@@ -51,7 +52,7 @@ extension ReportFigures {
         return HTML.table(head, rows) + "<p>\(HTML.escaped(note))</p>\n"
     }
 
-    /// A table that needs no package. Nil if there are no runs.
+    /// The table of runs as LaTeX that needs no package. Nil if there are no runs.
     package func runsLaTeX(_ targetLoss: Double?, title: String?) -> String? {
         if groups.isEmpty { return nil }
         let (head, rows, note) = runsCells(targetLoss)
@@ -110,7 +111,8 @@ extension String {
         ]
         return printable.unicodeScalars.map { letter in
             if let name = names[letter] { return "\\text\(name){}" }
-            // At the start of a row, a bracket or a star would belong to the end of the row before.
+            // Put brackets and stars in braces. At the start of a row, LaTeX would read them as arguments of the
+            // preceding line break.
             return "#$%&_{}".unicodeScalars.contains(letter)
                 ? "\\\(letter)" : "[*".unicodeScalars.contains(letter) ? "{\(letter)}" : "\(letter)"
         }.joined()

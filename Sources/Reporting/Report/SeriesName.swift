@@ -1,4 +1,4 @@
-// Names runs by the settings that tell them from the other runs of a report. Any thread may use it.
+// Names runs by the settings that distinguish them from the other runs of a report. Any thread may use it.
 
 import Measurement
 import Platform
@@ -7,17 +7,18 @@ import Platform
 struct SeriesName {
     /// The values that a sweep can vary, by the names of their options or of the algorithm's settings.
     private(set) var values: [String: String]
-    /// The record's file, if nothing else tells the run from another.
+    /// The record's file name, if nothing else distinguishes the run from another.
     var file: String?
-    /// The parts of the run's identity that tell it from other runs of this name, such as `, files 5b01c2`.
+    /// The parts of the run's identity that distinguish it from other runs of this name, such as `, files 5b01c2`.
     private var distinction = ""
     private let algorithm: String
-    /// The settings of `algorithm`, and its name.
+    /// The parsed name and settings of `algorithm`.
     private let tree: SettingTree
     private let codec: String?
-    /// False for the lossless codec of sparse rows, unless the algorithm also ran with another.
+    /// Whether the name shows the codec. The lossless default for sparse rows is hidden, unless the algorithm also ran
+    /// with another codec.
     private var showsCodec = true
-    /// Nil if all runs have one network.
+    /// The description of the run's network; nil if all runs have the same network.
     private let network: String?
     private let options: [RunSettings.Part]
     /// The keys of `values` that differ between the runs of the report.
@@ -28,7 +29,8 @@ struct SeriesName {
     private init(_ run: RunRecord, network: String?, options: [RunSettings.Part]) {
         (algorithm, codec) = (run.settings.algorithm, run.exchange?.codec)
         (self.network, self.options) = (network, options)
-        // The record has each whole value, which shows the keys of the parts within the algorithm.
+        // A setting's value can have settings of its own. The record stores each value in full, which tells the parser
+        // which keys are nested.
         let parts = (run.settings.algorithmSettings ?? [:]).mapValues { SettingTree(parsing: $0) }.filter {
             $1.entries.count > 1
         }
@@ -48,7 +50,8 @@ struct SeriesName {
 
     /// The name of each run: its algorithm, and the settings that differ between runs.
     ///
-    /// Runs with one identity get one name, however their options were spelled. Runs with different identities never do.
+    /// Runs with the same identity get the same name, however their options were spelled. Runs with different
+    /// identities get different names.
     static func all(of runs: [RunRecord], _ settings: [RunSettings]) -> [SeriesName] {
         let firsts = firstOfSeries(runs, settings)
         var names = bySettings(firsts.map { runs[$0] }, firsts.map { settings[$0] })
@@ -67,7 +70,7 @@ struct SeriesName {
         return names
     }
 
-    /// For each run, the first run of which it is another seed.
+    /// For each run, the index of the first run that differs from it only in the seed.
     private static func firstOfSeries(_ runs: [RunRecord], _ settings: [RunSettings]) -> [Int] {
         var known: [Series: (first: Int, seeds: Set<UInt64>)] = [:]
         return runs.enumerated().map { index, run in
@@ -77,7 +80,7 @@ struct SeriesName {
         }
     }
 
-    /// Names that have only what the records say about the runs' settings.
+    /// Builds names from the recorded settings alone, without comparing identities.
     private static func bySettings(_ runs: [RunRecord], _ settings: [RunSettings]) -> [SeriesName] {
         let exact = runs.map { $0.network { "\($0) s" } }
         let rounded = runs.map { $0.network(Quantity.seconds) }
@@ -122,13 +125,13 @@ struct SeriesName {
     }
 }
 
-/// What the seeds of one series have in common.
+/// The key that runs share if they differ only in their seeds.
 struct Series: Hashable {
     private let identity: RunIdentity
     private let workers: Int
     private let machine: [String?]
 
-    /// Nil for a record without an identity.
+    /// Returns nil for a record without an identity.
     init?(_ run: RunRecord, _ settings: RunSettings) {
         guard let identity = run.identity, identity.isCanonical else { return nil }
         self.identity = identity.series

@@ -35,7 +35,7 @@ extension ReportFigures {
         }
         let reference = counts.map { Figure.Point(Double($0), Double($0 - 1)) }
         curves.append(Figure.Curve("N - 1", reference, color: 7, isDashed: true))
-        // Powers of two would crowd at the left end of a linear axis.
+        // Check for a wide range of worker counts. On a linear axis, its powers of two would crowd at the left end.
         let isWide = counts.count <= 12 && counts.last ?? 0 >= 32 * (counts.first ?? 1)
         var axis =
             isWide
@@ -57,7 +57,7 @@ extension ReportFigures {
         return figure
     }
 
-    /// The share of updates above each tau, with a panel for each N.
+    /// The share of updates whose staleness exceeds each tau, with a panel for each N.
     var stalenessTail: Figure {
         let groups = tauGroups
         let algorithms = groups.map(\.algorithm)
@@ -75,8 +75,8 @@ extension ReportFigures {
         return figure
     }
 
-    /// A CSV with the columns `algorithm,workers,seed,tau,count` and `more`. For each run, `lines` returns its lines,
-    /// without the first three fields.
+    /// A CSV with the columns `algorithm,workers,seed,tau,count`, followed by those in `more`. `lines` returns one
+    /// run's lines without the first three fields.
     private func table(more: String = "", lines: (StalenessSummary) -> [String]) -> String {
         tauGroups.reduce(into: "algorithm,workers,seed,tau,count\(more)\n") { text, group in
             for run in group.runs {
@@ -88,7 +88,7 @@ extension ReportFigures {
 
     /// The distribution function of tau, with marks at N - 1 and, for a single curve, at the mean.
     var stalenessDistribution: Figure {
-        // A run without stale updates is a single point in the corner, so it is left out unless there are no others.
+        // Leave out runs without stale updates, unless there are no others. Each would be a single point in the corner.
         let stale = tauGroups.filter { $0.runs.contains { $0.staleness.all.max > 0 } }
         let groups = stale.isEmpty ? tauGroups : stale
         let workers = Set(groups.map(\.workers)).sorted()
@@ -97,7 +97,7 @@ extension ReportFigures {
         if curves.count == 1, let mean = groups[0].mean(\.staleness.all.mean)?.mean {
             marks.append(Figure.Mark(mean, "mean \(Quantity.number(mean))"))
         }
-        // On a linear axis, a few interrupted updates would push all others against its left end.
+        // On a linear axis, a few interrupted updates with a huge tau would squeeze all others against the left end.
         let most = curves.compactMap { $0.points.last?.x }.max() ?? 0
         let medians = curves.compactMap { curve in curve.points.first { $0.y >= 0.5 }?.x }
         let isWide = most > 50 * max(1, medians.min() ?? 0)
@@ -106,7 +106,7 @@ extension ReportFigures {
             caption: "The share of updates whose gradient missed at most tau updates by others.",
             x: .init("tau (updates)", isWide ? .logarithmicFromZero : .linear, least: 0),
             y: .init("share of updates", least: 0), .curves(curves, marks: marks))
-        // The CSV has all runs.
+        // The CSV includes the runs that the drawing leaves out.
         figure.table =
             Figure(
                 "staleness", title: "", caption: "", x: figure.x, y: figure.y,
@@ -161,8 +161,8 @@ extension ReportFigures {
             x: .init("updates", least: 0), y: .init("mean tau (updates)", least: 0), .curves(curves))
     }
 
-    /// Which workers delayed which, for the first run of each group: means over the updates of each worker. Groups whose
-    /// first run has no such matrix, or one for more than 256 workers, are left out.
+    /// For the first run of each group, a matrix of which workers delayed which, as means per update. A group is left
+    /// out if its first run has no such matrix, or has more than 256 workers.
     var delays: [Figure] {
         let known = groups.compactMap { group in
             group.runs.first { $0.staleness.counts == .staleness }.flatMap { run in
@@ -186,7 +186,7 @@ extension ReportFigures {
                     x: .init("delaying worker"), y: .init("delayed worker"), .matrix(rows))
             }
             var drawn = figure(means)
-            // The CSV file has counts instead of means, because programs rely on it.
+            // The CSV keeps raw counts instead of means, because other programs rely on that format.
             drawn.table = figure(rows).csv
             return drawn
         }
@@ -194,7 +194,7 @@ extension ReportFigures {
 
     // MARK: Distribution functions
 
-    /// The number of updates up to each value, over all `distributions`.
+    /// The cumulative number of updates at each value, over all `distributions`.
     private static func sums(
         of distributions: [StalenessSummary.Distribution]
     ) -> [(value: Double, upTo: Double)] {

@@ -16,7 +16,7 @@ public struct StoredRecord: Decodable, Sendable {
         let codec: String?
         let mailbox: String?
         let workers: Int?
-        /// Nil unless the benchmark compared distances.
+        /// The distance between the ranks' cores; nil unless the benchmark compared distances.
         let distance: String?
         let bytes: Double
         let seconds: Times?
@@ -65,7 +65,7 @@ public struct StoredRecord: Decodable, Sendable {
         /// From `machine --measure-latency`.
         let latency: CoreLatencies?
         let pattern: String?
-        /// Only if layers are exchanged one by one.
+        /// Present only if layers are exchanged one by one.
         let overlap: Bool?
         /// From `survey`.
         let survey: SurveyFacts?
@@ -83,7 +83,7 @@ public struct StoredRecord: Decodable, Sendable {
     /// The version of the record format that this program writes and reads.
     private static let schema = 1
 
-    /// The record with the identities that `change` returns.
+    /// The record with `change` applied to the identity of each run.
     package func mappingIdentities(_ change: (RunIdentity) -> RunIdentity) -> StoredRecord {
         var record = self
         for index in runs.indices { record.runs[index].identity = runs[index].identity.map(change) }
@@ -161,7 +161,7 @@ public struct StoredRecord: Decodable, Sendable {
         self.path = name
     }
 
-    /// A different name for each record: the name of its file, or its path if another file has the same name.
+    /// A unique name for each record: its file name, or its path if another file has the same name.
     static func shortNames(of records: [StoredRecord]) -> [String] {
         let paths = records.map(\.path)
         let names = paths.map(baseName)

@@ -4,14 +4,14 @@ import Measurement
 import Platform
 import Writers
 
-/// One number for each run, such as the final loss.
+/// A result that a sweep can plot, with one number per run. An example is the final loss.
 struct SweepResult {
-    /// The beginning of the names of its figures.
+    /// The prefix of the names of its figures.
     let name: String
     let label: String
     /// Whether it may have a logarithmic scale.
     var canSpanDecades = true
-    /// The value before training, if a larger result means that training did harm.
+    /// The run's value before training, for results where lower is better; otherwise nil.
     var initial: (RunRecord) -> Double? = { _ in nil }
     let value: (RunRecord) -> Double?
 
@@ -37,12 +37,13 @@ struct SweepResult {
         ]
     }
 
-    /// The mean over the seeds; nil if a run diverged or has no result. A mean of the others would look too good.
+    /// The mean over the seeds; nil if any run diverged or has no result, because a mean of the others would look too
+    /// good.
     func estimate(of group: RunGroup) -> Estimate? {
         Estimate(.result, of: group.runs, value).flatMap { $0.mean.isFinite ? $0 : nil }
     }
 
-    /// The largest value before training, where scales end; nil if the result has none.
+    /// The largest value before training, which caps the scales; nil if the result has no such value.
     func ceiling(for groups: [RunGroup]) -> Double? {
         groups.flatMap(\.runs).compactMap(initial).filter(\.isFinite).max()
     }
@@ -107,7 +108,7 @@ extension ReportFigures {
             return curve
         }
         let heights = curves.flatMap(\.points).flatMap { [$0.y, $0.high ?? $0.y] }
-        // A run that nearly diverged would flatten all other curves.
+        // Cap the axis, because a run that nearly diverged would flatten all other curves.
         let ceiling = result.ceiling(for: series.flatMap(\.groups)).flatMap { $0 > heights.min() ?? 0 ? $0 : nil }
         let shown = heights.map { min($0, ceiling ?? .infinity) }
         var y = Figure.Axis(label, result.canSpanDecades ? .fitting(shown) : .linear)
@@ -133,7 +134,7 @@ extension ReportFigures {
                 return (column, row, group)
             }
             let (columns, rows) = (Set(cells.map(\.column)).count, Set(cells.map(\.row)).count)
-            // Settings that always change together fill only a line of the map.
+            // Skip pairs of settings that always change together. They would fill only one line of the map.
             let isArea = min(columns, rows) > 1 && cells.count > max(columns, rows)
             let hasResult = cells.contains { $0.group.runs.contains { result.value($0) != nil } }
             return isArea && hasResult ? (name, cells.sorted { ($0.row, $0.column) < ($1.row, $1.column) }) : nil
@@ -165,6 +166,6 @@ extension ReportFigures {
 }
 
 extension String {
-    /// The text as a field of CSV that no spreadsheet takes for a formula.
+    /// The text as a quoted CSV field, escaped so that no spreadsheet reads it as a formula.
     var asField: String { withoutFormula.quotedField }
 }

@@ -2,7 +2,7 @@
 
 import Platform
 
-/// An option or a setting of an algorithm that has several values in runs that are otherwise alike.
+/// A setting that a sweep varied: an option, or a setting of an algorithm, that differs between otherwise equal runs.
 struct SweptSetting {
     /// The key in `SeriesName.values`.
     let name: String
@@ -10,11 +10,12 @@ struct SweptSetting {
     let values: [String]
     /// The label of its axis, with the unit.
     let label: String
-    /// The number in each value; nil if the values differ in more than one number.
+    /// The number contained in each value; nil unless the values differ in exactly one number.
     private let numbers: [Double]?
     private let indices: [String: Int]
 
-    /// Labels for common settings. Each key is a name and the text before the number.
+    /// Axis labels for common settings. A key is the setting's name, followed by any text that precedes the number in
+    /// its values.
     private static let labels = [
         Setting.workers.name: "workers N", Setting.stepSize.name: "step size", Setting.batchSize.name: "batch size B",
         "law constant:": "delay tau (updates)",
@@ -44,7 +45,7 @@ struct SweptSetting {
         let keys = groups.reduce(into: Set<String>()) { $0.formUnion($1.name.differingKeys) }
         return keys.sorted { ($0 == Setting.workers.name ? "" : $0) < ($1 == Setting.workers.name ? "" : $1) }
             .compactMap { key in
-                // A value that differs only between algorithms is not swept.
+                // A setting counts as swept only if it varies within one algorithm.
                 let isSwept = groups.series(without: [key]).contains {
                     $0.groups.count { $0.name.values[key] != nil } > 1
                 }
@@ -69,18 +70,18 @@ struct SweptSetting {
             } else if numbers[0] > 0 || least >= 1 {
                 (axis, positions) = (Figure.Axis(label, numbers[0] > 0 ? .logarithmic : .logarithmicFromZero), numbers)
             }
-            // No scale separates values such as 0, 1e-6 and 1e-3, so these keep equal distances.
+            // Values such as 0, 1e-6 and 1e-3 suit neither a linear nor a logarithmic scale, so they are spaced evenly.
         }
         if values.count <= 12 || positions != numbers { (axis.tics, axis.ticNames) = (positions, ticNames) }
         return (axis, positions)
     }
 
-    /// The text that all values have before and after their number, such as `constant:` in `constant:8`.
+    /// The prefix and the suffix that all values have around their number, such as `constant:` in `constant:8`.
     private static func frame(of values: [String]) -> (before: String, after: String) {
         func common(_ texts: [[Character]]) -> [Character] {
             texts.reduce(texts[0]) { shared, text in zip(shared, text).prefix { $0 == $1 }.map(\.0) }
         }
-        // Digits that all numbers share belong to the numbers.
+        // Cut the common prefix back to a separator, so that shared leading digits stay with the numbers.
         let before = common(values.map(Array.init)).reversed().drop { !":=*".contains($0) }.reversed()
         let after = common(values.map { Array($0.dropFirst(before.count).reversed()) }).reversed()
         return (String(before), String(after.drop { !" :,/*%".contains($0) }))
@@ -96,7 +97,7 @@ extension Sequence where Element: Hashable {
 }
 
 extension Quantity {
-    /// `plain` without trailing zeros in scientific notation either: `5e-05`.
+    /// Formats like `plain`, but also drops trailing zeros in scientific notation: `5e-05`.
     static func shortest(_ value: Double, digits: Int = 6) -> String {
         let parts = plain(value, digits: digits).split(separator: "e")
         guard parts.count == 2, let mantissa = Double(parts[0]) else { return parts.joined(separator: "e") }

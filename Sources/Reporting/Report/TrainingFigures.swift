@@ -11,7 +11,7 @@ extension ReportFigures {
         let target = target(of: measure)
         var curves = groups.map { $0.curve($0.curvePoints(axis, isOfRows: true, measure.value)) }
         let label = measure.label(hasTest: hasTest)
-        // The curves of runs that blew up would flatten all others.
+        // Fit the axes to the stable runs, because runs that blew up would flatten all other curves.
         let stable = zip(groups, curves).filter { !$0.0.runs.contains(where: \.blewUp) }.map(\.1)
         let hasBlownUp = stable.count < curves.count && stable.contains { !$0.points.isEmpty }
         let points = (hasBlownUp ? stable : curves).flatMap(\.points)
@@ -44,7 +44,8 @@ extension ReportFigures {
         return figure
     }
 
-    /// Of different targets the easiest counts, because a run ends at its own.
+    /// The target value of a measure. If runs have different targets, this is the easiest one, because each run stops
+    /// at its own.
     func target(of measure: ProgressMeasure) -> Double? {
         switch measure {
         case .loss: targetLoss ?? groups.compactMap { $0.runs[0].settings.targetLoss }.max()
@@ -53,28 +54,30 @@ extension ReportFigures {
         }
     }
 
-    /// The end of a vertical axis that leaves out spikes above twice the curves' first and last values; nil if there are none.
+    /// The top of a vertical axis that cuts off spikes; nil if there are none. A spike is more than twice as high as
+    /// the first and last values of all curves.
     private static func usualTop(of curves: [Figure.Curve]) -> Double? {
         let ends = curves.flatMap { [$0.points.first, $0.points.last] }.compactMap { $0.map { $0.high ?? $0.y } }
         guard let top = ends.max(), top > 0, curves.flatMap(\.points).contains(where: { $0.y > 2 * top }) else {
             return nil
         }
-        // A whole stretch of a curve is no spike.
+        // Do not cut if that would hide more than a tenth of a curve's points.
         let hidden = curves.map { curve in curve.points.count { $0.y > 1.2 * top } }
         return zip(hidden, curves).contains { $0 > max(1, $1.points.count / 10) } ? nil : 1.2 * top
     }
 
-    /// For an axis that counts updates: says so if an update has more rows in some runs than in others.
+    /// A suffix for the label of an axis that counts updates. It warns if the runs have different batch sizes, and is
+    /// otherwise empty.
     var batchSizes: String {
         let sizes = Set(groups.map { $0.runs[0].settings.batchSize }).sorted()
         return sizes.count < 2 ? "" : " (batch sizes differ: \(sizes[0]) to \(sizes[sizes.count - 1]))"
     }
 
-    /// The end of a vertical axis that leaves out the initial value; nil to show whole curves. `sign` is 1 for the upper
+    /// The end of a vertical axis that cuts off the initial value; nil to show whole curves. `sign` is 1 for the upper
     /// end, and -1 for the lower end.
     ///
-    /// The initial value can squeeze the differences between curves into a thin strip. It is left out only if that cuts
-    /// no more than the first tenth of any curve. All later points and their bands stay inside the frame.
+    /// The initial value can squeeze the differences between curves into a thin strip. It is cut off only if that hides
+    /// at most the first tenth of any curve. All later points and their bands stay inside the frame.
     private static func end(of curves: [Figure.Curve], sign: Double) -> Double? {
         let drawn = curves.map(\.points).filter { $0.count > 1 }
         let trained = drawn.flatMap { $0.dropFirst() }.flatMap { [sign * ($0.low ?? $0.y), sign * ($0.high ?? $0.y)] }
@@ -85,7 +88,7 @@ extension ReportFigures {
         return sign * (high + 0.2 * (high - low))
     }
 
-    /// The distance between the workers' models.
+    /// The figure of the consensus distance: how far the workers' models are apart.
     var consensus: Figure {
         Figure(
             "consensus", title: "Consensus distance",

@@ -31,7 +31,7 @@ extension ReportFigures {
             }
             x.ticNames = x.tics.map { Quantity.shortest($0, digits: 2) }
         }
-        // Trials that blew up would flatten the minima.
+        // Cap the axis, because trials that blew up would flatten the minima.
         let minima = curves.compactMap { $0.points.map(\.y).min() }
         if let low = minima.min(), let worst = minima.max(), let top = curves.flatMap(\.points).map(\.y).max(),
             low < top

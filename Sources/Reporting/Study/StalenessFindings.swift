@@ -11,10 +11,10 @@ package struct StalenessFindings {
     package init(_ records: [RunRecord]) {
         let studied = records.filter { $0.gradientError != nil || $0.controls != nil }
         let wasBusy = RunWarnings.wasBusy(duringAnyOf: records)
-        // By name, because the terminal and the record have their runs in different orders.
+        // Sort by name, because the terminal and the record list their runs in different orders.
         series = Set(studied.map(\.variantName)).sorted().map { name in
             let own = studied.filter { $0.variantName == name }
-            // A resumed record can also have the largest N of an earlier command.
+            // Find the largest N per series, because a resumed record may contain runs of an earlier command.
             let most = own.map(\.settings.workers).max()
             return StudiedSeries(
                 runs: own.filter { $0.settings.workers == most },
@@ -28,13 +28,14 @@ package struct StalenessFindings {
     /// The findings for the terminal, after an empty line. Empty if there are none.
     package var text: String { Self.text(sentences) }
 
-    /// The same with the time of only the slowest series, and with the range of the gradient errors.
+    /// A shorter form of `text`. It explains the time of the slowest series only, and gives the gradient errors as a
+    /// range.
     package var shortText: String {
         let slowest = series.max { $0.controls?.sharedSeconds ?? 0 < $1.controls?.sharedSeconds ?? 0 }
         return Self.text((slowest?.onTime ?? []) + onStaleness(namesAll: series.count <= 2))
     }
 
-    /// `text`, and the times of the controls.
+    /// `text`, plus a table of the control runs' times.
     package var details: String {
         var table = TextTable(
             [.text("time of an update")]
@@ -59,7 +60,7 @@ package struct StalenessFindings {
         return text.isEmpty ? [] : [text.joined(separator: " ")]
     }
 
-    /// Names of variants have commas of their own.
+    /// The separator for lists of names. It is a semicolon if a name itself contains a comma.
     private var separator: String { series.contains { $0.name.contains(",") } ? "; " : ", " }
 
     private func gradientErrors(namesAll: Bool) -> String? {
@@ -71,7 +72,7 @@ package struct StalenessFindings {
         return "Gradient error\(doubt): \(namesAll ? all : "\(text(least)) to \(text(most))")."
     }
 
-    /// Nil if no series can be compared with one worker.
+    /// The sentence on how staleness affected the loss; nil if no series can be compared with one worker.
     private func loss(namesAll: Bool) -> String? {
         let compared = series.filter { $0.lostProgress != nil }.sorted { $0.lostProgress ?? 0 > $1.lostProgress ?? 0 }
         if compared.isEmpty { return nil }

@@ -1,26 +1,27 @@
-// Puts the controls of one algorithm into sentences. Any thread may use it.
+// Explains in sentences what the control runs of one algorithm have shown. Any thread may use it.
 
 import Measurement
 
-/// The seeds of one algorithm with the most workers.
+/// The runs of one algorithm at its largest worker count, one per seed.
 struct StudiedSeries {
-    /// Smaller parts of the time are not named.
+    /// A part of the run time is mentioned only if it has at least this share.
     private static let smallestShare = 0.05
 
-    /// Not empty.
+    /// The runs, one per seed. Never empty.
     let runs: [RunRecord]
-    /// The same algorithm with one worker.
+    /// The runs of the same algorithm with one worker.
     let singles: [RunRecord]
-    /// Whether any run of the study saw a busy machine. The controls do not measure that themselves.
+    /// Whether other programs kept the machine busy during any run of the study. The control runs do not measure that
+    /// themselves.
     let wasBusy: Bool
 
     var name: String { runs[0].variantName }
     var gradientError: Double? { Estimate(any: runs.compactMap(\.gradientError?.value))?.mean }
 
-    /// Whether workers were often without a core, so that they raced less than N cores would.
+    /// Whether workers often had to wait for a core, so that they overlapped less than on N free cores.
     var lackedCores: Bool { runs.contains(where: \.workersTookTurns) || RunWarnings.wasBusy(during: runs) }
 
-    /// The mean of the seeds' controls.
+    /// The results of the control runs, averaged over the seeds.
     var controls: RunRecord.Controls? {
         let all = runs.compactMap(\.controls).filter { $0.sharedSeconds > 0 }
         if all.isEmpty { return nil }
@@ -40,7 +41,7 @@ struct StudiedSeries {
 
     // MARK: The time
 
-    /// Where the time went, why, and what helps. Empty without controls.
+    /// Sentences on where the time went, why, and what helps. Empty without control runs.
     var onTime: [String] {
         guard let controls else { return [] }
         if wasBusy {
@@ -61,14 +62,15 @@ struct StudiedSeries {
         return [time, runs[0].cacheLines.map(Self.cause), remedy(controls)].compactMap(\.self)
     }
 
-    /// What the workers share. The controls have shown that sharing is costly.
+    /// The sentence that names the data for which the workers contend. It is used once the control runs have shown that
+    /// sharing is costly.
     private static func cause(_ lines: RunRecord.CacheLines) -> String {
         if lines.sampledRows == nil { return "Cause: a dense model. \(lines.text.asTitle)." }
         if lines.hot.isEmpty {
             return "Cause: cache lines move between cores, although none is hot. \(lines.text.asTitle)."
         }
         let isInterceptAlone = lines.hot.count == 1 && lines.hot[0].features == nil
-        // Many lukewarm lines can add up to more than the intercept.
+        // Blame the intercept only if little else is shared. Many moderately used cache lines can together cost more.
         let cause = isInterceptAlone && lines.inCommon < 1.5 ? "the intercept" : "frequent features"
         return "Cause: \(cause). \(lines.text.asTitle)."
     }
@@ -88,8 +90,8 @@ struct StudiedSeries {
 
     // MARK: The loss
 
-    /// The share of one worker's fall in loss that these runs did not make; infinite if one diverged. Nil unless both
-    /// have trained equally long.
+    /// The share of a single worker's loss reduction that these runs failed to achieve; infinite if a run diverged. Nil
+    /// unless both trained equally long.
     var lostProgress: Double? {
         guard runs[0].settings.workers > 1, !singles.isEmpty, singles.allSatisfy({ $0.status == .completed }) else {
             return nil

@@ -3,14 +3,14 @@
 import Measurement
 import Platform
 
-/// One answer of a survey.
+/// One finding of a survey: a sentence, and the figure that shows it.
 struct Finding {
     let text: String
     let figure: Figure?
 }
 
 extension ReportFigures {
-    /// The findings for which the record has figures.
+    /// The findings for which the record has measurements.
     var findings: [Finding] {
         [meanStaleness, bestWorkers, spreadOfStaleness, causes, fastestAllReduce, payingCodecs, coreLatency].compactMap(
             \.self)
@@ -45,13 +45,13 @@ extension ReportFigures {
             group.runs.compactMap(\.speedUp).filter { $0.inTimeToLoss != nil }
         }
         let gains = own.map { group in
-            // A run that has missed the loss of one worker is no advice.
+            // Do not recommend a run that diverged or that did not reach the loss of one worker.
             let isAdvice = speedUps(group).missMark.isEmpty && group.summary.divergedRuns == 0
             return (
                 group: group, gain: isAdvice ? Estimate(any: speedUps(group).compactMap(\.inTimeToLoss))?.mean ?? 0 : 0
             )
         }
-        // More workers must gain more than chance does.
+        // Recommend the fewest workers whose speed-up is within 5% of the best, because smaller gains may be noise.
         guard let top = gains.map(\.gain).max(),
             let (best, gain) = gains.filter({ $0.gain >= top / 1.05 }).min(by: { $0.group.workers < $1.group.workers })
         else { return nil }
@@ -128,7 +128,7 @@ extension ReportFigures {
             return nil
         }
         let parts = latency.byDistance.map { "\(Quantity.seconds($0.p50Seconds)) \($0.distance.text)" }
-        // A matrix of two cores is one number.
+        // With only two CPUs the matrix has a single value, so it gets no figure.
         return Finding(
             text: "A cache line passes from core to core in \(parts.listed("and")).",
             figure: latency.cpus.count > 2 ? latencies.first : nil)
@@ -136,11 +136,11 @@ extension ReportFigures {
 }
 
 extension RunRecord {
-    /// Whether the run of a survey is the one that stands for `relaxed train`.
+    /// Whether this is the survey's run of the default training, `relaxed train` without `--algorithm`.
     fileprivate var isOfTrain: Bool { !SurveyFacts.algorithms.contains(settings.algorithm) }
 }
 
 extension StoredRecord.BenchRow {
-    /// `bytes` with a unit. A record can have any number there.
+    /// Formats `bytes` with a unit. It accepts any number, because the value comes from a file.
     func size(_ bytes: Double) -> String { Int(exactly: bytes).map { Quantity.bytes($0) } ?? Quantity.number(bytes) }
 }

@@ -1,11 +1,11 @@
-// Formats a survey for the terminal and as a page, both with the answers first. Any thread may use it.
+// Formats a survey for the terminal and as an HTML page. Both begin with the findings. Any thread may use it.
 
 import Measurement
 import Platform
 import Writers
 
 extension ReportFigures {
-    /// Nil unless the report is of one survey.
+    /// The survey's facts; nil unless the report consists of exactly one survey record.
     var survey: SurveyFacts? { records.count == 1 ? records[0].content.survey : nil }
 
     /// The machine and the measurement, in a line each.
@@ -31,7 +31,8 @@ extension ReportFigures {
             .map { $0.map { $0.printable.wrapped() + "\n" }.joined() }.joined(separator: "\n")
     }
 
-    /// The page of a survey. Without gnuplot it has no figures, and `hint` says that `command` adds them.
+    /// The HTML page of a survey. If gnuplot is missing, the page has no figures, and `hint` tells the user to add them
+    /// later with `command`.
     package func surveyPage(command: String) throws -> (html: String, hint: String?) {
         do { return (try page(theme: nil, targetLoss: nil, title: nil), nil) } catch is InputError {
             let hint = "gnuplot is not installed, so the page has no figures. Where it is, this adds them: \(command)"
@@ -48,7 +49,7 @@ extension ReportFigures {
             + "<ol class=\"findings\">\n\(lines)</ol>\n"
     }
 
-    /// The findings, a figure for each, and everything else folded away.
+    /// The body of the page: the findings with their figures, then everything else in collapsed sections.
     func surveyBody(targetLoss: Double?) throws -> String {
         var body = surveyAnswers
         for (index, finding) in findings.enumerated() {
@@ -59,7 +60,7 @@ extension ReportFigures {
         let shown = Set(findings.compactMap(\.figure?.name))
         let most = groups.map(\.workers).max()
         let largest = only { $0.settings.workers == most }
-        // Codecs are measured at one size.
+        // Leave out the codecs' size sweeps, because a survey measures codecs at only one size.
         let sweeps = benches.filter { !["bench-encode", "bench-decode"].contains($0.name) }
         let others = [largest.stalenessHistogram, largest.figure(.loss, against: .seconds)] + sweeps
         let folded = try others.filter { !shown.contains($0.name) && !$0.isEmpty && !$0.isSinglePoint }

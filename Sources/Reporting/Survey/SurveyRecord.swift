@@ -4,12 +4,12 @@ import FoundationEssentials
 import Measurement
 package import Platform
 
-/// What only the record of `relaxed survey` has.
+/// The fields that only the record of `relaxed survey` has.
 package struct SurveyFacts: Codable, Sendable {
     /// One command of the survey.
     package struct Part: Codable, Sendable {
         let name: String
-        /// For a shell.
+        /// The command line, quoted for a shell.
         let command: String
         let seconds: Double
 
@@ -20,10 +20,10 @@ package struct SurveyFacts: Codable, Sendable {
         }
     }
 
-    /// Hogwild on one shared model and asynchronous SGD, which have a tau.
+    /// The algorithms whose staleness the survey measures: Hogwild on one shared model, and asynchronous SGD.
     package static let algorithms = [hogwild, asgd]
     static let (hogwild, asgd) = ("hogwild", "asgd")
-    /// From this share of the cores' time on, other programs change the figures more than chance does.
+    /// If other programs take at least this share of the cores' time, they distort the results beyond the usual noise.
     package static let largeLoad = 0.1
 
     /// The largest number of workers.
@@ -41,7 +41,7 @@ package struct SurveyFacts: Codable, Sendable {
         self.budgetSeconds = budgetSeconds
     }
 
-    /// Nil if the machine was idle.
+    /// The warning that other programs were using the cores; nil if the machine was idle.
     var loadWarning: String? {
         loadOfOthers < Self.largeLoad
             ? nil
@@ -50,8 +50,8 @@ package struct SurveyFacts: Codable, Sendable {
     }
 }
 
-/// It has the keys of its parts' records: `runs`, `rows` and `latency`. So `report` and `bench compare` read it as they
-/// read those.
+/// The record of `relaxed survey`. It has the same keys as the records of its parts (`runs`, `rows` and `latency`), so
+/// `report` and `bench compare` can read it.
 package struct SurveyRecord: Encodable {
     private struct PartRecord: Decodable {
         let runs, rows: [UntypedValue]?

@@ -106,7 +106,7 @@ extension StalenessSummary {
         countsTau ? Quantity.mean(all.mean, standardError: parts?.total.standardErrorUpdates ?? 0) : "-"
     }
 
-    /// The part of the mean tau that interruption causes.
+    /// The part of the mean tau that is caused by workers being descheduled, as a table cell.
     var interruptionText: String { countsTau ? parts?.interruption.text ?? "-" : "-" }
 }
 

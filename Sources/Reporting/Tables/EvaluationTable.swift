@@ -7,8 +7,8 @@ public import Measurement
 public typealias EvaluationTable = RowTable<TrainingPoint>
 
 extension RowTable where Row == TrainingPoint {
-    /// Chooses the columns that apply to `start`, the evaluation of the first model. The column of updates is wide
-    /// enough for the expected number, `updates`. A short table has at most 80 characters per line.
+    /// Chooses the columns that apply to `start`, the evaluation of the initial model. The column of updates is made
+    /// wide enough for `updates`, the expected total. A short table has at most 80 characters per line.
     public init(
         _ start: TrainingPoint, hasTest: Bool, hasTrainLoss: Bool, hasGradientNorm: Bool, updates: Double,
         isShort: Bool = false
@@ -39,7 +39,7 @@ extension TrainingPoint {
 
 /// The columns that show how good a model is.
 struct QualityFields {
-    /// The sign before a loss that was estimated from a sample of the rows.
+    /// The prefix of a loss that was estimated from a sample of the rows.
     static let sampleMark = "~"
 
     let loss: EvaluationTable.Field
@@ -63,7 +63,8 @@ struct QualityFields {
             : .number("R2", width: 7) { TrainingTables.text($0.r2) }
     }
 
-    /// Formats the mean loss. For ratings it shows the RMSE, as other tools do. The mean squared error is twice the loss.
+    /// Returns the formatter for the mean loss. For ratings it shows the RMSE, as other tools do; the mean squared
+    /// error is twice the loss.
     static func lossText(_ point: TrainingPoint?) -> @Sendable (Double?) -> String {
         let isRMSE = point?.rmse != nil
         return { loss in TrainingTables.text(isRMSE ? loss.map { (2 * $0).squareRoot() } : loss) }

@@ -26,18 +26,20 @@ package struct ExperimentTable {
         var loss: Double { summary[.loss(of: runs[0])].flatMap { $0.mean.isNaN ? nil : $0.mean } ?? .infinity }
     }
 
-    /// A column. Those with the highest `rank` are left out first, and those with 0 never.
+    /// A column and its priority. If the table is too wide, the column with the highest `rank` is dropped first. Rank 0
+    /// is never dropped.
     private typealias Column = (rank: Int, field: TableField<Row>)
 
     private let rows: [Row]
     private let swept: [String]
     private let showsExchange: Bool
     private let shared: SharedSettings
-    /// A short table of a sweep has at most this many lines: the first at the target, or those with the lowest loss.
+    /// The maximum number of lines in the short table of a sweep. It keeps the runs that reached the target first, or
+    /// those with the lowest loss.
     private static let mostRows = 22
 
-    /// `swept` has the names of the axes. With `showsExchange`, the table has the cost of an iteration instead of the
-    /// rate of updates. There must be at least one row.
+    /// `swept` has the names of the swept settings. With `showsExchange`, the table shows the cost of an iteration
+    /// instead of the rate of updates. There must be at least one row.
     package init(_ rows: [Row], swept: [String], showsExchange: Bool) {
         self.rows = rows
         self.swept = swept
@@ -80,7 +82,8 @@ package struct ExperimentTable {
 
     private static let stepHeader = "step size"
 
-    /// Whether the step sizes are a result, or differ in a way that no other column shows.
+    /// Whether the table needs a column of step sizes. It does if they were tuned, or if they differ in a way that no
+    /// other column shows.
     private var showsSteps: Bool {
         isTuned
             || !swept.contains(Setting.stepSize.name)
@@ -92,7 +95,7 @@ package struct ExperimentTable {
 
     private func differ(_ value: (RunRecord) -> Int) -> Bool { rows.contains { value($0.runs[0]) != value(first) } }
 
-    /// The verdict, and what speaks against it.
+    /// The lines above the table: the verdict, and any warnings about it.
     package var head: String {
         let named = rows.map { row in
             let values = swept.compactMap { name in row.swept[name].map { ", \(name) \($0)" } }
@@ -118,7 +121,8 @@ package struct ExperimentTable {
         if differ(\.settings.batchSize) && !swept.contains(Setting.batchSize.name) {
             columns.append((5, .number("batch") { Quantity.grouped($0.runs[0].settings.batchSize) }))
         }
-        // A line below the table can list the step sizes of algorithms, but not those of a sweep's points.
+        // In a sweep, the step size column is never dropped. Otherwise it may be, because a line below the table can
+        // list the step sizes.
         let rank = swept.isEmpty ? (isTuned ? 1 : 11) : 0
         if showsSteps { columns.append((rank, .number(Self.stepHeader) { $0.runs[0].settings.stepSize })) }
         return columns
@@ -134,7 +138,7 @@ package struct ExperimentTable {
                 let rank = column.key == RunColumn.meanStaleness.key && !isStale ? 10 : column.rank
                 return (rank, .number(column.header(for: first)) { $0.summary.text(of: column) })
             }
-        // Without a sweep, the remarks below the table name the endings.
+        // Only a sweep needs a column on how runs ended. Otherwise the remarks below the table say that.
         if !swept.isEmpty {
             let ended = TableField<Row>.number("ended") { row in
                 let others = Set(row.runs.map(\.status)).subtracting([.completed, .diverged, .targetReached])
@@ -145,7 +149,7 @@ package struct ExperimentTable {
         return columns
     }
 
-    /// What all rows have in common, and what the table leaves out.
+    /// The lines below the table. They say what all rows have in common, and what the table leaves out.
     private func footer(hidden: Int) -> String {
         let seeds = Set(rows.map(\.runs.count)).sorted()
         var codecs: [String] = []

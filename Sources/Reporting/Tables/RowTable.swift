@@ -15,7 +15,7 @@ public struct RowTable<Row> {
 
     private let fields: [Field]
     private let widths: [Int]
-    /// Columns of the terminal; nil for no limit.
+    /// The terminal's width in characters; nil for no limit.
     private let width: Int?
     /// How many columns `line` prints.
     private let shown: Int

@@ -1,14 +1,14 @@
-// Lists the figures by which runs are compared. Any thread may use it.
+// Lists the metrics by which runs are compared. Any thread may use it.
 
 import Measurement
 
-/// One figure of a run. The terminal's tables, the page, its CSV file, the record's `summary` and Python's data frame all
-/// take it from `all`, so a new column is one entry there.
+/// One metric of a run, as a table column. The terminal's tables, the HTML page, its CSV file, the record's `summary`
+/// and Python's data frame all take their columns from `all`. To add a column, add one entry there.
 struct RunColumn: Sendable {
-    /// How the values of several seeds become one.
+    /// How the values of several seeds are combined.
     enum Pooling {
-        /// The mean, unless a seed has diverged. Such a run keeps an earlier model, whose loss would look like a result,
-        /// and the mean of the other seeds would look too good.
+        /// The mean, but no result if any seed has diverged. A diverged run keeps an earlier model, whose loss would
+        /// mislead, and the mean of the other seeds would look too good.
         case result
         case mean
         case largest
@@ -19,15 +19,16 @@ struct RunColumn: Sendable {
     let header: String
     /// The width of a single number.
     var width = 6
-    /// A table that is too wide leaves out the column with the highest rank first, and those with 0 never.
+    /// The column's priority. If a table is too wide, it drops the column with the highest rank first. Rank 0 is never
+    /// dropped.
     let rank: Int
     var pooling = Pooling.mean
     /// Whether short tables show the standard error next to the mean.
     var showsError = true
-    /// Nil if the run does not have the figure.
+    /// Extracts the metric from a run; nil if the run does not have it.
     let value: @Sendable (RunRecord) -> Double?
     let format: @Sendable (Double) -> String
-    /// Replaces the usual cell of these seeds, unless it returns nil.
+    /// Formats a special cell for these runs. If it returns nil, the usual cell is shown.
     var cell: @Sendable ([RunRecord]) -> String? = { _ in nil }
 
     static let all: [RunColumn] = [
@@ -77,7 +78,7 @@ struct RunColumn: Sendable {
         value: { $0.staleness.counts == .mergeDelay && $0.staleness.all.count > 0 ? $0.staleness.all.mean : nil },
         format: { Quantity.number($0) })
 
-    /// A figure of the model that was kept.
+    /// Makes a column for a metric of the model that the run kept.
     private static func result(
         _ key: String, _ header: String, rank: Int, _ value: @escaping @Sendable (TrainingPoint) -> Double?
     ) -> RunColumn {
@@ -96,7 +97,7 @@ extension RunColumn {
         run.points[0].accuracy != nil ? accuracy : run.points[0].r2 != nil ? r2 : nil
     }
 
-    /// The columns for runs like `run`: all, but only one loss and one score.
+    /// The columns for runs like `run`. Of the alternative losses and scores, only those that apply to it are included.
     static func all(for run: RunRecord) -> [RunColumn] {
         let chosen = [loss(of: run).key, score(of: run)?.key]
         let unused = [loss, rmse, accuracy, r2].map(\.key).filter { !chosen.contains($0) }

@@ -2,12 +2,12 @@
 
 public import Measurement
 
-/// The figures of runs that differ only in their seeds. All tables, pages and files take them from here.
+/// The combined metrics of runs that differ only in their seeds. All tables, pages and files take them from here.
 ///
 /// Interrupted runs do not count. If a seed has diverged, the loss and the other results are not finite.
 @_documentation(visibility: internal)
 public struct RunSummary: Codable, Sendable {
-    /// One figure over all runs. If a value is not finite, the mean is not finite either.
+    /// One metric, averaged over all runs. If a value is not finite, the mean is not finite either.
     public struct Figure: Codable, Sendable, Equatable {
         public let mean: Double
         /// The standard deviation of the sample, which divides by n - 1; nil for one run.
@@ -25,7 +25,7 @@ public struct RunSummary: Codable, Sendable {
             standardError = standardDeviation.map { $0 / Double(values.count).squareRoot() }
         }
 
-        /// JSON has null for a mean that is not finite.
+        /// Decodes the metric. JSON stores a mean that is not finite as null.
         public init(from decoder: any Decoder) throws {
             let object = try decoder.container(keyedBy: CodingKeys.self)
             mean = try object.decodeIfPresent(Double.self, forKey: .mean) ?? .nan
@@ -33,7 +33,7 @@ public struct RunSummary: Codable, Sendable {
             standardError = try object.decodeIfPresent(Double.self, forKey: .standardError)
         }
 
-        /// The figure over `runs`; nil unless every run has a value.
+        /// Averages a metric over `runs`. Returns nil unless every run has a value.
         init?(_ pooling: RunColumn.Pooling, of runs: [RunRecord], _ value: (RunRecord) -> Double?) {
             let values = runs.compactMap(value)
             switch pooling {
@@ -43,7 +43,7 @@ public struct RunSummary: Codable, Sendable {
             }
         }
 
-        /// Nil without values.
+        /// Averages `values`. Returns nil if there are none.
         init?(any values: [Double]) {
             if values.isEmpty { return nil }
             self.init(values)
@@ -67,15 +67,15 @@ public struct RunSummary: Codable, Sendable {
     public let endings: [String: Int]
     /// The number of runs that were left out because they were interrupted; nil if there are none.
     let interruptedRuns: Int?
-    /// Why the figures could mislead; nil if nothing is known against them.
+    /// Warnings about why the results could mislead; nil if there are none.
     public let warnings: [String]?
-    /// The figure of each column that the runs have, by its key. Nil in records of earlier versions.
+    /// The metric of each column that the runs have, by the column's key. Nil in records of earlier versions.
     let columns: [String: Figure]?
     /// The loss of the models that were kept, as in the records' `points`.
     public let loss: Figure
-    /// Nil for regression.
+    /// The accuracy of the kept models; nil for regression.
     public let accuracy: Figure?
-    /// Nil for classification.
+    /// The R2 of the kept models; nil for classification.
     public let r2: Figure?
     public let seconds: Figure
     public let updatesPerSecond: Figure
@@ -84,7 +84,7 @@ public struct RunSummary: Codable, Sendable {
     /// The mean merge delay of the replicas of each run, in updates; nil if a run had one shared model.
     public let meanMergeDelay: Figure?
 
-    /// The runs that count. They are not encoded.
+    /// The runs that this summary includes. They are not encoded.
     private(set) var runs: [RunRecord] = []
 
     private enum CodingKeys: CodingKey {
@@ -156,7 +156,7 @@ public struct RunSummary: Codable, Sendable {
 }
 
 extension Quantity {
-    /// What follows a mean over `count` of `all` seeds; empty if it is over all.
+    /// A suffix such as " (3 of 5)" for a mean over only `count` of `all` seeds; empty if the mean covers all seeds.
     static func some(_ count: Int, of all: Int) -> String { count < all ? " (\(count) of \(all))" : "" }
 
     /// The mean of the seeds that have a value, followed by their count unless all have one. Nil if none has.

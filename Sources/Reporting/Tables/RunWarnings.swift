@@ -1,13 +1,14 @@
-// Says why the figures of some runs cannot support a conclusion. Any thread may use it.
+// Makes the warnings that say why the results of some runs cannot support a conclusion. Any thread may use it.
 
 package import Measurement
 import Platform
 
 /// The warnings that the terminal, the record's summary and the page all show.
 enum RunWarnings {
-    /// From this share of the mean on, tau describes the load of the machine more than the algorithm.
+    /// If interruptions cause at least this share of the mean tau, then tau reflects the machine's load more than the
+    /// algorithm.
     private static let largeInterruptedShare = 0.25
-    /// In a shorter run, waking the workers alone can cause that share.
+    /// Shorter runs are never reported as busy, because just waking the workers can cause a large interrupted share.
     private static let shortestBusySeconds = 0.01
     static let busyMachine = "over a quarter of tau comes from interruptions: the machine was busy"
 
@@ -38,11 +39,12 @@ enum RunWarnings {
     /// Whether any single run saw a busy machine.
     static func wasBusy(duringAnyOf runs: [RunRecord]) -> Bool { runs.contains { wasBusy(during: [$0]) } }
 
-    /// Why the seeds of a contestant may say nothing about its method.
+    /// The reasons why these runs may not represent their method, such as too few iterations.
     static func doubts(on runs: [RunRecord]) -> [String] {
         let whole = runs.filter { $0.status != .diverged && $0.status != .interrupted }
         let few = whole.map(\.updates).max().flatMap { $0 < 10 ? Int($0) : nil }
-        // On the native clock, workers can also meet in shared memory.
+        // Count runs without messages, except on the native clock, where workers can also communicate through shared
+        // memory.
         let silent = whole.count {
             $0.settings.workers > 1 && $0.exchange?.clock != "native" && $0.exchange?.messagesPerIteration == 0
         }
@@ -54,12 +56,13 @@ enum RunWarnings {
         ].compactMap(\.self) + onStepSize(of: runs)
     }
 
-    /// What speaks against the step sizes that searches have found.
+    /// The warnings about the step sizes that tuning has chosen.
     static func onStepSize(of runs: [RunRecord]) -> [String] {
         runs.flatMap { [$0.tuning?.warning, overfitting($0), $0.pilot?.warning] }.compactMap(\.self).distinct
     }
 
-    /// Says that the tuned step size has lost over a tenth of what a smaller one gained on the test rows.
+    /// Warns if the tuned step size overfits: it loses more than a tenth of the improvement that a smaller one achieved
+    /// on the test rows.
     private static func overfitting(_ run: RunRecord) -> String? {
         guard let tuning = run.tuning,
             let chosen = tuning.trials.first(where: { $0.stepSize == tuning.stepSize && $0.schedule == tuning.schedule }
@@ -67,14 +70,14 @@ enum RunWarnings {
             chosen.secondsToTarget == nil, let own = chosen.testLoss,
             let best = tuning.trials.filter({ $0.stepSize < tuning.stepSize }).compactMap(\.testLoss).min()
         else { return nil }
-        // Only built-in models have this figure, and only their rows can be held out.
+        // Only built-in models record this loss, and only their rows can be held out.
         let constant: Double? = run.figures["constantLoss"]
         guard own - best > 0.1 * abs((constant ?? run.points[0].loss) - best) else { return nil }
         return "the tuned step size overfits: a smaller one has a lower test loss"
             + (constant == nil ? "" : "; use \(Setting("tune")) step-size:by=held-out")
     }
 
-    /// A line for each text, with the contestants that it is about.
+    /// One line for each distinct warning, naming the contestants that it applies to.
     static func lines(_ notes: [(label: String, texts: [String])]) -> [String] {
         notes.flatMap(\.texts).distinct.map { text in
             let labels = notes.filter { $0.texts.contains(text) }.map(\.label)
@@ -83,11 +86,12 @@ enum RunWarnings {
         }
     }
 
-    /// Says that runs have ended above their first loss, or above that of a constant; nil if none has.
+    /// Warns if runs ended with a higher loss than they started with, or than a constant prediction has; nil if none
+    /// did.
     static func poorEnd(_ runs: [RunRecord]) -> String? {
         let risen = runs.filter { run in
             let first = run.points[0]
-            // A sample of the rows has a slightly different loss.
+            // Allow a wider margin if only one of the two losses was estimated from a sample of the rows.
             let margin = run.isSampled(first) == run.isSampled(run.kept) ? 1e-4 : 0.05
             return run.status != .diverged && run.kept.loss > first.loss + margin * abs(first.loss)
         }
@@ -108,7 +112,7 @@ enum RunWarnings {
             guard let constant: Double = run.figures["constantLoss"], run.status != .diverged,
                 run.status != .interrupted, !run.isSampled(run.kept)
             else { return nil }
-            // The margin covers the rounding of a model that is this constant.
+            // The margin allows for rounding, in case the model equals the constant prediction.
             return run.kept.loss > 1.0001 * constant + 1e-9 ? constant : nil
         }
         guard let first = constants.first else { return nil }
@@ -118,12 +122,13 @@ enum RunWarnings {
             + " ended worse than the best constant prediction" + (loss.map { " (\($0))" } ?? "")
     }
 
-    /// The lines on defaults that could decide a comparison of algorithms.
+    /// The warnings about defaults that could decide a comparison of algorithms.
     static func unfairDefaults(of runs: [RunRecord]) -> [String] {
         [untunedSteps(of: runs), slowRing(in: runs), UnlikeMessages(of: runs).text].compactMap(\.self)
     }
 
-    /// A ring takes 2 (N - 1) latencies. On a small model that is a needless handicap against algorithms without one.
+    /// Warns if the ring AllReduce handicaps some algorithms. A ring takes 2 (N - 1) latencies, which is needlessly
+    /// slow for a small model.
     private static func slowRing(in runs: [RunRecord]) -> String? {
         let rings = runs.filter { $0.exchange?.collective == "ring-allreduce" }
         let isHandicap = rings.contains { run in
@@ -140,9 +145,9 @@ enum RunWarnings {
         return "latency slows ring-allreduce down; try \(Setting.collective) recursive-doubling"
     }
 
-    /// The line above a comparison of algorithms whose step sizes are not tuned; nil for other runs.
+    /// The warning above a comparison of algorithms whose step sizes are not tuned; otherwise nil.
     ///
-    /// A sweep of the step size is a search, and one step size that was given to all is the user's choice.
+    /// There is no warning if the user swept the step size, or gave one step size to all algorithms.
     private static func untunedSteps(of runs: [RunRecord]) -> String? {
         guard runs.contains(where: { $0.algorithmLabel != runs[0].algorithmLabel }) else { return nil }
         let defaults = runs.filter { run in
@@ -174,6 +179,6 @@ extension StalenessSummary {
         return parts.interruption.meanUpdates / parts.total.meanUpdates
     }
 
-    /// What follows a fitted law that describes the load of the machine more than the algorithm; otherwise empty.
+    /// A remark to append to the fitted distribution if interruptions caused most of tau; otherwise empty.
     var remarkOnLaw: String { interruptedShare ?? 0 > 0.5 ? "; most of tau is from interruptions" : "" }
 }

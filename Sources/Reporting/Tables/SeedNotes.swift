@@ -10,7 +10,7 @@ enum SeedNotes {
         let words: String
         var runs: [(seed: UInt64, text: String)] = []
 
-        /// The line names seeds, unless all `count` runs of the algorithm have the same text.
+        /// Formats the note. The line lists the seeds, unless all `count` runs of the algorithm have the same text.
         func line(ofRuns count: Int) -> String {
             let (seed, text) = runs[0]
             if runs.contains(where: { $0.text != text }) {

@@ -2,11 +2,12 @@
 
 internal import Platform
 
-/// The settings that all algorithms of a table have. If a name is long, they stand below the table instead of in each line.
+/// The settings that all algorithms of a table share. If a name is long, they are printed once below the table instead
+/// of in each line.
 struct SharedSettings {
-    /// Such as `participants=0.1`, in the order of the first name.
+    /// The shared settings, such as `participants=0.1`, in the order of the first name.
     let settings: [SettingTree.Entry]
-    /// Longer names leave room for hardly any figure.
+    /// Names longer than this are shortened, because they would leave little room for the other columns.
     private static let longestName = 40
 
     init(of names: [String]) {
@@ -24,7 +25,8 @@ struct SharedSettings {
         return tree.description
     }
 
-    /// False for a value such as `qsgd:levels=4`, to which the following settings may belong.
+    /// Whether the entry stands alone. It does not if its value has nested settings, such as `qsgd:levels=4`, because
+    /// the following entries may belong to that value.
     private static func isOwn(_ entry: SettingTree.Entry) -> Bool {
         if case .words = entry.value { false } else { true }
     }

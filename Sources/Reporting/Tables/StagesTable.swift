@@ -4,7 +4,7 @@ package import Platform
 
 /// The seconds of each stage of a command, and their sum.
 package enum StagesTable {
-    /// The table after an empty line; empty without a clock.
+    /// The table, preceded by an empty line; empty if `clock` is nil.
     package static func text(of clock: StageClock? = .current) -> String {
         guard let stages = clock?.seconds else { return "" }
         let whole = stages.reduce(0) { $0 + $1.seconds }
@@ -17,6 +17,6 @@ package enum StagesTable {
 }
 
 extension Stage {
-    /// The name for people.
+    /// The stage's name in the table.
     var words: String { self == .choosingWorkers ? "choosing workers" : rawValue }
 }

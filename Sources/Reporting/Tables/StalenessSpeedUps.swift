@@ -3,18 +3,19 @@
 package import Measurement
 import Platform
 
-/// The speed-ups of each run: over one worker with the same identity otherwise, and over the fastest single worker.
+/// Computes two speed-ups for each run: over the same run with one worker, and over the fastest run with one worker.
 package struct StalenessSpeedUps {
     /// The runs in the given order, each with its `speedUp` and `speedUpOverFastest`.
     package private(set) var runs: [RunRecord]
 
-    /// A run has reached one worker's final loss when it has made all but this share of that worker's progress. Runs
-    /// that are equally good end slightly above or below each other, and half of them would never reach the exact loss.
+    /// The tolerance for reaching a single worker's final loss, as a share of that worker's loss reduction. Without it,
+    /// half of all equally good runs would never reach the target, because they end slightly above it.
     static let slack = 0.01
 
-    /// A single worker with less than this share of the best one's progress does not lower the common goal.
+    /// A single-worker run helps to set the common target loss only if it achieved at least this share of the best
+    /// one's loss reduction.
     private static let leastProgress = 0.8
-    /// Runs can race each other if they agree in these settings: those of the problem, and those of the clock.
+    /// The settings of the problem and of the clock. Runs are compared only if they agree in all of these.
     private static let ofRace: [Setting] = [
         RunIdentity.data, .objective, .l2, .noIntercept, .hidden, .activation, .factors, "problem", .modelIn, .seed,
         .clock, .compute, .latency, .transferPerMb, .network, .ports, .straggler, .asParameters,
@@ -30,7 +31,8 @@ package struct StalenessSpeedUps {
         let singles = Dictionary(grouping: records.indices.filter { records[$0].settings.workers == 1 }) {
             key(records[$0])
         }
-        // All layouts are the same for one worker, but each has its own timing, and its speed-up there is 1.
+        // Prefer the single-worker run with the same algorithm settings, so that its own speed-up is exactly 1. Other
+        // layouts compute the same with one worker, but their timing differs.
         let baselines = records.map { run -> Int? in
             let same = key(run).flatMap { singles[$0] } ?? []
             return same.first { records[$0].settings.algorithm == run.settings.algorithm } ?? same.first
@@ -51,19 +53,21 @@ package struct StalenessSpeedUps {
         }
     }
 
-    /// The places of the runs that can race each other, in the order of their first runs.
+    /// Groups the indices of runs that can be compared with each other. The groups are in the order of their first
+    /// runs.
     private static func races(among runs: [RunRecord], ignoring ignored: Setting? = nil) -> [[Int]] {
         Dictionary(grouping: runs.indices) { index in ofRace.map { $0 == ignored ? nil : runs[index].identity?[$0] } }
             .values.sorted { $0[0] < $1[0] }
     }
 
-    /// The loss that counts as the final one of a run; nil if the loss did not fall.
+    /// The target loss that a run sets for others: its final loss plus `slack`. Nil if its loss did not fall.
     private static func goal(of run: RunRecord) -> Double? {
         let (first, last) = (run.points[0].loss, run.kept.loss)
         return last < first && run.status != .diverged ? last + slack * (first - last) : nil
     }
 
-    /// The lowest loss that all good single workers reach, and the one that reaches it first.
+    /// Returns the common target loss, which is the worst final loss among the good single-worker runs, and the
+    /// single-worker run that reaches it first.
     private static func fastestSingle(among runs: [RunRecord]) -> (run: RunRecord, loss: Double)? {
         let singles = runs.filter { $0.settings.workers == 1 && $0.status != .interrupted && goal(of: $0) != nil }
         func progress(_ run: RunRecord) -> Double { run.points[0].loss - run.kept.loss }
@@ -88,22 +92,25 @@ package struct StalenessSpeedUps {
         guard loss < first, let own = run.crossing(where: { $0.loss <= loss }), own.after.seconds > 0,
             let alone = single.crossing(where: { $0.loss <= loss })
         else { return speedUp }
-        // The loss falls steeply at first, so a straight line from the start says little.
+        // Whether the target was crossed before the first evaluation. Interpolating from the start would then be
+        // unreliable, because the loss falls steeply at first.
         func isUnknown(_ crossing: Crossing) -> Bool {
             run.settings.workers > 1 && crossing.isBound && crossing.before.updates == 0 && crossing.after.loss < loss
         }
         var seconds = [own, alone].map { isUnknown($0) ? $0.after.seconds : $0.seconds(at: loss) }
-        // A lower bound needs the earliest time of one worker, which has made at least one update.
+        // If both times are unknown, get a lower bound by assuming that the single worker needed only one update.
         if isUnknown(own) && isUnknown(alone) { seconds[1] = 1 / single.updatesPerSecond }
         (speedUp.secondsToLoss, speedUp.inTimeToLoss) = (seconds[0], seconds[1] / seconds[0])
         speedUp.bound = isUnknown(own) ? ">" : isUnknown(alone) ? "<" : nil
         return speedUp
     }
 
-    /// For each race a table with a column for each N, and the means over the seeds. Each begins with an empty line.
+    /// One table for each group of comparable runs, with a column for each N and means over the seeds. Each table
+    /// begins with an empty line.
     package var table: String { table(showing: Set(runs.map(\.settings.workers))) }
 
-    /// The same with columns only for the worker counts `shown`. The fastest run is still that of all counts.
+    /// Like `table`, but with columns only for the worker counts `shown`. The fastest run is still chosen among all
+    /// counts.
     package func table(showing shown: Set<Int>) -> String {
         let compared = runs.filter { $0.speedUpOverFastest?.loss != nil }
         let tables = Self.races(among: compared, ignoring: .seed).map { Self.table(of: $0.map { compared[$0] }, shown) }
@@ -137,8 +144,9 @@ package struct StalenessSpeedUps {
         return "\n" + table.rendered(width: Terminal.shortWidth) + line.wrapped() + "\n"
     }
 
-    /// A run of the series that reached the common loss soonest with all its seeds, and their mean speed-up. More workers
-    /// must gain more than chance does. Nil if the evaluations were too far apart to tell.
+    /// Finds the series whose seeds all reached the common target loss soonest. Returns one of its runs and its mean
+    /// speed-up. More workers win only if their gain exceeds the noise. Nil if the evaluations were too far apart to
+    /// tell.
     static func fastest(among race: [RunRecord]) -> (run: RunRecord, speedUp: Double)? {
         let series = Dictionary(grouping: race) { "\($0.variantName) \($0.settings.workers)" }.sorted {
             $0.key < $1.key
@@ -168,7 +176,7 @@ package struct StalenessSpeedUps {
             ? Quantity.fixed(mean, decimals: 2) : Quantity.number(mean, digits: mean < 1 ? 1 : 3)
     }
 
-    /// Says how many seeds reached the loss, unless all did.
+    /// Formats the speed-up of these runs, followed by the number of seeds that reached the loss unless all did.
     private static func timeText(_ runs: [RunRecord]) -> String {
         if !runs.isEmpty && runs.allSatisfy({ $0.status == .diverged }) { return "diverged" }
         let seeds = runs.compactMap(\.speedUpOverFastest)
@@ -185,7 +193,7 @@ extension [RunRecord.SpeedUp] {
         return bounds.count > 1 ? "~" : bounds.first ?? ""
     }
 
-    /// The algorithms of the single workers that these speed-ups are over.
+    /// The algorithms of the single-worker runs that serve as baselines of these speed-ups.
     var baselines: String { compactMap(\.baseline).distinct.listed("or") }
 
     var missMark: String { contains { $0.ownLoss != nil } ? "!" : "" }

@@ -40,7 +40,8 @@ public struct StalenessTable: Sendable {
             lossText: summary.text(of: .loss(of: runs[0]), \.mean))
     }
 
-    /// Formats the staleness of one or several runs. The line has the means of their figures, and percentiles over all their updates.
+    /// Formats the staleness of one or several runs. The line has means over the runs, and percentiles over all their
+    /// updates.
     public mutating func line(
         workers: Int, _ runs: [StalenessSummary], updatesPerSecond: Double? = nil, loss: Double? = nil
     ) -> String {
@@ -65,7 +66,7 @@ public struct StalenessTable: Sendable {
             Quantity.fixed($0, decimals: 3)
         }
         let lost = Quantity.mean(ofSome: runs.map(\.lostUpdateRate)) { share in
-            // The column has four characters.
+            // The result must fit into a column of four characters.
             share > 0 && share < 0.0005 ? "<.1%" : Quantity.fixed(100 * share, decimals: share < 0.0995 ? 1 : 0) + "%"
         }
         let percentiles = Self.percentiles([0.5, 0.99, 1], of: runs.map(\.all.histogram))

@@ -58,10 +58,9 @@ public struct TextTable: Sendable {
         }.joined(separator: "\n")
     }
 
-    /// The columns of each block, so that blocks fit into `width`. Every block after the first begins with column 0 again.
+    /// Divides the columns into blocks that fit into `width`. Every block after the first repeats column 0.
     ///
-    /// A block has at least two columns, even if these are too wide. Only a table with a single column has a smaller
-    /// block.
+    /// A block has at least two columns, even if these are too wide, unless the whole table has only one.
     static func bands(of widths: [Int], within width: Int) -> [[Int]] {
         var bands: [[Int]] = [[]]
         var taken = 0

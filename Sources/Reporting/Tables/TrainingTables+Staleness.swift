@@ -9,7 +9,7 @@ extension TrainingTables {
         self.staleness(of: record.staleness, updates: record.updates)
     }
 
-    /// The same without a record, for a run with `updates` updates.
+    /// The same description for a caller that has only the staleness and the number of updates.
     public static func staleness(of staleness: StalenessSummary, updates: UInt64) -> String {
         let countsMerges = staleness.counts == .mergeDelay
         switch staleness.method {
@@ -72,7 +72,8 @@ extension TrainingTables {
             + (parts.interruptedUpdates > 0 ? " (\(Quantity.grouped(parts.interruptedUpdates)) updates)" : "")
     }
 
-    /// A law's mean can be far below the mean tau, because the distance gives little weight to rare large delays.
+    /// Describes the fitted distribution. Its mean can be far below the mean tau, because the fit gives little weight
+    /// to rare large delays.
     private static func text(_ fit: StalenessSummary.Fit) -> String {
         let distance = "total variation distance \(Quantity.fixed(fit.distance, decimals: 3))"
         guard let law = fit.law.flatMap(DelayDistribution.init(parsing:)) else {

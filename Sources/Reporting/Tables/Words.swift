@@ -9,6 +9,6 @@ extension [String] {
 
 /// Returns the name of a file without its folders.
 package func baseName(_ path: String) -> String {
-    // As bytes, because a slash and a combining accent are one character.
+    // Split the UTF-8 bytes, because a slash followed by a combining accent would count as one `Character`.
     path.utf8.split(separator: UInt8(ascii: "/")).last.map { String(decoding: $0, as: UTF8.self) } ?? path
 }

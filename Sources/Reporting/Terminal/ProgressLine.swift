@@ -26,8 +26,8 @@ public struct ProgressLine: ~Copyable {
         }
     }
 
-    /// Whether the line is shown. It is not if `isQuiet` is true, if standard error is not a terminal, or if `TERM` is
-    /// missing or `dumb`.
+    /// Whether the line is shown. It is hidden if `isQuiet` is true, if standard error is not a terminal, or if `TERM`
+    /// is missing or `dumb`.
     public let isShown: Bool
     private let descriptor: Int32
     private let start: Double
@@ -83,7 +83,7 @@ public struct ProgressLine: ~Copyable {
         var parts = [state.label, "\(Int(fraction * 100))%"]
         if let loss = state.loss { parts.append("loss \(Quantity.number(loss))") }
         if let rate = state.updatesPerSecond { parts.append("\(Quantity.count(rate)) updates/s") }
-        // In the first percent of the run, the estimate would change too much.
+        // Show no estimate during the first 1% of the run, where it would fluctuate too much.
         if fraction >= 0.01 { parts.append("\(Quantity.seconds((elapsed / fraction - elapsed).rounded())) left") }
         return parts.joined(separator: "  ")
     }

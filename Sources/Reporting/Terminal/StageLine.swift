@@ -2,9 +2,9 @@
 
 package import Platform
 
-/// A progress line for the stages of a clock. It is erased whenever the stage changes.
+/// A progress line for the stages that a `StageClock` times. It is erased whenever the stage changes.
 package final class StageLine {
-    /// A shorter stage shows nothing, because the line would only flicker.
+    /// Progress appears only after a stage has lasted this long. For shorter stages the line would only flicker.
     private static let longSeconds = 0.3
     private var line: ProgressLine
 

@@ -56,14 +56,16 @@ package struct TerminalDistributions {
         return lines.map { $0.trimmedAtEnd + "\n" }.joined()
     }
 
-    /// The largest tau with a bar of its own. A long tail of interrupted updates must not squeeze the others.
+    /// The largest tau that gets its own bar. The limit keeps a long tail of interrupted updates from squeezing the
+    /// other bars.
     private func lastTau(workers: Int) -> UInt64 {
         let percentiles = series.map { StalenessTable.percentiles([0.9, 0.995], of: $0.histograms) }
         let (bulk, tail) = (percentiles.map { $0[0] }.max() ?? 0, percentiles.map { $0[1] }.max() ?? 0)
         return max(1, min(tail, 3 * min(1 << 60, max(bulk, UInt64(workers)))))
     }
 
-    /// The part of a bar of `height` lines that is in line `row`, from the bottom. A dot stands for a bar that is too low.
+    /// The character for text line `row`, counted from the bottom, of a bar that is `height` lines high. A bar that is
+    /// too low to draw becomes a dot.
     private static func block(_ height: Double, row: Int) -> Character {
         let eighths = min(8, Int((8 * height).rounded()) - 8 * row)
         if eighths > 0 { return Array("▁▂▃▄▅▆▇█")[eighths - 1] }
@@ -86,7 +88,7 @@ package struct TerminalDistributions {
             barColumns = max(1, min(widestBar, Int(most + 1) / bins))
         }
 
-        /// The next of 1, 2, 5, 10, 20 and so on.
+        /// The number after `step` in the sequence 1, 2, 5, 10, 20 and so on.
         private static func next(after step: UInt64) -> UInt64 { "\(step)".hasPrefix("2") ? step / 2 * 5 : step * 2 }
 
         func shares(of histograms: [[[UInt64]]]) -> [Double] {
@@ -103,7 +105,7 @@ package struct TerminalDistributions {
             String(repeating: block, count: barColumns > 2 ? barColumns - 1 : barColumns).padded(to: barColumns)
         }
 
-        /// The first tau of some bins, each below the left edge of its bar.
+        /// The line of axis labels. Each label is the first tau of a bin, and starts below the left edge of its bar.
         var labels: String {
             let last = "\(UInt64(bins - 1) * binWidth)+"
             var step: UInt64 = 1

@@ -88,7 +88,7 @@ public struct TerminalHistogram: Sendable {
         var bits = 1
         while most - least >= lines && most / 8 >= median {
             let ranges = stride(from: 0, to: 64, by: bits).map { start in
-                // The shift by 64 gives 0, and so the range ends with the largest integer.
+                // A shift by 64 gives 0, so the last range ends at the largest UInt64.
                 (UInt64(1) << start)...((UInt64(1) << (start + bits)) &- 1)
             }.filter { $0.upperBound >= least && $0.lowerBound <= most }
             if ranges.count + (least == 0 ? 1 : 0) <= lines { return (least == 0 ? [0...0] : []) + ranges }

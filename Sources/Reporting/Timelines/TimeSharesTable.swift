@@ -5,7 +5,7 @@ import SwitchModel
 
 /// The shares of computing, waiting and transfer, with a line for each worker.
 package enum TimeSharesTable {
-    /// Without details, a table has at most this many workers.
+    /// The maximum number of workers in the table without `--details`.
     private static let mostWorkers = 8
 
     /// The table after an empty line; empty if the run has kept no timeline.

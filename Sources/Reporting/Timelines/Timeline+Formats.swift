@@ -102,7 +102,7 @@ extension Timeline {
             ? "the whole run of \(whole)" : "the first \(Quantity.seconds(activities.coveredSeconds)) of \(whole)"
     }
 
-    /// The most events and ranks in a PDF or PNG. The converter cannot hold many more.
+    /// The maximum numbers of events and ranks in a PDF or PNG. The converter cannot handle many more.
     private static let limits = (events: 50_000, ranks: 256)
 
     /// The content of a file with the drawing of `svg(title:rank:)`. The time axis ends at `axisEnd` seconds, or at the
