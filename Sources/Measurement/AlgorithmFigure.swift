@@ -1,17 +1,17 @@
-// Defines the figures that algorithms report by name. Any thread may use these plain values.
+// Defines the named values that algorithms add to a run record. Any thread may use these plain values.
 
-/// A figure that only one algorithm has. Records and tables show it without knowing the algorithm.
+/// A named value that only one algorithm reports. Records and tables show it without knowing the algorithm.
 public struct AlgorithmFigure: Sendable {
-    /// The objects of a record that can have such figures.
+    /// The JSON objects of a record in which such a value can be stored.
     public enum Place: Sendable { case record, exchange, faults }
 
     /// The figure's key in its object.
     public let name: String
     public let value: any Codable & Sendable
     public let place: Place
-    /// What tables say about it; nil for nothing.
+    /// The sentence that tables print for this value; nil if they print none.
     public let text: FigureText?
-    /// Whether `text` also stands below tables of several runs.
+    /// Whether `text` is also printed below tables that compare several runs.
     public let isRemark: Bool
     /// What to try first if the run diverged, such as `try a smaller consensus step`.
     public let advice: String?
@@ -52,7 +52,7 @@ public struct AlgorithmFigure: Sendable {
 public struct FigureText: Sendable, ExpressibleByStringInterpolation {
     public enum Part: Sendable {
         case text(String)
-        /// A number with as many significant digits.
+        /// A number, rounded to `digits` significant digits.
         case number(Double, digits: Int)
         case count(Int)
         /// A count or rate with a prefix, such as `1.25 M`.
@@ -78,15 +78,16 @@ public struct FigureText: Sendable, ExpressibleByStringInterpolation {
     public static func += (text: inout FigureText, more: FigureText) { text.parts += more.parts }
 }
 
-/// The figures of an algorithm in one object of a record. JSON has them next to the object's own keys.
+/// The values that an algorithm has added to one JSON object of a record. They are encoded next to the object's own
+/// keys.
 @_documentation(visibility: internal)
 public struct AlgorithmFigures: Codable, Sendable, Equatable {
     public internal(set) var all: [AlgorithmFigure] = []
 
-    /// Properties of the record that released programs read by name, as if they were figures.
+    /// Values that are now properties of the record. Older programs still look them up by name, through the subscript.
     private var properties: [String: (any Codable & Sendable)?] = [:]
 
-    /// These figures, with a subscript that also finds `properties`.
+    /// Returns a copy whose subscript also finds `properties`.
     func alsoFinding(_ properties: [String: (any Codable & Sendable)?]) -> AlgorithmFigures {
         var figures = self
         figures.properties = properties
@@ -129,7 +130,7 @@ public struct AlgorithmFigures: Codable, Sendable, Equatable {
     }
 }
 
-/// An object of a record that can have figures of the algorithm.
+/// A part of a record to which an algorithm can add its own named values.
 @_documentation(visibility: internal)
 public protocol RecordWithFigures: Codable {
     var figures: AlgorithmFigures { get set }

@@ -9,7 +9,7 @@ import Synchronization
     /// With this many round trips in a batch, reading the clock adds about 1 percent.
     private static let roundTrips: UInt64 = 48
 
-    /// A line for each batch, because the time also depends on which part of the L3 is in charge of the address.
+    /// One cache line for each batch of round trips, because the time also depends on which L3 slice holds the address.
     private final class Lines: Sendable {
         let counters = InlineArray<9, PaddedCounter> { _ in PaddedCounter() }
     }
@@ -40,7 +40,8 @@ import Synchronization
     /// For each round, the partner of each of `count` ranks. Any two ranks meet once. A rank that is its own partner
     /// sits the round out.
     package static func tournament(_ count: Int) -> [[Int]] {
-        // In round r, two ranks of an odd circle meet if their sum is r. The one left over meets the last of an even count.
+        // Round-robin pairing among an odd number of ranks: in round r, two ranks are partners if their sum is r modulo
+        // `circle`. One rank is left over. If `count` is even, it is paired with the last rank.
         let circle = count - 1 + count % 2
         return (0..<circle).map { round in
             var partners = (0..<circle).map { (round + circle - $0) % circle }
@@ -52,7 +53,7 @@ import Synchronization
         }
     }
 
-    /// The median time of one way for each pair, by the pair's lower rank.
+    /// The median one-way time of each pair, keyed by the pair's lower rank.
     private static func measure(_ partners: [Int], on team: WorkerTeam) -> [Int: Double] {
         let lines = partners.map { _ in Lines() }
         let found = Locked<[Int: Double]>([:])
@@ -87,7 +88,8 @@ import Synchronization
                 (turn, tries) = (turn + 2, 0)
             } else {
                 tries += 1
-                // A pause would count as latency, so it comes only when the partner seems to be off its CPU.
+                // Backing off would count as latency, so a worker only does it when its partner seems to have been
+                // descheduled.
                 if tries > 2_000 { backoff.pause() }
             }
         }

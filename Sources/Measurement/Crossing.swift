@@ -2,7 +2,7 @@
 
 /// The first evaluation that meets a target, and the one before it.
 package struct Crossing: Sendable {
-    /// Both are the same if the initial model meets the target.
+    /// The two evaluations. They are the same if the initial model already meets the target.
     package let before, after: TrainingPoint
 
     /// Whether the evaluations are more than one update and 5 percent apart, so that `after` is only an upper bound.
@@ -12,7 +12,7 @@ package struct Crossing: Sendable {
     /// The earliest time at which the target can have been met.
     package var earliestSeconds: Double { isExact ? after.seconds : before.seconds }
 
-    /// The time at which a straight line between the two has this loss.
+    /// The time at which the run reached `loss`, interpolated linearly between the two evaluations.
     package func seconds(at loss: Double) -> Double {
         let share = (before.loss - loss) / (before.loss - after.loss)
         return share.isFinite && !isExact ? before.seconds + share * (after.seconds - before.seconds) : after.seconds
@@ -20,12 +20,12 @@ package struct Crossing: Sendable {
 }
 
 extension RunRecord {
-    /// The points and the probes, in order.
+    /// All evaluations of the run, `points` and `probes` together, in order.
     package var evaluations: [TrainingPoint] {
         probes.map { ($0 + points).sorted { $0.updates < $1.updates } } ?? points
     }
 
-    /// Nil if no evaluation is a target.
+    /// Finds the first evaluation for which `isTarget` is true; nil if there is none.
     package func crossing(where isTarget: (TrainingPoint) -> Bool) -> Crossing? {
         let all = evaluations
         return all.firstIndex(where: isTarget).map { Crossing(before: all[max(0, $0 - 1)], after: all[$0]) }

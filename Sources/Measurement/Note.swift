@@ -1,10 +1,11 @@
-// Defines what a command tells its user next to its results. Any thread may use these plain values.
+// Defines the notes and warnings that a command prints with its results. Any thread may use these plain values.
 
 /// A remark on a run or on its data. The record stores it, and each front end shows it in its own way.
 public struct Note: Codable, Sendable, Hashable, CustomStringConvertible {
     /// Whether the results may be poor or misleading. Otherwise the note only says what was done.
     public let isWarning: Bool
-    /// One sentence. It names settings as the command does, and `Setting.respell` converts these names.
+    /// One sentence, which names settings by their command-line options. `Setting.respell` converts these names for
+    /// other front ends.
     public let text: String
 
     public init(_ text: String) { (self.text, isWarning) = (text, false) }

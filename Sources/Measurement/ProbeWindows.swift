@@ -1,7 +1,8 @@
-/// The windows of real time, common to all workers, in which updates are observed.
+/// The time windows in which workers measure their updates. All workers use the same windows.
 ///
-/// Each period has two windows at random times: one for stamping updates, and one for checking whether updates
-/// overwrite other workers' changes. These checks would lengthen stamped updates, so they have a window of their own.
+/// Each period has two windows at random times. In one, workers record time stamps for their updates ("stamping"). In
+/// the other, they check whether their updates overwrite other workers' changes ("watching"). These checks slow an
+/// update down, so they must not run while it is timed.
 @_documentation(visibility: internal)
 public struct ProbeWindows: Sendable, Equatable {
     /// When the first period begins, which may be before the first update. All times are in clock ticks.
@@ -9,10 +10,10 @@ public struct ProbeWindows: Sendable, Equatable {
     public let period: UInt64
     /// The length of a window, or `period` if all updates are stamped.
     public let length: UInt64
-    /// Which stamped updates are evaluated: those whose reads start in this range of ticks after the window opened.
+    /// A stamped update is evaluated only if its read starts within this range, in ticks after the window opened.
     ///
-    /// Just after a window opens and just before it closes, some peers do not stamp. Their updates are then faster,
-    /// which would distort the result.
+    /// Just after a window opens and just before it closes, some workers are not stamping. Their updates are then
+    /// faster, which would distort the result.
     public let counted: Range<UInt64>
     /// The number of updates between two checks of the clock while the worker does not stamp.
     public let updatesPerLook: Int
@@ -99,7 +100,8 @@ public struct ProbeWindows: Sendable, Equatable {
 
     func index(of time: UInt64) -> UInt64 { (time &- min(start, time)) / period }
 
-    /// What a worker does at `now`, and until when. A stamped update is evaluated if its read starts within `counted`.
+    /// A worker's mode at time `now`, and when that mode ends. A stamped update is evaluated if its read starts within
+    /// `counted`.
     func phase(at now: UInt64) -> (mode: UpdateProbe.Mode, until: UInt64, counted: Range<UInt64>) {
         if isAlwaysOpen { return (.stamping, .max, 0..<UInt64.max) }
         let (index, place) = (now &- min(start, now)).quotientAndRemainder(dividingBy: period)

@@ -25,7 +25,7 @@ public struct EstimatedConstant: Codable, Sendable, Equatable {
 /// The theorems assume bounds for every x, so they use the largest measured value.
 @_documentation(visibility: internal)
 public struct ProblemConstants: Codable, Sendable, Equatable {
-    /// How L was found.
+    /// The method by which the Lipschitz constant L was estimated.
     public enum LipschitzMethod: String, CaseIterable, Codable, Sendable {
         /// The largest eigenvalue of the Hessian, by power iteration.
         case hessian

@@ -1,11 +1,12 @@
-// Defines what tells one training run from another. Any thread may use these plain values.
+// Defines the identity of a training run. Any thread may use these plain values.
 
 package import Platform
 
-/// What decides the result of a run: its typed settings, and the checksums of the data and files that it reads.
+/// Everything that determines the result of a run: its parsed settings, and the checksums of the data and files that it
+/// reads.
 ///
-/// It has no spellings and no file names, so `1ms` equals `1000us`, and a renamed file changes nothing. Resuming, the
-/// pooling of seeds and the baseline of a speed-up all compare it.
+/// Values are normalised and file names are left out, so `1ms` equals `1000us`, and renaming a file changes nothing.
+/// Identities are compared to resume runs, to pool seeds and to find the baseline of a speed-up.
 public struct RunIdentity: Hashable, Codable, Sendable {
     /// The values in a canonical notation, by the names of their options. A flag has an empty value. Settings that are
     /// switched off are left out, so a new setting does not change the identity of earlier runs.
@@ -15,7 +16,7 @@ public struct RunIdentity: Hashable, Codable, Sendable {
     package static let data: Setting = "data"
     /// The key of the checksums of networks, graphs and traces.
     package static let files: Setting = "files"
-    /// The key of the factor by which a lack of rows has lowered the default batch size.
+    /// The key of the factor by which the default batch size was lowered because the data has too few rows.
     package static let shareOfUsualBatch: Setting = "share-of-usual-batch"
     /// The key of a search for the step size that tries only one schedule.
     package static let keepsSchedule: Setting = "keeps-schedule"
@@ -25,16 +26,16 @@ public struct RunIdentity: Hashable, Codable, Sendable {
 
     package init() { values = [Self.version.key: Self.version.value] }
 
-    /// An identity as records without a version have it: the options as they were typed.
+    /// The identity of an old record without a version number, which stores the options as the user typed them.
     package init(typedOptions: [String: String]) { values = typedOptions }
 
     public init(from decoder: any Decoder) throws { values = try [String: String](from: decoder) }
     public func encode(to encoder: any Encoder) throws { try values.encode(to: encoder) }
 
-    /// False for an identity that has the options as they were typed.
+    /// Whether the values are normalised. False for an old identity, which has the options as the user typed them.
     package var isCanonical: Bool { values[Self.version.key] != nil }
 
-    /// The identity without the seed. Runs are seeds of one series if and only if this is equal.
+    /// The identity without the seed. Two runs have the same `series` if they differ only in their seed.
     public var series: RunIdentity { without([.seed]) }
 
     package subscript(setting: Setting) -> String? {

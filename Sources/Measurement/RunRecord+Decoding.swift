@@ -1,5 +1,5 @@
-// Decodes the objects of a record that hold figures of algorithms. Synthesised decoders would drop these figures,
-// because they read only the keys of properties.
+// Decodes the parts of a record to which algorithms can add their own keys. Synthesised decoders would drop these keys,
+// because they read only the keys of declared properties.
 
 extension RunRecord {
     public init(from decoder: any Decoder) throws {
@@ -97,7 +97,7 @@ extension RunRecord.Faults {
 /// Reads the keys of one object, and remembers which ones it has read.
 private struct RecordReader {
     private let object: KeyedDecodingContainer<FigureKey>
-    /// The keys that are not figures. The first ones describe the process that wrote the file.
+    /// The keys that do not belong to an algorithm. The initial ones describe the process that wrote the file.
     private var known: Set = [
         "schema", "commandLine", "seed", "machine", "toolchain", "version", "startedAt", "processSeconds",
         "processorSeconds", "stageSeconds",

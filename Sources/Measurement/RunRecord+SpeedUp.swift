@@ -5,17 +5,21 @@ extension RunRecord {
     @_documentation(visibility: internal)
     public struct SpeedUp: Codable, Sendable, Equatable {
         public var inUpdatesPerSecond: Double
-        /// One worker's time to `ownLoss` or else to `loss`, divided by `secondsToLoss`; nil if it is unknown.
+        /// The time that one worker needed to reach the target loss, divided by `secondsToLoss`; nil if it is unknown.
+        /// The target is `ownLoss` if that is set, and otherwise `loss`.
         public var inTimeToLoss: Double?
-        /// The final loss of one worker, plus 1 percent of its fall from the first loss; nil if it did not fall.
+        /// The target loss: the final loss of one worker, plus 1 percent of its improvement over the initial loss. Nil
+        /// if the loss did not improve.
         public var loss: Double?
         /// The run's time to that loss, interpolated between two evaluations.
         public var secondsToLoss: Double?
-        /// If the run missed `loss`: its own last loss, at which the times are compared instead.
+        /// The run's own final loss, if it did not reach `loss`. The times are then compared at this loss instead.
         public var ownLoss: Double?
-        /// `>` or `<` if `inTimeToLoss` is only a bound, because a run had the loss before its first evaluation.
+        /// `>` or `<` if `inTimeToLoss` is only a bound, because one of the runs reached the loss before its first
+        /// evaluation.
         public var bound: String?
-        /// In `speedUpOverFastest`: the algorithm of the single worker. `loss` is then the same for all algorithms.
+        /// The algorithm of the one-worker run, set only in `speedUpOverFastest`. All algorithms then have the same
+        /// target `loss`.
         public var baseline: String?
 
         package init(inUpdatesPerSecond: Double) { self.inUpdatesPerSecond = inUpdatesPerSecond }

@@ -28,11 +28,12 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
     public var consensusDistance: Double?
     /// Bytes that all workers and servers have sent so far; nil if they do not exchange messages.
     public var bytesSent: Int?
-    /// The same as the clock has charged them; nil unless it prices a model of another size.
+    /// The bytes for which the modelled clock has charged time. Nil unless the run simulates a model of another size.
     public var pricedBytesSent: Double?
-    /// Further figures of a model in C or Python, by name, on the same rows as `loss`; nil if there are none.
+    /// Additional metrics that a model written in C or Python reports, by name, on the same rows as `loss`; nil if
+    /// there are none.
     public var figures: [String: Double]?
-    /// The number of training rows from which this point's figures on training rows were estimated; nil if all were used.
+    /// The size of the sample from which the metrics on the training rows were estimated; nil if all rows were used.
     public var sampledRows: Int?
 
     public init(
@@ -54,7 +55,7 @@ public struct TrainingPoint: Codable, Sendable, Equatable {
 }
 
 extension TrainingPoint {
-    /// Writes null for figures that do not apply or were not requested. Only the last six keys are left out instead.
+    /// Encodes null for metrics that do not apply or were not requested, except that the last six keys are left out.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.container(keyedBy: CodingKeys.self)
         try container.encode(epoch, forKey: .epoch)
@@ -201,7 +202,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// The name of the file that describes the network, and its lines; nil if all links are equal.
         public var network: String?
         public var links: [String]?
-        /// On the wall clock: the time that the switch model alone would have taken.
+        /// For a run on the `wall` clock: the time that the run would have taken according to the switch model.
         public var modelledSeconds: Double?
         public var straggler: String?
         /// How long a worker takes for one minibatch on a modelled clock.
@@ -211,9 +212,10 @@ public struct RunRecord: RecordWithFigures, Sendable {
         /// How long coding takes on a modelled clock: `none`, `measured`, or seconds per megabyte of floats. Nil if
         /// nothing is coded.
         public var codecTime: String?
-        /// The clock charges messages and their coding as if the model had this many parameters; nil for the actual
-        /// number. `secondsPerMegabyte` is the network's own figure, and `codecTime` is per megabyte of the actual
-        /// model.
+        /// The model size that the clock simulates: messages and codecs take as long as they would with this many
+        /// parameters. Nil if the actual size is used.
+        ///
+        /// `secondsPerMegabyte` is not scaled by it, and `codecTime` is per megabyte of the actual model.
         public var pricedParameters: Int?
         public var secondsPerIteration = 0.0
         /// The switch model's prediction of `secondsPerIteration`, for a run with as many iterations.
@@ -229,7 +231,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var compressionRatio: Double?
         /// The measured processor time that the busiest rank spends in its codecs.
         public var codecSecondsPerIteration: Double?
-        /// What the algorithm has chosen by default, and why.
+        /// A sentence that explains a default which the algorithm chose.
         public var note: String?
         /// The injected faults and what they did; nil if there were none.
         public var faults: Faults?
@@ -269,7 +271,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
         public var name: String
         /// The number of rows of each worker.
         public var rows: [Int]
-        /// With `by:COLUMN`: the value of each worker, or nil for the worker with the rows that have none.
+        /// With `by:COLUMN`: the column's value in each worker's rows. It is nil for the worker whose rows have no
+        /// value.
         public var values: [String?]?
         /// varsigma^2 = (1/N) sum_n norm(f_n' - f')^2 at the initial model. Each f_n is weighted by the worker's number
         /// of rows, so that f is the mean of the f_n.
@@ -351,7 +354,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
         case threads
         /// The order of updates depended on times that were measured on this machine.
         case measuredTime
-        /// A signal or the real clock ended the run. Until then, every run is the same.
+        /// A signal or a limit on real time ended the run. Up to that moment, all runs with this seed are identical.
         case signal, clock
     }
 
@@ -362,7 +365,7 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public var status: RunStatus
     /// The first point is the initial model, and the last one the model at the end of the run.
     public var points: [TrainingPoint]
-    /// Evaluations between the points, which locate the time to a loss; nil if there are none.
+    /// Extra evaluations between `points`, which narrow down when the run reached a loss; nil if there are none.
     public var probes: [TrainingPoint]?
     /// The index in `points` of the model that was kept: with early stopping the best one, otherwise the last finite
     /// one.
@@ -382,7 +385,8 @@ public struct RunRecord: RecordWithFigures, Sendable {
     /// The number of epochs between two evaluations. Nil if there are several in an epoch, or none between start and
     /// end.
     public var epochsPerEvaluation: Int?
-    /// The `sampledRows` of the points that have them. In older records, all points were estimated from so many rows.
+    /// The size of the sample of training rows, for the points that used a sample. In older records, it applies to all
+    /// points.
     public var sampledRows: Int?
     public var updatesPerSecond: Double
     public var samplesPerSecond: Double
@@ -392,25 +396,26 @@ public struct RunRecord: RecordWithFigures, Sendable {
     public var staleness: StalenessSummary
     /// The most memory that the process was expected to need, estimated before the run was set up.
     public var estimatedMemoryBytes: Int?
-    /// For algorithms whose workers exchange messages.
+    /// What the workers exchanged; nil unless the algorithm uses messages.
     public var exchange: Exchange?
-    /// Nil unless the workers have their own models.
+    /// The losses of the workers' own models; nil if the workers share one model.
     public var workerLosses: WorkerLosses?
-    /// Nil unless `--partition` was given.
+    /// How the rows were divided among the workers; nil unless `--partition` was given.
     public var partition: Partition?
-    /// Nil unless a theorem gave the step size.
+    /// The theorem that gave the step size, if any.
     public var theory: Theory?
-    /// Nil unless `relaxed staleness` also ran one worker.
+    /// The speed-up over one worker; nil unless `relaxed staleness` also ran one worker.
     public var speedUp: SpeedUp?
-    /// The number of rounds that the run was to make; nil if its length was not given in rounds.
+    /// The planned number of rounds; nil if the run's length was not given in rounds.
     public var rounds: Int?
     /// True if an update is a whole round of a server and its clients; otherwise nil.
     public var updatesAreRounds: Bool?
-    /// The accuracy at which the run was to stop.
+    /// The accuracy at which the run stops, if one was given.
     public var targetAccuracy: Double?
-    /// The run's swept values, and the options that only its algorithm got, by name; nil if there are none.
+    /// The settings that distinguish this run within a comparison: swept values, and options given only for its
+    /// algorithm. Nil if there are none.
     public var varied: [String: String]?
-    /// Nil unless the run was part of an experiment.
+    /// The settings and checksums that identify the run; nil unless it was part of an experiment.
     public var identity: RunIdentity?
     private var ownFigures = AlgorithmFigures()
     public var figures: AlgorithmFigures {
@@ -421,12 +426,12 @@ public struct RunRecord: RecordWithFigures, Sendable {
         }
         set { ownFigures = newValue.alsoFinding([:]) }
     }
-    /// The algorithm's figures in all objects of the record.
+    /// All values that the algorithm has added to the record, including those in its nested objects.
     public var allFigures: [AlgorithmFigure] {
         figures.all + (exchange?.figures.all ?? []) + (exchange?.faults?.figures.all ?? [])
     }
 
-    /// Adds a figure of the algorithm where it belongs. Drops it if the record has no such object.
+    /// Adds a value to the part of the record that its `place` names. Does nothing if the record lacks that part.
     public mutating func add(_ figure: AlgorithmFigure) {
         switch figure.place {
         case .record: figures.all.append(figure)

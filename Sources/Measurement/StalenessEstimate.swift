@@ -1,12 +1,13 @@
-/// An estimate from all workers' logs and from the stamps in their windows.
+/// Estimates the mean staleness of all updates, although only a sample of them has time stamps.
 ///
 /// It uses these quantities:
-/// - f: the share of a worker's time between the start of a read and the write.
-/// - fe: the share of the others' updates that they make between the start of a read and the write.
-/// - C: the number of updates that others make while a worker is not paused, per update of its own.
+/// - f: the share of a worker's time that lies between the start of a read and the write.
+/// - fe: the share of the other workers' updates that fall between this worker's reads and writes.
+/// - C: the number of updates that other workers make while this worker is running, per update of its own.
 ///
-/// The mean staleness has two parts. Concurrency is fe C. Interruption is the number of updates that others make during
-/// absences between a read and a write, per update. An absence at an unknown place counts with weight f.
+/// The mean staleness has two parts. Concurrency is fe C. Interruption comes from absences, in which the system has
+/// paused a worker: it is the number of updates that others make during absences between a read and a write, per
+/// update. If it is unknown where in the loop an absence fell, it counts with weight f.
 @_documentation(visibility: internal)
 public struct StalenessEstimate: Sendable {
     /// The share of absences that are assigned to the wrong side of the write. A worker reads its `InterruptionMark`
@@ -23,8 +24,8 @@ public struct StalenessEstimate: Sendable {
 
     public init() {}
 
-    /// Adds the windows of the stretch that was merged last. The workers' figures for one window depend on each other,
-    /// so they are summed and count as one value.
+    /// Adds the windows of the latest stretch of training. The workers' values for one window are correlated, so they
+    /// are summed into one sample.
     public mutating func add(windowsOf results: [UpdateMerge.Result]) {
         var windows: [UInt64: WindowSums] = [:]
         for window in results.flatMap(\.windows) { windows[window.index, default: .init(window.index)].add(window) }

@@ -20,8 +20,8 @@ internal import Platform
 
     /// The number of updates for each value below `exactValues`.
     @usableFromInline let cells: UnsafeMutablePointer<UInt64>
-    /// The number of updates with larger values. Values that the histogram does not distinguish share a key, the
-    /// largest of them. Such values are rare, and a histogram for each worker would take a quarter of a megabyte.
+    /// The counts of larger values. Each key is the upper edge of a histogram bucket. A dictionary is used because such
+    /// values are rare, and a full histogram would take a quarter of a megabyte for each worker.
     private var large: [UInt64: UInt64] = [:]
     /// The sum and the maximum of the larger values.
     private var largeSum: UInt64 = 0
@@ -98,10 +98,11 @@ internal import Platform
         largest = max(largest, tau)
     }
 
-    /// The largest value with the same 11 leading bits as `tau`. 11 bits give three decimal digits.
+    /// The upper edge of the histogram bucket that contains `tau`. A bucket's values share their 11 leading bits, which
+    /// is three decimal digits.
     static func lastAlike(_ tau: UInt64) -> UInt64 { tau | (valuesAlike(tau) - 1) }
 
-    /// The number of values that a histogram does not distinguish from `tau`, including itself.
+    /// The width of the histogram bucket that contains `tau`.
     static func valuesAlike(_ tau: UInt64) -> UInt64 {
         1 << UInt64(max(0, UInt64.bitWidth - tau.leadingZeroBitCount - 11))
     }

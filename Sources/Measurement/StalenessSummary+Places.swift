@@ -11,12 +11,13 @@ extension StalenessSummary {
         /// The number of their recorded updates, and the mean tau of these; nil without updates.
         public let count: UInt64
         public let mean: Double?
-        /// The sums of `StalenessSummary.delayedBy` over these workers' rows, with a column for each group.
+        /// For these workers together: how many updates they missed from each group. It sums their rows of
+        /// `StalenessSummary.delayedBy`.
         public let delayedBy: [UInt64]?
     }
 
-    /// Adds the figures that depend on where the workers ran. `places` has the workers by rank, and may have servers behind
-    /// them. `cpuCount` is the number of CPUs that workers share if they are not pinned.
+    /// Adds the statistics that depend on where the workers ran. `places` lists the workers by rank, possibly followed
+    /// by servers. `cpuCount` is the number of CPUs that the workers share if they are not pinned.
     package mutating func note(_ places: [Placement.Worker], cpuCount: Int) {
         guard method == .exact || method == .sampled, perWorker.count > 1, places.count >= perWorker.count else {
             return
@@ -28,7 +29,8 @@ extension StalenessSummary {
         perNode = groups(by: places.map(\.node))
     }
 
-    /// `numbers` has the group of each worker. Nil if one is unknown.
+    /// Summarises the workers by group. `numbers` has each worker's cache or node. Returns nil if any of them is
+    /// unknown.
     private func groups(by numbers: [Int?]) -> [Group]? {
         guard !numbers.contains(nil) else { return nil }
         let groups = Dictionary(grouping: numbers.indices) { numbers[$0]! }.sorted { $0.key < $1.key }

@@ -74,7 +74,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
             histogram = try container.decode([[UInt64]].self, forKey: .histogram)
         }
 
-        /// Writes null for all figures if nothing was recorded.
+        /// Encodes null for all statistics if nothing was recorded.
         public func encode(to encoder: any Encoder) throws {
             var container = encoder.container(keyedBy: CodingKeys.self)
             try container.encodeIfPresent(rank, forKey: .rank)
@@ -95,7 +95,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         public var updates: UInt64
         /// The number of updates recorded in the period.
         public var count: UInt64
-        /// Nil if no update was recorded.
+        /// The mean staleness of these updates; nil if none was recorded.
         public var mean: Double?
 
         public init(updates: UInt64, count: UInt64, mean: Double?) {
@@ -107,7 +107,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
 
     /// Updates that waited about equally long for a lock.
     public struct LockWait: Codable, Sendable, Equatable {
-        /// They waited at least this long, and less than twice as long. 0 for waits that are too short to measure.
+        /// The lower edge of the bin: the updates waited at least this long, and less than twice as long. 0 for waits
+        /// too short to measure.
         public var atLeastSeconds: Double
         public var count: UInt64
         public var meanStaleness: Double
@@ -148,7 +149,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     }
     /// The distribution over all workers.
     public var all: Distribution
-    /// The law that was fitted to `all`; nil if tau was not measured.
+    /// The probability distribution that was fitted to `all`; nil if tau was not measured.
     public var fit: Fit?
     /// The mean split by cause; nil if the causes were not told apart.
     public var parts: StalenessParts?
@@ -156,8 +157,8 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// request, and not stored in records.
     @_spi(Bench) public var estimatedParts: StalenessParts?
     public var perWorker: [Distribution]
-    /// Updates by others during one read of the model. If the model is on several servers: the difference between the
-    /// largest and the smallest number of updates that a read found on them.
+    /// The number of updates that other workers made during one read of the model. If the model is split over several
+    /// servers, it is the difference between the newest and the oldest version that one read found.
     public var readSpan: Distribution?
     /// Row i, column j: updates by rank j between the reads and the writes of rank i. The sum of a row is the staleness
     /// of all updates by that rank.
@@ -188,9 +189,10 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
     /// The workers by last-level cache and by NUMA node, if they were pinned.
     public var perCache: [Group]?
     public var perNode: [Group]?
-    /// True if there were more workers than cores. The figures then show how the operating system let them take turns.
+    /// True if there were more workers than cores. The staleness then mostly reflects the operating system's
+    /// scheduling.
     public var takesTurns: Bool?
-    /// True if only updates count that were made while all workers trained.
+    /// True if the statistics cover only the time in which all workers were training.
     public var whileAllWork: Bool?
     /// The share of a worker's time between the start of a read and the start of the write, in stamped updates. If
     /// workers are always busy, their mean staleness is about N - 1 times this share.
@@ -212,7 +214,7 @@ public struct StalenessSummary: Codable, Sendable, Equatable {
         self.init(.staleness, method: method, every: every, recorders: recorders, readSpans: readSpans)
     }
 
-    /// The same for what the recorders have counted. Only staleness gets a fitted law.
+    /// Summarises the recorders of all workers. A distribution is fitted only to staleness, not to merge delay.
     package init(
         _ counts: Counted, method: Method, every: Int, recorders: [StalenessRecorder],
         readSpans: [StalenessRecorder] = []
@@ -322,7 +324,8 @@ public struct MeasurementCost: Codable, Sendable, Equatable {
 
     /// The approximate standard error of the median, estimated from the quartiles under a normal distribution.
     public var standardError: Double { 0.93 * (upperQuartile - lowerQuartile) / Double(pairs).squareRoot() }
-    /// Whether two standard errors are at most 2 percent of the throughput.
+    /// Whether the measurement is precise enough to report: two standard errors are at most 2 percent of the
+    /// throughput.
     public var isTelling: Bool { standardError <= 0.01 }
 
     /// Takes the seconds of both passes of each pair. There must be at least one pair.
@@ -383,7 +386,8 @@ public struct StalenessParts: Codable, Sendable, Equatable {
             total: Mean(total, standardError: 0), interruptedUpdates: interrupted.count)
     }
 
-    /// The same parts with `mean` as the total. The two totals differ only by the rounding of counts.
+    /// Returns these parts, adjusted so that their total is `mean`. The adjustment only makes up for the rounding of
+    /// counts.
     func adding(upTo mean: Double) -> StalenessParts {
         var parts = self
         parts.total.meanUpdates = mean

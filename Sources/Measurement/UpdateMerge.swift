@@ -1,7 +1,7 @@
-/// Counts, for one worker, the updates that the others made between the entries of its log.
+/// Computes the staleness of one worker's updates from the time stamps in all workers' logs.
 ///
-/// The staleness tau = t - D(t) of an update is the number of updates by others that were applied between the start of
-/// its read and the start of its write. The worker itself makes no other update in that time.
+/// The staleness tau = t - D(t) of an update is the number of updates that other workers applied between the start of
+/// its read and the start of its write. The logs are merged after each stretch of training, while the workers pause.
 @_documentation(visibility: internal)
 public struct UpdateMerge {
     /// The results of all stretches so far.
@@ -47,7 +47,8 @@ public struct UpdateMerge {
         return begin...end
     }
 
-    /// With `time`, only updates whose reads begin in this time count.
+    /// Counts tau for each stamped update of worker `rank`. If `time` is given, only updates whose reads begin within
+    /// it count.
     package static func merge(
         rank: Int, of probes: [UpdateProbe], during time: ClosedRange<UInt64>?, staleness: StalenessRecorder,
         readSpan: StalenessRecorder, into result: inout Result
@@ -63,8 +64,9 @@ public struct UpdateMerge {
             guard update.write != 0, time?.contains(update.begin) ?? true else { continue }
             // There is always a next entry, because the log also records the end of a stamped update.
             let end = ownLog[index + 1].begin
-            // If only a sample of the updates is stamped, `logged` counts the absences. Shorter disturbances must stay
-            // in the shares f and fe of `StalenessEstimate`, because they hit reads more often than writes.
+            // When sampling, skip an update in which the worker was paused, because `logged` already counts it. Shorter
+            // disturbances stay in the sample: they hit reads more often than writes, so the shares f and fe of
+            // `StalenessEstimate` must include them.
             if isSample && ownLog[index + 1].absence != nil { continue }
             var tau: UInt64 = 0
             var duringRead: UInt64 = 0

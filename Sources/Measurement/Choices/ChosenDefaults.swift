@@ -1,8 +1,8 @@
 // Defines what a record says about the defaults of its run. Any thread may use these plain values.
 
-/// What the defaults of a run were chosen for. `--resume` chooses them for the same again.
+/// The inputs from which a run's defaults were derived. `--resume` reuses them, so that it gets the same defaults.
 package struct ChosenDefaults: Codable, Sendable, Equatable {
-    /// The usable cores; nil if they have changed no default.
+    /// The number of usable cores; nil if no default depended on it.
     package let cores: Int?
     /// Whether the run is what `relaxed train` makes of a built-in model if no algorithm is named.
     package let hasAutomaticAlgorithm: Bool
@@ -20,7 +20,8 @@ package struct ChosenDefaults: Codable, Sendable, Equatable {
 }
 
 extension RunRecord {
-    /// Nil for runs of Swift programs, and for those with the defaults of version 0.3.
+    /// The inputs of this run's defaults. Nil if a Swift program made the run, or if it used the defaults of version
+    /// 0.3.
     package var defaults: ChosenDefaults? {
         get { figures["defaults"] }
         set { figures["defaults"] = newValue }

@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// The trials on a sample of the training rows, and the step size that they have given.
+/// The result of a pilot: short trial runs on a sample of the training rows, and the step size that they chose.
 package struct PilotResult: Codable, Sendable, Equatable {
     package struct Trial: Codable, Sendable, Equatable {
         package let stepSize: Double
@@ -16,15 +16,16 @@ package struct PilotResult: Codable, Sendable, Equatable {
 
     fileprivate static let key = "pilot"
 
-    /// In the order of the search, which begins at `auto`. Empty if the sample was too small for the run.
+    /// The trials in the order in which they ran, starting with the step size `auto`. Empty if the sample was too
+    /// small.
     package var trials: [Trial] = []
-    /// The rows of the sample, the held-out ones included.
+    /// The number of rows in the sample, including the held-out ones.
     package var rows = 0
     /// The first step size of the schedule; nil if the run keeps `auto`.
     package var stepSize: Double?
     /// The Nesterov momentum of `trials`, if the pilot has added it; otherwise nil.
     package var momentum: Double?
-    /// No other time in the record includes it.
+    /// The duration of the pilot. No other time in the record includes it.
     package var seconds = 0.0
     /// True if the run failed with the pilot's choice, and was repeated with `auto`; otherwise nil.
     package var wasDiscarded: Bool?
@@ -33,7 +34,7 @@ package struct PilotResult: Codable, Sendable, Equatable {
 
     package init() {}
 
-    /// How many times `auto` the step size is.
+    /// The chosen step size as a multiple of `auto`.
     package var factor: Double { stepSize.map { $0 / (trials.first?.stepSize ?? $0) } ?? 1 }
 
     package var warning: String? {
@@ -47,7 +48,7 @@ package struct PilotResult: Codable, Sendable, Equatable {
         )
     }
 
-    /// `options` repeat the run without a pilot.
+    /// The entry for the run record. `options` are the command-line options that repeat the run without a pilot.
     package func figure(repeatedBy options: String) -> AlgorithmFigure {
         var text: FigureText = "the pilot has too few rows, so the step size is auto"
         if !trials.isEmpty {
@@ -64,6 +65,6 @@ package struct PilotResult: Codable, Sendable, Equatable {
 }
 
 extension RunRecord {
-    /// Nil unless a pilot has looked for the step size.
+    /// The result of `--step-size pilot`; nil if no pilot ran.
     package var pilot: PilotResult? { figures[PilotResult.key] }
 }

@@ -7,19 +7,21 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         package let stepSize: Double
         /// Such as `auto*cosine`; nil in records whose search kept the schedule of the run.
         package let schedule: String?
-        /// The training loss plus the penalty at the end of the run, or with `byHeldOutRows` their loss. Nil if the run
-        /// has diverged.
+        /// The final training loss plus the penalty, or the loss on the held-out rows if `byHeldOutRows` is set. Nil if
+        /// the run diverged.
         package let objective: Double?
         /// The final loss on the test rows, which plays no part in the choice; nil if it was not computed.
         package let testLoss: Double?
         /// True if the objective rose to more than twice its initial value on the way; otherwise nil.
         package var blewUp: Bool?
-        /// The time from which all evaluations met the target. A single lucky evaluation would not repeat with another seed.
+        /// The time after which every evaluation met the target. The first such evaluation is not used, because it may
+        /// be luck.
         package let secondsToTarget: Double?
         /// The mean `objective` of all seeds, if all were run and none has diverged.
         package var meanObjective: Double?
 
-        /// If the run `endsByChance`, the objective is the highest of the last third of the evaluations.
+        /// Summarises one trial run. If `endsByChance` is set, the final value is noisy, so the objective is the
+        /// highest value in the last third of the evaluations.
         package init(
             stepSize: Double, schedule: String, _ record: RunRecord, byHeldOutRows: Bool, endsByChance: Bool,
             isTarget: (TrainingPoint) -> Bool
@@ -40,17 +42,17 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
 
     fileprivate static let key = "tuning"
 
-    /// By schedule and increasing step size.
+    /// All trials, sorted by schedule and then by increasing step size.
     package let trials: [Trial]
-    /// Those of the best trial.
+    /// The step size and the schedule of the best trial.
     package let stepSize: Double
     package let schedule: String?
     /// The seed of the trials.
     package let seed: UInt64
-    /// True if the trials left out some training rows, and were judged on these; otherwise nil.
+    /// True if some training rows were held out, and the trials were ranked by their loss on these rows; otherwise nil.
     package var byHeldOutRows: Bool?
 
-    /// The loss that has ranked the trials.
+    /// The name of the loss by which the trials were ranked.
     package var lossName: String { byHeldOutRows == true ? "held-out loss" : "training loss" }
 
     package init(_ trials: [Trial], best: Trial, seed: UInt64) {
@@ -60,7 +62,7 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
         self.seed = seed
     }
 
-    /// Why the choice may be a poor one; nil if nothing is known against it.
+    /// A warning that the chosen step size may be poor; nil if there is no sign of that.
     package var warning: String? {
         let sizes = trials.map(\.stepSize)
         if stepSize == sizes.min() || stepSize == sizes.max() {
@@ -82,6 +84,6 @@ package struct StepSizeTuning: Codable, Sendable, Equatable {
 }
 
 extension RunRecord {
-    /// Nil unless a search has found the step size.
+    /// The result of `--tune step-size`; nil if the step size was not tuned.
     package var tuning: StepSizeTuning? { figures[StepSizeTuning.key] }
 }

@@ -34,7 +34,7 @@ struct DelayColumns {
         if workerPlace == nil && (places.count > 1 || header.isEmpty) { try checkValues() }
     }
 
-    /// Throws if a column holds something else than delays, although no name says so.
+    /// Throws if a column's values do not look like delays: if they count up, look like time stamps or are sorted.
     private func checkValues() throws(InputError) {
         let columns = places.map { byWorker[$0] ?? [] }
         let areSorted = columns.map { zip($0, $0.dropFirst()).allSatisfy { $0 <= $1 } }
@@ -104,7 +104,7 @@ struct DelayColumns {
         return true
     }
 
-    /// Whether the names speak of delays, or tell workers apart: `w0,w1` or `a,b`, but not `user,item`.
+    /// Whether the column names mention delays, or look like names of workers: `w0,w1` or `a,b`, but not `user,item`.
     private static func mayHoldDelays(_ names: [String]) -> Bool {
         let areNumbered =
             names.allSatisfy { $0.contains(where: \.isNumber) } && Set(names.map { $0.filter(\.isLetter) }).count == 1
@@ -114,7 +114,8 @@ struct DelayColumns {
             }
     }
 
-    /// Whether the values are too orderly to be delays: nearly all of them exceed the one eight lines above.
+    /// Whether the values look like a counter, not like delays: nearly every value exceeds the one eight lines above
+    /// it.
     private static func countsUp(_ values: [UInt64]) -> Bool {
         let rises = zip(values, values.dropFirst(8)).count { $0 < $1 }
         return values.count >= 16 && 100 * rises >= 99 * (values.count - 8)

@@ -11,15 +11,17 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
         var parameterCount: Int { self == .binomial || self == .negativeBinomial ? 2 : 1 }
     }
 
-    /// The largest delay that any law may have.
+    /// The largest delay that any distribution may produce.
     package static let longest = 1_000_000
-    /// The shapes of a negative binomial distribution. Its variance is mean + mean^2 / shape.
+    /// The allowed range of the shape parameter of a negative binomial distribution, whose variance is mean + mean^2 /
+    /// shape.
     package static let shapes = 0.001...1_000_000.0
     /// The probability below which a delay in the upper tail counts as impossible.
     private static let negligible = 1e-16
 
     let family: Family
-    /// The numbers in the law's text: TAU, RATIO, MEAN, MEAN and TRIALS, or MEAN and SHAPE.
+    /// The parameters in the order in which `law=` takes them. By family: TAU; RATIO; MEAN; MEAN and TRIALS; MEAN and
+    /// SHAPE.
     let parameters: [Double]
 
     /// Nil if a parameter is out of range, or if delays above `longest` are possible.
@@ -58,7 +60,7 @@ package struct DelayDistribution: Sendable, Equatable, CustomStringConvertible {
 
     /// The largest delay whose probability is not negligible.
     package var largest: Int {
-        // Probabilities fall from the mean on.
+        // Above the mean the probabilities only fall, so bisection works.
         var (possible, impossible) = (Int(mean), Self.longest)
         while impossible - possible > 1 {
             let middle = (possible + impossible) / 2

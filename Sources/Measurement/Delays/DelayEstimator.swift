@@ -1,4 +1,4 @@
-// Estimates the parameters of a law from a histogram of tau. Any thread may use it.
+// Estimates the parameters of a distribution from a histogram of the staleness tau. Any thread may use it.
 
 internal import Glibc
 
@@ -9,7 +9,7 @@ internal import Glibc
 /// so a few interrupted updates do not move the result.
 struct DelayEstimator {
     typealias Family = DelayDistribution.Family
-    /// A mean, and the trials of a binomial or the shape of a negative binomial distribution.
+    /// Two parameters: the mean, and either the number of trials (binomial) or the shape (negative binomial).
     typealias Point = SIMD2<Double>
 
     /// A bar of the histogram: the share of the updates that had one of `width` values around `middle`.
@@ -49,7 +49,7 @@ struct DelayEstimator {
             let before = best.value
             for move in moves.prefix(2 * family.parameterCount) {
                 var point = best.point * move
-                // Trials are whole, so the smallest move is one trial.
+                // The number of trials is an integer, so it must change by at least 1.
                 if family == .binomial { point.y.round(move.y > 1 ? .up : .down) }
                 let value = divergence(family, point)
                 if value < best.value { best = (point, value) }
@@ -59,8 +59,9 @@ struct DelayEstimator {
         return best.point
     }
 
-    /// The standard errors of the logarithms of mean and shape, for an estimate from `samples` independent updates.
-    /// The sandwich formula also holds if the law is only close to the truth. Nil if the divergence has no minimum there.
+    /// The standard errors of log(mean) and log(shape), for an estimate from `samples` independent updates.
+    /// They come from the sandwich formula, which also holds if the distribution fits only approximately. Nil if `law`
+    /// is not a minimum of the divergence.
     func relativeErrors(of law: DelayDistribution, samples: Double) -> Point? {
         let family = law.family
         let hasShape = law.family == .negativeBinomial
@@ -95,7 +96,8 @@ struct DelayEstimator {
         guard let law = Self.law(family, point) else { return .infinity }
         var (sum, tau) = (0.0, 0)
         while tau < DelayDistribution.longest {
-            // Where P changes slowly, one value stands for an odd number of them.
+            // Where P changes slowly, evaluate it only once for `width` neighbouring values. The width is odd, so that
+            // it has a middle.
             let width = (min(tau, abs(tau - median) + spread) / 64) | 1
             let probability = law.probability(of: tau + width / 2)
             sum += Double(width) * probability * probability.squareRoot()
@@ -118,7 +120,8 @@ struct DelayEstimator {
             squares = squares + weight * tau * tau
         }
         let excess = squares - sum * sum - sum
-        // The search cannot leave a mean of 0, or a second parameter so large that it has no effect.
+        // The search multiplies the parameters, so it would be stuck at a mean of 0, or at a second parameter too large
+        // to have any effect.
         let (mean, most) = (max(sum, 1e-3), 100 * (1 + sum))
         if family == .binomial {
             let trials = min(excess < 0 ? sum * sum / -excess : most, most, Double(DelayDistribution.longest - 1))

@@ -1,8 +1,8 @@
-// Tells the kinds of files with delays apart. Any thread may use it.
+// Detects the format of a file with delays. Any thread may use it.
 
 internal import Platform
 
-/// The contents of a file with delays, by kind.
+/// The format of a file with delays.
 enum DelayFile {
     /// JSON: a record, or a file of `--staleness-out`.
     case json
@@ -15,7 +15,7 @@ enum DelayFile {
     /// Anything else, which should be a column of delays, or one for each worker.
     case columns
 
-    /// Decides by the lines up to the first one that has a number.
+    /// Detects the format from the first lines, up to the first line that contains a number.
     init(_ bytes: ArraySlice<UInt8>) {
         let head = bytes.prefix(1 << 16).drop { " \t\r\n".utf8.contains($0) }
         if head.starts(with: "{".utf8) || head.starts(with: "[".utf8) && head.contains(UInt8(ascii: "{")) {

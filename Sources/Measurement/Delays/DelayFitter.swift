@@ -1,21 +1,22 @@
-// Fits a law to a histogram of tau. Any thread may use it.
+// Fits a probability distribution to a histogram of the staleness tau. Any thread may use it.
 
 internal import Glibc
 internal import Platform
 
 extension StalenessSummary {
-    /// The law that describes a distribution of tau.
+    /// The probability distribution that was fitted to the measured staleness tau.
     @_documentation(visibility: internal)
     public struct Fit: Codable, Sendable, Equatable {
-        /// The law as `delayed-sgd:law=` takes it, such as `poisson:7.02`; nil if none fits.
+        /// The distribution as `delayed-sgd:law=` takes it, such as `poisson:7.02`; nil if none fits.
         public var law: String?
-        /// The total variation distance between the histogram and the law, from 0 to 1. If none fits, it is the
-        /// distance of the best law that was tried.
+        /// The total variation distance between the histogram and the distribution, from 0 to 1. If no distribution
+        /// fits, this is the distance of the best one that was tried.
         public var distance: Double
-        /// The parameters of `law`, in its order. Nil if it is a constant, if none fits, and in older records.
+        /// The estimated parameters, in the order in which `law` lists them. Nil for a constant delay, if nothing fits,
+        /// and in older records.
         public var estimates: [Estimate]?
 
-        /// A parameter of a law.
+        /// One parameter of a fitted distribution.
         public struct Estimate: Codable, Sendable, Equatable {
             /// `mean`, `shape`, `trials` or `ratio`.
             public let parameter: String
@@ -29,7 +30,7 @@ extension StalenessSummary {
             self.distance = distance
         }
 
-        /// Writes null if no law fits.
+        /// Encodes `law` as null if no distribution fits.
         public func encode(to encoder: any Encoder) throws {
             var container = encoder.container(keyedBy: CodingKeys.self)
             try container.encode(law, forKey: .law)
@@ -39,13 +40,14 @@ extension StalenessSummary {
     }
 }
 
-/// Chooses the simplest law that is as close to a histogram as sampling noise can tell.
+/// Chooses the simplest distribution that fits a histogram as well as any other, within sampling noise.
 struct DelayFitter {
     private typealias Family = DelayDistribution.Family
     private typealias Candidate = (law: DelayDistribution?, distance: Double)
     private typealias Cell = DelayEstimator.Cell
 
-    /// A law fits if its distance exceeds the distance that sampling alone causes by less than this.
+    /// A distribution fits if its distance from the histogram is below this tolerance plus the distance expected from
+    /// sampling noise.
     private static let tolerance = 0.1
 
     private let cells: [Cell]
@@ -53,7 +55,7 @@ struct DelayFitter {
     private let mode: Double
     /// The number of updates that were observed.
     private let samples: Double
-    /// The sampling noise of a difference between two distances. One update changes each by at most 1 / `samples`.
+    /// The sampling noise in the difference of two distances. One update changes a distance by at most 1 / `samples`.
     private var margin: Double { 1 / samples.squareRoot() }
 
     /// `distribution` must not be empty. It was estimated from one update in `every`.
@@ -72,7 +74,8 @@ struct DelayFitter {
     var fit: StalenessSummary.Fit {
         var best: Candidate = (DelayDistribution(.constant, [mode]), 1)
         if best.law != nil { best.distance = 1 - (cells.map(\.share).max() ?? 0) }
-        // A binomial whose mean is nearly its trials would only be another name for a constant.
+        // If a constant already fits, skip the binomial: with a mean close to its number of trials, it would be that
+        // constant again.
         let flexible: [Family] = best.distance < Self.tolerance ? [.negativeBinomial] : [.binomial, .negativeBinomial]
         for families in [[.geometric, .poisson], flexible] where best.distance > margin {
             // A search through a wide histogram takes so long that each family gets a thread.
@@ -117,7 +120,7 @@ struct DelayFitter {
         candidates.min { $0.distance < $1.distance } ?? (nil, 1)
     }
 
-    /// The law with the parameters of `point`, rounded as it is printed, and its distance.
+    /// The distribution with the parameters `point`, rounded as they are printed, and its distance from the histogram.
     private func candidate(_ family: Family, _ point: SIMD2<Double>) -> Candidate {
         func rounded(_ value: Double, scale: Double) -> Double {
             let unit = pow(10, min(12, max(0, 3 - floor(log10(scale)))))
@@ -130,7 +133,8 @@ struct DelayFitter {
         if family == .negativeBinomial { parameters.append(rounded(point.y, scale: point.y)) }
         if family == .binomial { parameters.append(point.y) }
         guard let law = DelayDistribution(family, parameters) else { return (nil, 1) }
-        // Half the sum of |share - P| over all values equals 1 minus the overlap, which empty cells add nothing to.
+        // The distance, half the sum of |share - P|, equals 1 minus the overlap. Empty cells add nothing to the
+        // overlap, so they can be skipped.
         let overlap = cells.reduce(0) { $0 + min($1.share, Double($1.width) * law.probability(of: $1.middle)) }
         return (law, max(0, 1 - overlap))
     }

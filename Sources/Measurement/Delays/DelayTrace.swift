@@ -12,10 +12,10 @@ package enum DelayTrace: Sendable, Equatable {
         "a whole number in each line, a log of updates, a record or a file of \(Setting.stalenessOut)"
     private static let longest = DelayDistribution.longest
 
-    /// Reads a column of delays, a log of updates, a record or a file of `--staleness-out`.
+    /// Reads a column of delays, a log of updates, a run record or a file that `--staleness-out` wrote.
     ///
-    /// `run` chooses a line of the table that was printed with the file, counted from 1. The seeds of a line are
-    /// pooled. Without `run`, the table must have one line.
+    /// If the file has several settings, `run` selects one by its line in the table that the command printed, counted
+    /// from 1. The seeds of that setting are pooled.
     package init(reading path: String, run: Int? = nil) throws(InputError) {
         let (name, all) = try InputFiles.contents(of: path, expected: Self.expected, atMost: TextLines.maximumBytes)
         let bytes = all.dropFirst(all.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)

@@ -7,11 +7,11 @@ internal import Platform
 struct LogLine {
     typealias Field = ArraySlice<UInt8>
     static let blank = UInt8(ascii: " ")
-    /// More fields than any usable line has. The limit bounds the memory for a file without line breaks.
+    /// An upper limit on the fields of a line. It bounds the memory for a file without line breaks.
     private static let mostFields = 1 << 17
 
     let bytes: ArraySlice<UInt8>
-    /// Counted from 1.
+    /// The line number, counted from 1.
     let number: Int
 
     static func all(in text: ArraySlice<UInt8>) -> some Sequence<LogLine> {
@@ -59,7 +59,7 @@ struct LogLine {
             && TextLines.isMissingNumber(text(field))
     }
 
-    /// The start of a field, which is all of any name or number.
+    /// The field as a string. A very long field is cut off, but no name or number is that long.
     static func text(_ field: Field) -> String { String(decoding: field.prefix(1 << 10), as: UTF8.self) }
     /// The name of a column in lower case, with only its letters.
     static func word(_ field: Field) -> String { text(field).lowercased().filter(\.isLetter) }

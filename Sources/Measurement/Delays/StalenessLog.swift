@@ -52,7 +52,8 @@ extension StalenessSummary {
         }
     }
 
-    /// Three columns without a header are a log, unless many lines would write before they read.
+    /// Reads three columns without a header. They are taken as a log of updates, unless the write version would be
+    /// below the read version in many lines. Then they are the delays of three workers.
     private static func threeColumns(_ bytes: ArraySlice<UInt8>, name: String, notes: inout [String]) throws(InputError)
         -> StalenessSummary
     {
@@ -118,10 +119,11 @@ extension StalenessSummary {
         }
     }
 
-    /// Whether `writeVersion` seems to be the version after the update: no tau is 0, although an update ran alone.
+    /// Whether `writeVersion` seems to be off by one, because it counts the update itself. The sign is that no tau is
+    /// 0, although some update overlapped with no other.
     ///
-    /// An update with tau 1 ran alone if it is the model's first, or if the only update that it seems to have missed is
-    /// its worker's previous one. `updates` are in the order of writes.
+    /// An update with tau 1 overlapped with no other if it is the first of all, or if the one update that it seems to
+    /// have missed is its own worker's previous update. `updates` must be sorted by write version.
     private static func countsOwnWrite(_ updates: [LoggedUpdate]) -> Bool {
         guard let first = updates.first, updates.allSatisfy({ $0.tau > 0 }) else { return false }
         return first.read == 0 && first.tau == 1
@@ -130,8 +132,8 @@ extension StalenessSummary {
             }
     }
 
-    /// Row i, column j: updates by worker j between the reads and the writes of worker i. Nil if updates are missing
-    /// from the log, because nobody knows which workers made them.
+    /// Row i, column j: the updates by worker j between the reads and the writes of worker i. Nil if the log lacks some
+    /// updates, because their workers are then unknown.
     private static func delays(_ updates: [LoggedUpdate], workers: Int) -> [[UInt64]]? {
         guard workers <= UpdateOrder.mostWorkers, let first = updates.first?.write else { return nil }
         let reads = updates.sorted { $0.read < $1.read }

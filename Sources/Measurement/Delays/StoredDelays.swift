@@ -11,7 +11,8 @@ struct StoredDelays {
     /// The algorithm and the number of workers, and the seed. Both are empty if the file does not name them.
     var label = ""
     var seed = ""
-    /// The run's line in the table of `relaxed staleness`, whose files have another order; nil in other files.
+    /// The run's line in the table that `relaxed staleness` printed, which may differ from its position in the file.
+    /// Nil in files of other commands.
     var line: Int?
     /// Pairs of tau and its count. Empty if the run did not measure tau.
     var histogram: [[UInt64]] = []
@@ -58,7 +59,7 @@ struct StoredDelays {
         return runs
     }
 
-    /// The runs of each line of the table that their command printed: a line has the seeds of one setting.
+    /// Groups the runs by their line in the table that the command printed. A group holds the seeds of one setting.
     static func byLine(_ runs: [StoredDelays]) -> [[StoredDelays]] {
         if runs.allSatisfy({ $0.line != nil }) {
             return Dictionary(grouping: runs) { $0.line ?? 0 }.sorted { $0.key < $1.key }.map(\.value)
@@ -77,7 +78,8 @@ struct StoredDelays {
     fileprivate static func label(_ algorithm: String, _ workers: String) -> String { "\(algorithm) N = \(workers)" }
 }
 
-/// The keys that matter of a list of runs, of a run, and of its settings and its staleness.
+/// The JSON keys that this reader needs. One type decodes all levels: the list of runs, a run, its settings and its
+/// staleness.
 private final class Stored: Decodable {
     let runs: [Stored]?
     let settings, staleness, layout: Stored?
@@ -92,7 +94,7 @@ private final class Stored: Decodable {
     var delays: StoredDelays? {
         let (run, summary) = (settings ?? self, staleness ?? self)
         guard let histogram = summary.histogram, histogram.allSatisfy({ $0.count == 2 }) else { return nil }
-        // Older records show only by their replicas that they hold a merge delay.
+        // Older records lack `counts`. If they have several replicas, their histogram is of merge delay, not of tau.
         let isTau = summary.counts != .mergeDelay && layout?.replicas ?? 1 == 1
         let others = (varied ?? [:]).filter { !["workers", "algorithm"].contains($0.key) }.map { ", \($0) \($1)" }
         return StoredDelays(

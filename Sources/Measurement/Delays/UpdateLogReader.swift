@@ -19,7 +19,7 @@ struct UpdateLogReader {
     private var lineNumber = 0
     /// Nil until the first line with fields has been read.
     private var separator: UInt8?
-    /// The position of each of `columns`, and the names of all columns.
+    /// The position of each of `columns` in a line, and the names of all columns of the file.
     private var places = [0, 1, 2]
     private var header = columns
     private var hasHeader = false
@@ -29,7 +29,7 @@ struct UpdateLogReader {
     /// Returns the updates in the order of the file. Skips empty lines and comments after `#`.
     static func updates(in bytes: ArraySlice<UInt8>, name: String) throws(InputError) -> [LoggedUpdate] {
         var reader = UpdateLogReader(name: name)
-        // The caller sorts the updates and a copy of them.
+        // Check the memory for the updates and for the copy of them that the caller sorts.
         let lines = TextLines.lineCount(of: bytes)
         try TextLines.requireMemory(3 * MemoryLayout<LoggedUpdate>.stride * lines, toRead: name)
         var updates: [LoggedUpdate] = []

@@ -1,7 +1,8 @@
-// Defines how a record describes the cache lines that its rows have in common. Any thread may use these plain values.
+// Defines the part of a run record that says which cache lines of the model several rows write. Any thread may use
+// these plain values.
 
 extension RunRecord {
-    /// The cache lines of the model that steps along rows write.
+    /// Statistics on the cache lines of the model that the updates for single rows write.
     package struct CacheLines: Codable, Sendable, Equatable {
         /// A cache line that several rows write.
         package struct Line: Codable, Sendable, Equatable {
@@ -21,14 +22,14 @@ extension RunRecord {
             }
         }
 
-        /// A line is hot if this share of the rows writes it.
+        /// A cache line counts as hot if at least this share of the rows writes it.
         package static let hotShare = 0.05
 
         /// The mean number of lines that a row writes.
         package let perRow: Double
         /// The mean number of lines that two different rows both write.
         package let inCommon: Double
-        /// The number of rows that were counted; nil for a dense model, all of whose lines count for every row.
+        /// The number of rows that were sampled; nil for a dense model, where every row touches every line.
         package let sampledRows: Int?
         /// The lines that the most rows write, in descending order.
         package let hottest: [Line]
@@ -42,7 +43,7 @@ extension RunRecord {
 
         package var hot: [Line] { hottest.filter { $0.shareOfRows >= Self.hotShare } }
 
-        /// These counts in words, without a capital and a full stop.
+        /// These counts as a phrase, to be embedded in a sentence.
         package var text: String {
             if sampledRows == nil {
                 return perRow == 1
@@ -57,17 +58,17 @@ extension RunRecord {
             return "\(common); \(shares[0]) of the rows write the line of \(first.name)\(second)"
         }
 
-        /// A record can have any number.
+        /// Formats a number as an integer without trapping, because a record read from a file can hold any value.
         private static func whole(_ value: Double) -> String {
             Int(exactly: value.rounded()).map { "\($0)" } ?? "\(value)"
         }
 
-        /// The entries of the record.
+        /// These statistics as entries of the run record.
         package var figures: [AlgorithmFigure] {
             [AlgorithmFigure("cacheLines", self), AlgorithmFigure("contention", text)]
         }
     }
 
-    /// Nil unless several workers of `hogwild` have trained one shared model.
+    /// The cache lines that the rows share; nil unless several workers of `hogwild` trained one shared model.
     package var cacheLines: CacheLines? { figures["cacheLines"] }
 }

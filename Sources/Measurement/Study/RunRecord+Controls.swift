@@ -1,13 +1,15 @@
-// Defines how a record says where the workers on one shared model spent their time. Any thread may use these plain values.
+// Defines the part of a run record that explains where workers on a shared model spent their time. Any thread may use
+// these plain values.
 
 extension RunRecord {
-    /// The seconds that a worker takes for an update, in four controls and in the run.
+    /// The seconds that a worker takes for one update, in the actual run and in four control runs. Each control adds
+    /// one more source of cost.
     package struct Controls: Codable, Sendable, Equatable {
-        /// An algorithm that shares less, and its speed in a trial with the same workers.
+        /// An algorithm whose workers share less memory, and its speed in a trial with the same workers.
         package struct Remedy: Codable, Sendable, Equatable {
             package let algorithm: String
             package let updatesPerSecond: Double
-            /// Its final loss, on the rows that the run's loss is of. Nil unless the trial had time for all epochs.
+            /// Its final loss, on the same rows as the run's loss. Nil if the trial had no time for all epochs.
             package let loss: Double?
 
             package init(algorithm: String, updatesPerSecond: Double, loss: Double? = nil) {
@@ -17,17 +19,17 @@ extension RunRecord {
             }
         }
 
-        /// With one worker.
+        /// Seconds per update with one worker.
         package let aloneSeconds: Double
-        /// With N workers that each have a private model.
+        /// Seconds per update with N workers that each have a private model.
         package let privateSeconds: Double
-        /// The same while they measure tau.
+        /// Seconds per update with N private models, while the workers measure staleness.
         package let measuringSeconds: Double
-        /// The same on one shared model.
+        /// Seconds per update with N workers on one shared model, while they measure staleness.
         package let sharedSeconds: Double
-        /// In the run itself.
+        /// Seconds per update in the actual run.
         package let runSeconds: Double
-        /// Nil if sharing costs little, or if the model has no layout with copies.
+        /// A suggested alternative. Nil if sharing costs little, or if workers cannot have copies of this model.
         package var remedy: Remedy?
 
         package init(
@@ -44,12 +46,12 @@ extension RunRecord {
         /// The parts of the run's time, which add up to 1.
         package struct Shares {
             package let computing, parallel, measuring, sharing: Double
-            /// What the run took beyond the last control.
+            /// The share by which the run was slower than the last control.
             package let unexplained: Double
         }
 
-        /// Each part is what a control adds to the one before it. A control that is faster than an earlier one, or
-        /// slower than the last, adds nothing.
+        /// Splits the run's time by cause. Each share is the time that one control adds to the previous control. No
+        /// share is negative.
         package var shares: Shares {
             // A run and a control differ by up to a third through noise alone.
             let total = 3 * runSeconds > 4 * sharedSeconds ? runSeconds : sharedSeconds
@@ -63,11 +65,13 @@ extension RunRecord {
                 unexplained: 1 - shared)
         }
 
-        /// Whether sharing takes a quarter of the time or more. Short controls cannot tell less from noise.
+        /// Whether sharing the model takes at least a quarter of the time. The controls are too short to tell a smaller
+        /// share from noise.
         package var isSharingCostly: Bool { shares.sharing >= 0.25 }
     }
 
-    /// Nil unless `relaxed staleness` has timed them, which it does for `hogwild` with the largest N.
+    /// The timings of the control runs. `relaxed staleness` makes them for `hogwild` with the most workers; otherwise
+    /// nil.
     package var controls: Controls? {
         get { figures["controls"] }
         set { figures["controls"] = newValue }

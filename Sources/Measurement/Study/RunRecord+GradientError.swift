@@ -1,11 +1,13 @@
-// Defines how a record says what staleness did to the gradients. Any thread may use these plain values.
+// Defines the part of a run record that says how much staleness changed the gradients. Any thread may use these plain
+// values.
 
 extension RunRecord {
-    /// How far the gradients that were applied are from those at the model of their write, in the first epoch.
+    /// The relative error of stale gradients in the first epoch. Each applied gradient is compared with the gradient at
+    /// the model to which it was applied.
     package struct GradientError: Codable, Sendable, Equatable {
         /// sqrt(mean norm(g_write - g_read)^2 / mean norm(g_write)^2).
         package let value: Double
-        /// The number of updates that the means are over.
+        /// The number of sampled updates.
         package let samples: Int
 
         package init(value: Double, samples: Int) {
@@ -14,7 +16,7 @@ extension RunRecord {
         }
     }
 
-    /// Nil unless `relaxed staleness` has measured it, which it does for the largest N.
+    /// The error of stale gradients. `relaxed staleness` measures it for the runs with the most workers; otherwise nil.
     package var gradientError: GradientError? {
         get { figures["gradientError"] }
         set { figures["gradientError"] = newValue }

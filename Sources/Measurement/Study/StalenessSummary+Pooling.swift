@@ -1,7 +1,8 @@
 // Joins the distributions of tau of several seeds. Any thread may use it.
 
 extension StalenessSummary {
-    /// The first of `seeds`, with the histogram of all their updates and the law that fits it.
+    /// Pools several seeds: copies the first summary, replaces its histogram with that of all seeds, and fits a
+    /// distribution again.
     package init(poolingHistogramsOf seeds: [StalenessSummary]) {
         self = seeds[0]
         guard seeds.count > 1 else { return }
