@@ -49,7 +49,7 @@ final class LearnedKnobsCodec: Codec {
     var isUnbiased: Bool { rounding == .stochastic }
     var relativeErrorBound: Double? {
         let (size, levels) = (Double(length), Double(knobs.count - 1))
-        return QuantizeCodec.withRounding(max(0, size - 2) / (2 * levels * levels), squares: size)
+        return QuantizeCodec.addingFloatRounding(max(0, size - 2) / (2 * levels * levels), squares: size)
     }
 
     private func byteCount(of floats: Int) -> Int { 4 * knobs.count + (bits * floats + 7) / 8 }

@@ -90,7 +90,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     public var relativeErrorBound: Double? {
         let size = Double(min(quantizer.bucket, count))
         let levels = Double(1 << bits - 1)
-        return Self.withRounding((max(0, size - 2) / (2 * levels * levels)), squares: size)
+        return Self.addingFloatRounding((max(0, size - 2) / (2 * levels * levels)), squares: size)
     }
 
     /// The sum of (x - c)(c' - x) over all floats, where c and c' are the knobs on either side. For nearest rounding,
@@ -106,13 +106,13 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
             var step = (high - low) / levels
             if step < 0x1p-126 { step = (step * 0x1p149).rounded(.up) * 0x1p-149 }
             for value in values {
-                let place = (value - low) / step
-                let above = place - min(levels - 1, place.rounded(.down))
+                let position = (value - low) / step
+                let above = position - min(levels - 1, position.rounded(.down))
                 sum += rounding.squaredError(above: above) * step * step
             }
             squares += Double(values.count) * max(high * high, low * low)
         }
-        return Self.withRounding(sum, squares: squares)
+        return Self.addingFloatRounding(sum, squares: squares)
     }
 
     /// The distance between knobs, or half of it for nearest rounding, plus the rounding of float32.
@@ -122,7 +122,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     }
 
     /// Adds float32 rounding error to a sum of squared errors: (sqrt(sum) + 2^-22 sqrt(squares))^2.
-    static func withRounding(_ sum: Double, squares: Double) -> Double {
+    static func addingFloatRounding(_ sum: Double, squares: Double) -> Double {
         let root = sum.squareRoot() + 0x1p-22 * squares.squareRoot()
         return root * root
     }
@@ -132,12 +132,12 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     {
         try check(vector, bytes)
         writeHeader(into: &bytes)
-        let bad = unsafe bytes.withUnsafeMutableBytes { bytes in
+        let nonFiniteIndex = unsafe bytes.withUnsafeMutableBytes { bytes in
             unsafe vector.withUnsafeBufferPointer { vector in
                 unsafe encode(vector, residual: nil, scale: 0, draw: draw, into: bytes)
             }
         }
-        if let bad { throw .notFinite(in: vector, from: bad) }
+        if let nonFiniteIndex { throw .notFinite(in: vector, from: nonFiniteIndex) }
         return maximumEncodedBytes
     }
 
@@ -148,7 +148,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         try check(vector, bytes)
         try checkFeedback(residual)
         writeHeader(into: &bytes)
-        let bad = unsafe bytes.withUnsafeMutableBytes { bytes in
+        let nonFiniteIndex = unsafe bytes.withUnsafeMutableBytes { bytes in
             unsafe vector.withUnsafeBufferPointer { vector in
                 unsafe residual.withUnsafeMutableBufferPointer { residual in
                     unsafe encode(vector, residual: residual.baseAddress, scale: scale, draw: draw, into: bytes)
@@ -156,7 +156,7 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
             }
         }
         // The residual now holds v.
-        if let bad { throw .notFinite(in: residual.span, from: bad) }
+        if let nonFiniteIndex { throw .notFinite(in: residual.span, from: nonFiniteIndex) }
         return maximumEncodedBytes
     }
 
@@ -188,20 +188,20 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     {
         try check(vector)
         try header.check(bytes, length: maximumEncodedBytes)
-        let found = bytes.littleEndian(at: CodecHeader.byteCount, as: UInt32.self)
-        guard found == bucket else {
-            throw .wrongCodec(found: "quantize in buckets of \(found)", expected: "in buckets of \(bucket)")
+        let storedBucket = bytes.littleEndian(at: CodecHeader.byteCount, as: UInt32.self)
+        guard storedBucket == bucket else {
+            throw .wrongCodec(found: "quantize in buckets of \(storedBucket)", expected: "in buckets of \(bucket)")
         }
-        let bad: Int? = unsafe bytes.withUnsafeBytes { bytes in
+        let invalidOffset: Int? = unsafe bytes.withUnsafeBytes { bytes in
             unsafe vector.withUnsafeMutableBufferPointer { vector in
                 guard let y = vector.baseAddress, count > 0 else { return nil }
                 return unsafe quantizer.decode(
                     bytes.baseAddress! + Self.headerBytes, adding: adding, scale: scale, into: y)
             }
         }
-        if let bad {
+        if let invalidOffset {
             throw .corrupt(
-                byte: Self.headerBytes + bad, found: "an invalid bucket",
+                byte: Self.headerBytes + invalidOffset, found: "an invalid bucket",
                 expected: "a finite minimum and step, and zeros after the last code")
         }
     }

@@ -173,31 +173,31 @@ package enum Decimal {
         var zeros = 0
         var places = 0
         var exponent = 0
-        var isPlain = true
+        var hasOnlyDigits = true
         let isSigned = unsafe text[0] == UInt8(ascii: "-") || text[0] == UInt8(ascii: "+")
         for k in (isSigned ? 1 : 0)..<text.count {
             let byte = unsafe text[k]
             if byte | 0x20 == UInt8(ascii: "e") {
-                isPlain = false
+                hasOnlyDigits = false
                 exponent = unsafe Int(String(decoding: text[(k + 1)...], as: UTF8.self)) ?? 0
                 break
             }
             let digit = byte &- 48
             if digit > 9 {
                 if byte != UInt8(ascii: ".") && byte != UInt8(ascii: ",") { return 0 }
-                isPlain = false
+                hasOnlyDigits = false
                 continue
             }
-            if !isPlain { places += 1 }
+            if !hasOnlyDigits { places += 1 }
             zeros += 1
             if digit == 0 { continue }
-            guard let longer = raised(whole, zeros, limit: limit) else { return isPlain ? nil : 0 }
+            guard let longer = raised(whole, zeros, limit: limit) else { return hasOnlyDigits ? nil : 0 }
             (whole, zeros) = (longer + Int128(digit), 0)
         }
         let scale = zeros + exponent - places
         // Returns here if the number is not an integer, or is too large for a label.
-        guard scale >= 0, let number = raised(whole, scale, limit: limit), isPlain || number >> 64 == 0 else {
-            return isPlain ? nil : 0
+        guard scale >= 0, let number = raised(whole, scale, limit: limit), hasOnlyDigits || number >> 64 == 0 else {
+            return hasOnlyDigits ? nil : 0
         }
         return Int16(exactly: (value < 0 ? -number : number) - Int128(value))
     }

@@ -106,8 +106,8 @@ package struct TextFile: ~Copyable {
     /// The text of the file. A plain regular file is mapped; anything else is a stream, decompressed if its first bytes name a compression.
     func source(roundBytes: Int) throws(InputError) -> any TextSource {
         try refuseIfEmpty()
-        let (decoder, isPlainFile) = try decoder()
-        return isPlainFile ? try mapped(roundBytes: roundBytes) : try StreamText(decoder, roundBytes: roundBytes)
+        let (decoder, canBeMapped) = try decoder()
+        return canBeMapped ? try mapped(roundBytes: roundBytes) : try StreamText(decoder, roundBytes: roundBytes)
     }
 
     func refuseIfEmpty(expected: String = "rows LABEL INDEX:VALUE …") throws(InputError) {
@@ -123,7 +123,7 @@ package struct TextFile: ~Copyable {
 
     /// A decoder for the file's bytes, and whether the file could be memory-mapped instead. The decoder decompresses
     /// the bytes if they start with the signature of a compression format.
-    func decoder() throws(InputError) -> (decoder: any Decoder, isPlainFile: Bool) {
+    func decoder() throws(InputError) -> (decoder: any Decoder, canBeMapped: Bool) {
         let blocks = try ByteBlocks(descriptor: descriptor, name: name)
         let skipped = try FileCompression.skipFrames(of: blocks)
         let head = try blocks.head(FileCompression.headBytes)

@@ -12,7 +12,7 @@ public final class DataInput {
     /// All decompressed bytes, including the first ones, which have been examined.
     let decoder: HeadDecoder
     /// Whether the data come unchanged from a regular file, which can be memory-mapped instead of using `decoder`.
-    let isPlainFile: Bool
+    let canBeMapped: Bool
     /// The zip file, if the data are the arrays in it.
     let zip: ZipFile?
     /// Whether the data are the arrays of a sparse matrix. The rows are then like those of LIBSVM text, with labels in
@@ -30,7 +30,7 @@ public final class DataInput {
     public init(_ path: String, format: DataFormat? = nil) throws(InputError) {
         self.path = path
         file = try TextFile(path, expected: "a data file")
-        let (decoder, isPlainFile) = try file.decoder()
+        let (decoder, canBeMapped) = try file.decoder()
         var head = try HeadDecoder(decoder, byteCount: Self.headBytes)
         var name = file.name
         var isConverted = false
@@ -38,7 +38,7 @@ public final class DataInput {
         var isSparseMatrix = false
         if ZipFile.isZip(head.head) {
             let file =
-                isPlainFile
+                canBeMapped
                 ? try ZipFile(name: file.name, descriptor: file.descriptor)
                 : try ZipFile(name: file.name, reading: head)
             if let table = try file.onlyFile() {
@@ -59,7 +59,7 @@ public final class DataInput {
             head = try HeadDecoder(text, byteCount: Self.headBytes)
             isConverted = true
         }
-        self.isPlainFile = isPlainFile && !isConverted
+        self.canBeMapped = canBeMapped && !isConverted
         let mark = try ByteOrderMark.length(in: head.head, name: file.name)
         if format == nil, let other = ForeignFormat.name(head: head.head.dropFirst(mark)) {
             throw InputError(
@@ -93,7 +93,7 @@ public final class DataInput {
     /// The text in rounds of whole lines.
     func source(roundBytes: Int) throws(InputError) -> any TextSource {
         try file.refuseIfEmpty()
-        return isPlainFile && MappingGuard.allowsMapping.get()
+        return canBeMapped && MappingGuard.allowsMapping.get()
             ? try file.mapped(roundBytes: roundBytes) : try StreamText(decoder, roundBytes: roundBytes)
     }
 

@@ -12,7 +12,7 @@ internal import Platform
     private static let readAhead = 64
 
     init(_ input: DataInput) throws(InputError) {
-        if input.isPlainFile && MappingGuard.allowsMapping.get() {
+        if input.canBeMapped && MappingGuard.allowsMapping.get() {
             try input.file.refuseIfEmpty(expected: "rows of fields separated by commas, semicolons or tabs")
             let mapped = try input.file.mapped()
             unsafe text = mapped.nextRound() ?? UnsafeBufferPointer(start: nil, count: 0)

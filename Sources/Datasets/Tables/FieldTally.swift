@@ -106,19 +106,20 @@ struct FieldTally {
         if let plain, !Float(plain).isFinite {
             (unbounded, overflow) = (unbounded + times, Sample.first(overflow, sample))
         }
-        let isPlain = plain != nil
-        point += Self.reading(asPoint, times, sample, isPlain: isPlain)
-        comma += Self.reading(asComma, times, sample, isPlain: isPlain)
+        let isBareNumber = plain != nil
+        point += Self.reading(asPoint, times, sample, isBareNumber: isBareNumber)
+        comma += Self.reading(asComma, times, sample, isBareNumber: isBareNumber)
     }
 
-    private static func reading(_ number: WrittenNumber?, _ times: Int, _ sample: Sample, isPlain: Bool) -> Reading {
+    private static func reading(_ number: WrittenNumber?, _ times: Int, _ sample: Sample, isBareNumber: Bool) -> Reading
+    {
         var reading = Reading()
         guard let number, Float(number.value).isFinite else {
             reading.odd = sample
             return reading
         }
         reading.numbers = times
-        if !isPlain { reading.written = (sample, number.value) }
+        if !isBareNumber { reading.written = (sample, number.value) }
         if number.unit == .percent {
             (reading.percents, reading.firstPercent) = (times, sample)
         } else if number.value != 0 {

@@ -30,9 +30,10 @@ public import Platform
     /// log2 of the number of floats in a unit.
     private let unitShift: Int
     private let instructions: InstructionSet
-    /// The constants low, step, offset, scale and factor of a bucket (see `wideQuantize`).
-    private let map: UnsafeMutablePointer<Float>
-    private let draw: UnsafeMutablePointer<UInt64>
+    /// The constants of the current bucket, indexed by `BucketConstant`.
+    private let constants: UnsafeMutablePointer<Float>
+    /// The base and the key of the current `DrawBits`, in the form that the wide kernels read.
+    private let randomState: UnsafeMutablePointer<UInt64>
 
     /// A quantizer to 2^bits knobs.
     public init(bits: Int, count: Int, bucket: Int, instructions: InstructionSet = .best) {
@@ -56,8 +57,8 @@ public import Platform
         self.count = count
         self.bucket = bucket
         self.instructions = instructions
-        unsafe map = .allocate(capacity: 5)
-        unsafe draw = .allocate(capacity: 4)
+        unsafe constants = .allocate(capacity: BucketConstant.count)
+        unsafe randomState = .allocate(capacity: 4)
     }
 
     /// Changes the length of the vectors and of their buckets.
@@ -68,8 +69,8 @@ public import Platform
     }
 
     deinit {
-        unsafe map.deallocate()
-        unsafe draw.deallocate()
+        unsafe constants.deallocate()
+        unsafe randomState.deallocate()
     }
 
     /// The number of encoded bytes of a vector.
@@ -83,8 +84,8 @@ public import Platform
     /// The largest code.
     private var lastCode: Int { scaling == .range ? 1 << bits - 1 : 2 * scaling.levels }
     /// The number of fraction bits below a code in fixed point.
-    private var fraction: Int { bits == 16 ? 15 : 16 }
-    private var unitCount: Int { 1 << unitShift }
+    private var fractionBits: Int { bits == 16 ? 15 : 16 }
+    private var floatsPerUnit: Int { 1 << unitShift }
 
     // MARK: Encoding
 
@@ -97,62 +98,67 @@ public import Platform
         _ x: UnsafePointer<Float>, residual: UnsafeMutablePointer<Float>?, feedback: Float, draws: DrawBits?,
         into out: UnsafeMutableRawPointer
     ) -> Int? {
-        if let draws { unsafe draws.store(to: draw) }
-        let random = unsafe draws == nil ? nil : UnsafePointer(draw)
+        if let draws { unsafe draws.store(to: randomState) }
+        let random = unsafe draws == nil ? nil : UnsafePointer(randomState)
         let blocksPerBucket = UInt64((bucket + 31) / 32 * 4)
         let values = unsafe residual.map { unsafe UnsafePointer($0) } ?? x
         var out = unsafe out
         // The range of the next bucket is found before this one is encoded, which gives the processor work while it
         // computes the divisions for this one. Large vectors wait for memory instead, and are a tenth faster if each
         // bucket is finished before the next.
-        let isAhead = count < StreamingStore.leastCount
+        let findsRangeEarly = count < StreamingStore.leastCount
         // Encodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take a fifth of the time.
-        let isPacked = scaling == .range && bits <= 8 && 8 % bits == 0 && bucket % unitCount == 0
-        let whole = isPacked ? count / bucket : 0
-        let done =
-            unsafe whole == 0
+        let isPacked = scaling == .range && bits <= 8 && 8 % bits == 0 && bucket % floatsPerUnit == 0
+        let wholeBuckets = isPacked ? count / bucket : 0
+        let finishedBuckets =
+            unsafe wholeBuckets == 0
             ? 0
-            : encodeUnits(values, whole, bucket / unitCount, nil, random, 0, residual, feedback, x, isAhead, out)
-        var start = done * bucket
+            : encodeUnits(
+                values, wholeBuckets, bucket / floatsPerUnit, nil, random, 0, residual, feedback, x, findsRangeEarly,
+                out)
+        var start = finishedBuckets * bucket
         if start == count { return nil }
-        unsafe out += done * encodedBytes(ofBucket: bucket)
-        var block = UInt64(done) * blocksPerBucket
+        unsafe out += finishedBuckets * encodedBytes(ofBucket: bucket)
+        var block = UInt64(finishedBuckets) * blocksPerBucket
         // If `encodeUnits` stopped early at a bucket, it has already added the residual to that bucket.
-        var next = unsafe done < whole ? findRange(values, nil, 0, start) : findRange(x, residual, feedback, start)
+        var next =
+            unsafe finishedBuckets < wholeBuckets
+            ? findRange(values, nil, 0, start) : findRange(x, residual, feedback, start)
         while start < count {
             let size = min(bucket, count &- start)
             let (low, high, limit) = next
             guard low.isFinite && high.isFinite && limit.isFinite else { return start }
             let end = start &+ size
-            if isAhead && end < count { next = unsafe findRange(x, residual, feedback, end) }
+            if findsRangeEarly && end < count { next = unsafe findRange(x, residual, feedback, end) }
             if scaling == .range {
-                setMap(low: low, high: high)
-                unsafe out.storeBytes(of: map[0], as: Float.self)
-                unsafe out.storeBytes(of: map[1], toByteOffset: 4, as: Float.self)
+                setConstants(low: low, high: high)
+                unsafe out.storeBytes(of: constants[BucketConstant.low], as: Float.self)
+                unsafe out.storeBytes(of: constants[BucketConstant.step], toByteOffset: 4, as: Float.self)
             } else {
-                unsafe scaling.setMap(map, limit: limit, bits: bits, stepBits: stepBits)
-                unsafe out.storeBytes(of: map[1], as: Float.self)
+                unsafe scaling.setConstants(constants, limit: limit, bits: bits, stepBits: stepBits)
+                unsafe out.storeBytes(of: constants[BucketConstant.step], as: Float.self)
             }
             unsafe out += scaling.headerBytes
 
             let units = size &>> unitShift
             let error = unsafe residual.map { unsafe $0 + start }
             if units > 0 {
-                let done = unsafe encodeUnits(
-                    values + start, 1, units, map, random, block, error, feedback, x + start, isAhead, out)
-                if done == 0 { return unsafe firstNaN(values, from: start) }
-                unsafe out += units &* unitCount &* bits / 8
+                let finishedBuckets = unsafe encodeUnits(
+                    values + start, 1, units, constants, random, block, error, feedback, x + start, findsRangeEarly, out
+                )
+                if finishedBuckets == 0 { return unsafe firstNaN(values, from: start) }
+                unsafe out += units &* floatsPerUnit &* bits / 8
             }
-            if units &* unitCount < size {
+            if units &* floatsPerUnit < size {
                 guard
-                    let stringEnd = unsafe encodeRest(
-                        values + start, units &* unitCount, size, draws, block, error, out)
+                    let tailEnd = unsafe encodeTail(
+                        values + start, units &* floatsPerUnit, size, draws, block, error, out)
                 else {
                     return unsafe firstNaN(values, from: start)
                 }
-                unsafe out = stringEnd
+                unsafe out = tailEnd
             }
-            if !isAhead && end < count { next = unsafe findRange(x, residual, feedback, end) }
+            if !findsRangeEarly && end < count { next = unsafe findRange(x, residual, feedback, end) }
             start = end
             block &+= blocksPerBucket
         }
@@ -188,20 +194,20 @@ public import Platform
     }
 
     /// Computes the constants of a bucket from its smallest and largest float.
-    private func setMap(low: Float, high: Float) {
+    private func setConstants(low: Float, high: Float) {
         let levels = Float(lastCode)
-        let top = levels * Float(1 << fraction)
+        let fixedPointLimit = levels * Float(1 << fractionBits)
         var range = high - low
         var (scale, step, factor): (Float, Float, Float)
-        if let plain = plainKnobs(range: range, levels: levels, top: top) {
+        if let ordinary = ordinaryStepAndFactor(range: range, levels: levels, fixedPointLimit: fixedPointLimit) {
             scale = 1
-            step = plain.step
-            factor = plain.factor
+            step = ordinary.step
+            factor = ordinary.factor
         } else {
             if range > 1 {
                 scale = 0x1p-8
                 range = high * scale - low * scale
-                factor = top / range
+                factor = fixedPointLimit / range
                 step = range / levels / scale
                 // If rounding has increased `step`, the last knob may exceed the largest float.
                 while bits > 1 && !low.addingProduct(levels, step).isFinite { step = step.nextDown }
@@ -212,40 +218,44 @@ public import Platform
                 step = range / levels
                 range = high * scale - low * scale
                 if step * scale * levels < range { step = step.nextUp }
-                factor = bits == 1 ? top / range : Float(1 << fraction) / (step * scale)
+                factor = bits == 1 ? fixedPointLimit / range : Float(1 << fractionBits) / (step * scale)
             }
-            if range * factor > top { factor = factor.nextDown }
+            if range * factor > fixedPointLimit { factor = factor.nextDown }
         }
-        unsafe map[0] = low
-        unsafe map[1] = bits == 1 ? high : step
-        unsafe map[2] = -low * scale
-        unsafe map[3] = scale
-        unsafe map[4] = factor
+        unsafe constants[BucketConstant.low] = low
+        unsafe constants[BucketConstant.step] = bits == 1 ? high : step
+        unsafe constants[BucketConstant.offset] = -low * scale
+        unsafe constants[BucketConstant.scale] = scale
+        unsafe constants[BucketConstant.factor] = factor
     }
 
     /// Encodes the floats of a bucket from `from` on as one string of bits. Returns its end, or nil if a float is not finite.
-    private func encodeRest(
+    private func encodeTail(
         _ values: UnsafePointer<Float>, _ from: Int, _ size: Int, _ draws: DrawBits?, _ block: UInt64,
         _ residual: UnsafeMutablePointer<Float>?, _ out: UnsafeMutableRawPointer
     ) -> UnsafeMutableRawPointer? {
-        var string = unsafe BitStringWriter(out)
+        var bitString = unsafe BitStringWriter(out)
         for i in from..<size {
             let (row, lane) = (i / 16, i % 16)
-            var drawn: UInt32 = 0x8000_0000 | 1 << UInt32(fraction - 1)
-            if let draws { drawn = draws.block(block + UInt64(4 * (row / 2) + lane / 4))[lane % 4] }
-            let dither = row % 2 == 0 ? drawn >> UInt32(32 - fraction) : drawn & (1 << UInt32(fraction) - 1)
+            var randomBits: UInt32 = 0x8000_0000 | 1 << UInt32(fractionBits - 1)
+            if let draws { randomBits = draws.block(block + UInt64(4 * (row / 2) + lane / 4))[lane % 4] }
+            let dither =
+                row % 2 == 0 ? randomBits >> UInt32(32 - fractionBits) : randomBits & (1 << UInt32(fractionBits) - 1)
             let value = unsafe values[i]
             guard value.isFinite else { return nil }
-            let place = unsafe map[2].addingProduct(value, map[3]) * map[4]
-            let code = (UInt32(place.rounded(.toNearestOrEven)) + dither) >> UInt32(fraction)
+            let shifted = unsafe constants[BucketConstant.offset].addingProduct(value, constants[BucketConstant.scale])
+            let fixedPoint = unsafe shifted * constants[BucketConstant.factor]
+            let code = (UInt32(fixedPoint.rounded(.toNearestOrEven)) + dither) >> UInt32(fractionBits)
             if let residual = unsafe residual { unsafe residual[i] = value - decoded(code) }
-            unsafe string.put(code, bits: bits)
+            unsafe bitString.put(code, bits: bits)
         }
-        return unsafe string.finish()
+        return unsafe bitString.finish()
     }
 
     private func decoded(_ code: UInt32) -> Float {
-        unsafe bits == 1 ? map[code == 0 ? 0 : 1] : map[0].addingProduct(Float(code), map[1])
+        let (low, step) = unsafe (constants[BucketConstant.low], constants[BucketConstant.step])
+        if bits == 1 { return code == 0 ? low : step }
+        return low.addingProduct(Float(code), step)
     }
 
     // MARK: Decoding
@@ -257,42 +267,43 @@ public import Platform
         _ bytes: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {
         let streaming =
-            !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0 && unitCount <= bucket
+            !adding && count >= StreamingStore.leastCount && UInt(bitPattern: y) % 16 == 0 && floatsPerUnit <= bucket
         defer { if streaming { relaxed_store_fence() } }
         var from = unsafe bytes
         var start = 0
-        if scaling == .range && bucket % unitCount == 0 {
+        if scaling == .range && bucket % floatsPerUnit == 0 {
             // Decodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take a sixth of the time.
-            let whole = count / bucket
-            let done = unsafe decodeUnits(from, whole, bucket / unitCount, nil, streaming, adding, scale, y)
-            unsafe from += done * encodedBytes(ofBucket: bucket)
-            if done < whole { return unsafe from - bytes }
-            start = whole * bucket
+            let wholeBuckets = count / bucket
+            let finishedBuckets = unsafe decodeUnits(
+                from, wholeBuckets, bucket / floatsPerUnit, nil, streaming, adding, scale, y)
+            unsafe from += finishedBuckets * encodedBytes(ofBucket: bucket)
+            if finishedBuckets < wholeBuckets { return unsafe from - bytes }
+            start = wholeBuckets * bucket
         }
         while start < count {
             let size = min(bucket, count &- start)
             if scaling == .range {
-                unsafe map[0] = from.loadUnaligned(as: Float.self)
-                unsafe map[1] = from.loadUnaligned(fromByteOffset: 4, as: Float.self)
+                unsafe constants[BucketConstant.low] = from.loadUnaligned(as: Float.self)
+                unsafe constants[BucketConstant.step] = from.loadUnaligned(fromByteOffset: 4, as: Float.self)
             } else {
-                unsafe map[1] = from.loadUnaligned(as: Float.self)
-                unsafe map[0] = -Float(scaling.levels) * map[1]
+                unsafe constants[BucketConstant.step] = from.loadUnaligned(as: Float.self)
+                unsafe constants[BucketConstant.low] = -Float(scaling.levels) * constants[BucketConstant.step]
             }
             let last = decoded(UInt32(lastCode))
             // These comparisons also fail for a NaN.
-            let (low, step) = unsafe (map[0], map[1])
+            let (low, step) = unsafe (constants[BucketConstant.low], constants[BucketConstant.step])
             guard abs(low) <= .greatestFiniteMagnitude, abs(last) <= .greatestFiniteMagnitude, last >= low,
                 bits == 1 || step >= 0
             else { return unsafe from - bytes }
             unsafe from += scaling.headerBytes
 
-            let units = size / unitCount
-            guard unsafe scaling == .range || hasOnlyLevels(from, units) else { return unsafe from - bytes }
-            if units > 0 { _ = unsafe decodeUnits(from, 1, units, map, streaming, adding, scale, y + start) }
-            unsafe from += units &* unitCount &* bits / 8
-            if units &* unitCount < size {
-                guard let end = unsafe decodeRest(from, units &* unitCount, size, adding, scale, y + start) else {
-                    return unsafe from - bytes + (bits * (size - units * unitCount) - 1) / 8
+            let units = size / floatsPerUnit
+            guard unsafe scaling == .range || hasValidCodes(from, units) else { return unsafe from - bytes }
+            if units > 0 { _ = unsafe decodeUnits(from, 1, units, constants, streaming, adding, scale, y + start) }
+            unsafe from += units &* floatsPerUnit &* bits / 8
+            if units &* floatsPerUnit < size {
+                guard let end = unsafe decodeTail(from, units &* floatsPerUnit, size, adding, scale, y + start) else {
+                    return unsafe from - bytes + (bits * (size - units * floatsPerUnit) - 1) / 8
                 }
                 unsafe from = end
             }
@@ -303,18 +314,18 @@ public import Platform
 
     /// Decodes the floats of a bucket from `first` on. Returns the end of their bits, or nil if a code is invalid or the padding of the last
     /// byte is not zero.
-    private func decodeRest(
+    private func decodeTail(
         _ bytes: UnsafeRawPointer, _ first: Int, _ size: Int, _ adding: Bool, _ scale: Float,
         _ y: UnsafeMutablePointer<Float>
     ) -> UnsafeRawPointer? {
-        var string = unsafe BitStringReader(bytes)
+        var bitString = unsafe BitStringReader(bytes)
         for i in first..<size {
-            let code = unsafe string.next(bits: bits)
+            let code = unsafe bitString.next(bits: bits)
             guard code <= lastCode else { return nil }
             let value = decoded(code)
             unsafe y[i] = adding ? y[i].addingProduct(scale, value) : value
         }
-        return unsafe string.restIsZero ? string.from : nil
+        return unsafe bitString.restIsZero ? bitString.from : nil
     }
 
     // MARK: Levels
@@ -329,17 +340,17 @@ public import Platform
         _ bytes: UnsafeRawPointer, bucket size: Int, from first: Int, count: Int,
         into levels: UnsafeMutablePointer<Float>
     ) {
-        unsafe map[0] = -Float(scaling.levels)
-        unsafe map[1] = 1
+        unsafe constants[BucketConstant.low] = -Float(scaling.levels)
+        unsafe constants[BucketConstant.step] = 1
         let codes = unsafe bytes + first / 8 * bits
-        let units = count / unitCount
-        if units > 0 { _ = unsafe decodeUnits(codes, 1, units, map, false, false, 1, levels) }
-        let rest = unsafe codes + units * unitCount * bits / 8
-        if units * unitCount < count { _ = unsafe decodeRest(rest, units * unitCount, count, false, 1, levels) }
+        let units = count / floatsPerUnit
+        if units > 0 { _ = unsafe decodeUnits(codes, 1, units, constants, false, false, 1, levels) }
+        let rest = unsafe codes + units * floatsPerUnit * bits / 8
+        if units * floatsPerUnit < count { _ = unsafe decodeTail(rest, units * floatsPerUnit, count, false, 1, levels) }
     }
 
     /// Whether all codes in `units` units are valid.
-    private func hasOnlyLevels(_ codes: UnsafeRawPointer, _ units: Int) -> Bool {
+    private func hasValidCodes(_ codes: UnsafeRawPointer, _ units: Int) -> Bool {
         let last = UInt32(lastCode)
         #if arch(x86_64)
             if instructions == .avx512 {
@@ -370,35 +381,38 @@ public import Platform
     }
 
     private func encodeUnits(
-        _ x: UnsafePointer<Float>, _ buckets: Int, _ units: Int, _ map: UnsafePointer<Float>?,
-        _ draw: UnsafePointer<UInt64>?, _ block: UInt64, _ residual: UnsafeMutablePointer<Float>?, _ feedback: Float,
-        _ gradient: UnsafePointer<Float>, _ isAhead: Bool, _ out: UnsafeMutableRawPointer
+        _ x: UnsafePointer<Float>, _ buckets: Int, _ units: Int, _ constants: UnsafePointer<Float>?,
+        _ randomState: UnsafePointer<UInt64>?, _ block: UInt64, _ residual: UnsafeMutablePointer<Float>?,
+        _ feedback: Float,
+        _ gradient: UnsafePointer<Float>, _ findsRangeEarly: Bool, _ out: UnsafeMutableRawPointer
     ) -> Int {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideQuantize(
-                    bits: bits, x, buckets: buckets, units: units, map: map, draw: draw, block: block,
-                    residual: residual, feedback: feedback, gradient: gradient, isAhead: isAhead, into: out)
+                    bits: bits, x, buckets: buckets, units: units, map: constants, draw: randomState, block: block,
+                    residual: residual, feedback: feedback, gradient: gradient, isAhead: findsRangeEarly, into: out)
             }
         #endif
         return unsafe wideQuantize(
-            bits: bits, x, buckets: buckets, units: units, map: map, draw: draw, block: block, residual: residual,
-            feedback: feedback, gradient: gradient, isAhead: isAhead, into: out)
+            bits: bits, x, buckets: buckets, units: units, map: constants, draw: randomState, block: block,
+            residual: residual,
+            feedback: feedback, gradient: gradient, isAhead: findsRangeEarly, into: out)
     }
 
     private func decodeUnits(
-        _ from: UnsafeRawPointer, _ buckets: Int, _ units: Int, _ map: UnsafePointer<Float>?, _ streaming: Bool,
+        _ from: UnsafeRawPointer, _ buckets: Int, _ units: Int, _ constants: UnsafePointer<Float>?, _ streaming: Bool,
         _ adding: Bool, _ scale: Float, _ y: UnsafeMutablePointer<Float>
     ) -> Int {
         #if arch(x86_64)
             if instructions == .avx512 {
                 return unsafe KernelsAVX512.wideDequantize(
-                    bits: bits, from, buckets: buckets, units: units, map: map, streaming: streaming, adding: adding,
+                    bits: bits, from, buckets: buckets, units: units, map: constants, streaming: streaming,
+                    adding: adding,
                     scale: scale, into: y)
             }
         #endif
         return unsafe wideDequantize(
-            bits: bits, from, buckets: buckets, units: units, map: map, streaming: streaming, adding: adding,
+            bits: bits, from, buckets: buckets, units: units, map: constants, streaming: streaming, adding: adding,
             scale: scale, into: y)
     }
 }

@@ -27,16 +27,16 @@ extension Quantizer {
 
         var isNorm: Bool { if case .norm = self { true } else { false } }
 
-        /// Sets the constants of a bucket whose codes are levels (see `wideQuantize`). No float of the bucket exceeds
+        /// Sets the constants of a bucket whose codes are levels (see `BucketConstant`). No float of the bucket exceeds
         /// `limit` in magnitude.
         ///
         /// The step is limit / s, rounded up to so few bits that every level times the step is exact and zero decodes
         /// to zero. If the last level would then exceed the largest float, the step is rounded down instead.
-        func setMap(_ map: UnsafeMutablePointer<Float>, limit: Double, bits: Int, stepBits: Int) {
+        func setConstants(_ constants: UnsafeMutablePointer<Float>, limit: Double, bits: Int, stepBits: Int) {
             let s = Float(levels)
-            let numerator = Float(1 << (bits == 16 ? 15 : 16))
+            let fixedPointOne = Float(1 << (bits == 16 ? 15 : 16))
             guard limit > 0 else {
-                for i in 0..<5 { unsafe map[i] = i == 3 ? 1 : 0 }
+                for i in 0..<BucketConstant.count { unsafe constants[i] = i == BucketConstant.scale ? 1 : 0 }
                 return
             }
             var step = roundedUp(limit / Double(levels), bits: stepBits)
@@ -50,13 +50,13 @@ extension Quantizer {
             // If the step was rounded down, the most negative float must still not fall below the first code.
             let offset = max(s * (step * scale), largest * scale)
             // Rounded products are monotone, so no float can exceed the last code.
-            var factor = numerator / (step * scale)
-            while offset.addingProduct(largest, scale) * factor > 2 * s * numerator { factor = factor.nextDown }
-            unsafe map[0] = -s * step
-            unsafe map[1] = step
-            unsafe map[2] = offset
-            unsafe map[3] = scale
-            unsafe map[4] = factor
+            var factor = fixedPointOne / (step * scale)
+            while offset.addingProduct(largest, scale) * factor > 2 * s * fixedPointOne { factor = factor.nextDown }
+            unsafe constants[BucketConstant.low] = -s * step
+            unsafe constants[BucketConstant.step] = step
+            unsafe constants[BucketConstant.offset] = offset
+            unsafe constants[BucketConstant.scale] = scale
+            unsafe constants[BucketConstant.factor] = factor
         }
 
         /// The number of significant bits of a step for which every level is exact: levels * (2^bits - 1) is at most 2^24.

@@ -80,7 +80,7 @@ private struct Float8Limits {
     @inline(never) func writeE5M2Stochastic() { unsafe write(.e5m2, stochastic: true) }
 
     @inline(__always) private func write(_ format: Float8Limits, stochastic: Bool) {
-        var words = unsafe DrawnWords(stochastic ? draw : nil, block: block)
+        var words = unsafe RandomWords(stochastic ? draw : nil, block: block)
         var i = 0
         while unsafe i < 32 &* pairs {
             let drawn = stochastic ? words.next() : Words()

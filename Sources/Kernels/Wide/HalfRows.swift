@@ -36,7 +36,7 @@ public func wideHalves(
     @inline(never) func writeFP16Stochastic() -> Bool { unsafe write(bf16: false, stochastic: true) }
 
     @inline(__always) private func write(bf16: Bool, stochastic: Bool) -> Bool {
-        var words = unsafe DrawnWords(stochastic ? draw : nil, block: block)
+        var words = unsafe RandomWords(stochastic ? draw : nil, block: block)
         let factor = unsafe Floats(repeating: scale)
         var largest = Words()
         var i = 0

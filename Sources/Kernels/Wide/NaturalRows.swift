@@ -19,7 +19,7 @@ public func wideNaturalEncode(
     var (largest, smallest) = unsafe (LaneWords(repeating: extremes[0]), LaneWords(repeating: extremes[1]))
     var part = 0
     while part < partCount {
-        var drawn = unsafe DrawnRows(draw, block: block, part: part)
+        var drawn = unsafe RandomRows(draw, block: block, part: part)
         var from = unsafe UnsafeRawPointer(x) + 4 &* part &* LaneWords.scalarCount
         var to = unsafe out + 4 &* part &* LaneWords.scalarCount
         var n = 0

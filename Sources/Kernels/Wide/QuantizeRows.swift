@@ -94,23 +94,24 @@ var prefetchDistance: Int { @inline(__always) get { 1024 } }
 /// arithmetic.
 ///
 /// The factor is rounded so that the largest float never exceeds the last code. This suffices because rounded products are monotone.
-@inline(__always) func plainKnobs(range: Float, levels: Float, top: Float) -> (step: Float, factor: Float)? {
+@inline(__always) func ordinaryStepAndFactor(range: Float, levels: Float, fixedPointLimit: Float) -> (
+    step: Float, factor: Float
+)? {
     if range >= 0x1p-90 && range <= 0x1p126 {
-        let factor = top / range
-        let isAbove = range * factor > top
+        let factor = fixedPointLimit / range
+        let isAbove = range * factor > fixedPointLimit
         return (range / levels, isAbove ? Float(bitPattern: factor.bitPattern &- 1) : factor)
     }
     return range == 0 ? (0, 0) : nil
 }
 
 /// Encodes `buckets` buckets of `units` units each, and returns how many it encoded. Stops at a bucket with a
-/// non-finite float. Without `map`, also stops at a bucket whose range is too small or too large for `plainKnobs`.
+/// non-finite float. Without `map`, also stops at a bucket whose range is too small or too large for `ordinaryStepAndFactor`.
 ///
 /// A code is round((x * scale + offset) * factor) + dither without its low bits, which are the fraction.
 ///
-/// - `map`: low, step, offset, scale and factor of a single bucket. offset is -low * scale. Code c means low + c * step or, with one bit, low
-///   for 0 and step for 1. nil if each bucket has its own low and step, which are computed and written in 8 bytes before its codes; only for
-///   1, 2, 4 or 8 bits.
+/// - `map`: the constants of a single bucket (see `BucketConstant`). If nil, the function computes the low and step of
+///   each bucket and writes them in 8 bytes before its codes. That requires 1, 2, 4 or 8 bits.
 /// - `draw`: base and key of a `DrawBits`, or nil to round to nearest.
 /// - `block`: the first block to draw from. Each block serves 8 floats.
 /// - `residual`: where to store x - Q(x), or nil. May be x itself.
@@ -119,19 +120,19 @@ var prefetchDistance: Int { @inline(__always) get { 1024 } }
 /// - `isAhead`: whether to find the range of a bucket before the codes of the previous one are written.
 @_documentation(visibility: internal)
 public func wideQuantize(
-    bits: Int, _ x: UnsafePointer<Float>, buckets: Int, units: Int, map: UnsafePointer<Float>?,
+    bits: Int, _ x: UnsafePointer<Float>, buckets: Int, units: Int, map constants: UnsafePointer<Float>?,
     draw: UnsafePointer<UInt64>?, block: UInt64, residual: UnsafeMutablePointer<Float>?, feedback: Float,
-    gradient: UnsafePointer<Float>, isAhead: Bool, into out: UnsafeMutableRawPointer
+    gradient: UnsafePointer<Float>, isAhead findsRangeEarly: Bool, into out: UnsafeMutableRawPointer
 ) -> Int {
-    let rows = unsafe QuantizedRows(
-        x: x, buckets: buckets, units: units, map: map, draw: draw, block: block, residual: residual,
-        feedback: feedback, gradient: gradient, isAhead: isAhead, out: out)
-    switch unsafe map == nil || map![3] == 1 ? bits : 0 {
-    case 8: return unsafe rows.write(Eight.self)
-    case 4: return unsafe rows.write(Four.self)
-    case 2: return unsafe rows.write(Two.self)
-    case 1: return unsafe rows.write(One.self)
-    default: return unsafe rows.write(bits: UInt32(truncatingIfNeeded: bits)) ? 1 : 0
+    let encoder = unsafe UnitEncoder(
+        x: x, buckets: buckets, units: units, constants: constants, draw: draw, block: block, residual: residual,
+        feedback: feedback, gradient: gradient, findsRangeEarly: findsRangeEarly, out: out)
+    switch unsafe constants == nil || constants![BucketConstant.scale] == 1 ? bits : 0 {
+    case 8: return unsafe encoder.write(Eight.self)
+    case 4: return unsafe encoder.write(Four.self)
+    case 2: return unsafe encoder.write(Two.self)
+    case 1: return unsafe encoder.write(One.self)
+    default: return unsafe encoder.write(bits: UInt32(truncatingIfNeeded: bits)) ? 1 : 0
     }
 }
 
@@ -141,34 +142,35 @@ private enum Eight: CodeWidth { static var bits: UInt32 { @inline(__always) get 
 private enum Four: CodeWidth { static var bits: UInt32 { @inline(__always) get { 4 } } }
 private enum Two: CodeWidth { static var bits: UInt32 { @inline(__always) get { 2 } } }
 private enum One: CodeWidth { static var bits: UInt32 { @inline(__always) get { 1 } } }
-private protocol Choice { static var isYes: Bool { get } }
-private enum Yes: Choice { static var isYes: Bool { @inline(__always) get { true } } }
-private enum No: Choice { static var isYes: Bool { @inline(__always) get { false } } }
+private protocol StaticFlag { static var isOn: Bool { get } }
+private enum On: StaticFlag { static var isOn: Bool { @inline(__always) get { true } } }
+private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { false } } }
 
-@unsafe private struct QuantizedRows {
+/// The arguments of `wideQuantize`, and its loops.
+@unsafe private struct UnitEncoder {
     let x: UnsafePointer<Float>
     let buckets, units: Int
-    let map: UnsafePointer<Float>?
+    let constants: UnsafePointer<Float>?
     let draw: UnsafePointer<UInt64>?
     let block: UInt64
     let residual: UnsafeMutablePointer<Float>?
     let feedback: Float
     let gradient: UnsafePointer<Float>
-    let isAhead: Bool
+    let findsRangeEarly: Bool
     let out: UnsafeMutableRawPointer
 
     func write<Width: CodeWidth>(_: Width.Type) -> Int {
         if unsafe draw == nil { return unsafe write(Width.self, NoRounds.self) }
-        if PairedRounds.areHere { return unsafe write(Width.self, PairedRounds.self) }
+        if PairedRounds.isAvailable { return unsafe write(Width.self, PairedRounds.self) }
         return unsafe write(Width.self, SingleRounds.self)
     }
 
     @inline(__always) private func write<Width: CodeWidth, R: Rounds>(_: Width.Type, _: R.Type) -> Int {
         unsafe residual == nil
-            ? writeBuckets(Width.self, No.self, R.self) : writeBuckets(Width.self, Yes.self, R.self)
+            ? writeBuckets(Width.self, Off.self, R.self) : writeBuckets(Width.self, On.self, R.self)
     }
 
-    @inline(__always) private func writeBuckets<Width: CodeWidth, Feedback: Choice, R: Rounds>(
+    @inline(__always) private func writeBuckets<Width: CodeWidth, Feedback: StaticFlag, R: Rounds>(
         _: Width.Type, _: Feedback.Type, _: R.Type
     ) -> Int {
         let count = unsafe units &* Int(512 / Width.bits)
@@ -177,10 +179,10 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
         var bucket = 0
         while unsafe bucket < buckets {
             let (low, high) = next
-            let (step, factor) = unsafe knobs(low, high, Width.bits)
+            let (step, factor) = unsafe stepAndFactor(low, high, Width.bits)
             if factor.isNaN { return bucket }
-            if unsafe isAhead { next = unsafe range(bucket &+ 1, count) }
-            if unsafe map == nil {
+            if unsafe findsRangeEarly { next = unsafe range(bucket &+ 1, count) }
+            if unsafe constants == nil {
                 unsafe out.storeBytes(of: low, as: Float.self)
                 unsafe out.storeBytes(of: step, toByteOffset: 4, as: Float.self)
                 unsafe out += 8
@@ -190,7 +192,7 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
             }
             unsafe out += (count &* Int(Width.bits)) &>> 3
             bucket &+= 1
-            if unsafe !isAhead { next = unsafe range(bucket, count) }
+            if unsafe !findsRangeEarly { next = unsafe range(bucket, count) }
         }
         return bucket
     }
@@ -205,7 +207,8 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
         var row = 0
         while row < rows {
             let end = rows &- row < 128 ? rows : row &+ 128
-            let wrote = unsafe residual == nil ? writeAny(bits, row..<end, false) : writeAny(bits, row..<end, true)
+            let wrote =
+                unsafe residual == nil ? writeAnyWidth(bits, row..<end, false) : writeAnyWidth(bits, row..<end, true)
             areFinite = areFinite && wrote
             row = end
         }
@@ -215,13 +218,13 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
     /// Encodes a bucket with 1, 2, 4 or 8 bits and a scale of 1, four rows at a time. Codes never straddle words.
     ///
     /// Not inlined: the compiler inlines only a limited amount into one function.
-    @inline(never) private func writePacked<Width: CodeWidth, Feedback: Choice, R: Rounds>(
+    @inline(never) private func writePacked<Width: CodeWidth, Feedback: StaticFlag, R: Rounds>(
         _: Width.Type, _: Feedback.Type, _: R.Type, _ low: Float, _ step: Float, _ factor: Float, _ start: Int,
         _ out: UnsafeMutableRawPointer
     ) -> Bool {
         let coder = PackedCoder<Width, Feedback>(low: low, step: step, factor: factor)
         let rowsPerUnit = Int(32 / Width.bits)
-        var seen = LaneWords()
+        var usedBits = LaneWords()
         // Alternates between the parts of a row: separate loops would be too short.
         var first = unsafe PackedPart(self, start, out, part: 0)
         var second = unsafe PackedPart(self, start, out, part: partCount &- 1)
@@ -229,22 +232,22 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
         var row = 0
         let rows = unsafe units &* rowsPerUnit
         while row < rows {
-            unsafe askAhead(first.error, ahead, Feedback.isYes)
+            unsafe prefetchFourRows(first.error, ahead, Feedback.isOn)
             unsafe ahead += 64
-            seen = unsafe seen | first.packFour(coder, R.self)
-            if partCount == 2 { seen = unsafe seen | second.packFour(coder, R.self) }
+            usedBits = unsafe usedBits | first.packFour(coder, R.self)
+            if partCount == 2 { usedBits = unsafe usedBits | second.packFour(coder, R.self) }
             row &+= 4
             if row & (rowsPerUnit &- 1) == 0 {
                 unsafe first.store()
                 if partCount == 2 { unsafe second.store() }
             }
         }
-        return isZero(right(seen, 16 &+ Width.bits))
+        return isZero(right(usedBits, 16 &+ Width.bits))
     }
 
     /// The range of a bucket of `count` floats, after adding the residual if there is one.
     @inline(never) private func range(_ bucket: Int, _ count: Int) -> (low: Float, high: Float) {
-        if let map = unsafe map { return unsafe (map[0], 0) }
+        if let constants = unsafe constants { return unsafe (constants[BucketConstant.low], 0) }
         guard unsafe bucket < buckets else { return (0, 0) }
         let start = bucket &* count
         let found =
@@ -259,17 +262,24 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
 
     /// The step and the factor of a bucket. With one bit, `step` is the upper of the two quantization values. Both are
     /// NaN if the bucket's range is too small or too large for simple arithmetic.
-    @inline(never) private func knobs(_ low: Float, _ high: Float, _ bits: UInt32) -> (step: Float, factor: Float) {
-        if let map = unsafe map { return unsafe (map[1], map[4]) }
+    @inline(never) private func stepAndFactor(_ low: Float, _ high: Float, _ bits: UInt32) -> (
+        step: Float, factor: Float
+    ) {
+        if let constants = unsafe constants {
+            return unsafe (constants[BucketConstant.step], constants[BucketConstant.factor])
+        }
         let levels = Float(1 &<< bits &- 1)
-        guard let (step, factor) = plainKnobs(range: high - low, levels: levels, top: levels * 65_536) else {
+        guard
+            let (step, factor) = ordinaryStepAndFactor(
+                range: high - low, levels: levels, fixedPointLimit: levels * 65_536)
+        else {
             return (.nan, .nan)
         }
         return (bits == 1 ? high : step, factor)
     }
 
     /// Prefetches the memory for four later rows.
-    @inline(__always) private func askAhead(
+    @inline(__always) private func prefetchFourRows(
         _ error: UnsafePointer<Float>, _ gradient: UnsafePointer<Float>, _ feedback: Bool
     ) {
         var i = prefetchDistance
@@ -282,26 +292,27 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
 
     /// Encodes whole units with any number of bits from 1 to 16 and any scale. A code may begin in one word and end in
     /// the next. `range` is a range of rows.
-    @inline(__always) private func writeAny(_ bits: UInt32, _ range: Range<Int>, _ feedback: Bool) -> Bool {
-        let coder = unsafe Coder(map!, bits: bits, feedback: feedback)
+    @inline(__always) private func writeAnyWidth(_ bits: UInt32, _ range: Range<Int>, _ feedback: Bool) -> Bool {
+        let coder = unsafe AnyWidthCoder(constants!, bits: bits, feedback: feedback)
         let start = 16 &* range.lowerBound
         let stochastic = unsafe draw != nil
-        var seen = LaneWords()
+        var usedBits = LaneWords()
         var part = 0
         while part < partCount {
-            let place = start &+ part &* LaneWords.scalarCount
-            var rows = unsafe DrawnRows(draw, block: block &+ UInt64(truncatingIfNeeded: start &>> 3), part: part)
-            var from = unsafe x + place
-            var error = unsafe (feedback ? residual! : UnsafeMutablePointer(mutating: x)) + place
-            var ahead = unsafe gradient + place
+            let firstIndex = start &+ part &* LaneWords.scalarCount
+            var rows = unsafe RandomRows(draw, block: block &+ UInt64(truncatingIfNeeded: start &>> 3), part: part)
+            var from = unsafe x + firstIndex
+            var error = unsafe (feedback ? residual! : UnsafeMutablePointer(mutating: x)) + firstIndex
+            var ahead = unsafe gradient + firstIndex
             var packer = unsafe LanePacker(out + (start &* Int(bits)) &>> 3, part: part)
-            var drawn = coder.half
+            var random = coder.half
             var row = 0
             while row < range.count {
-                if stochastic && row & 1 == 0 { drawn = rows.next() }
-                let dither = row & 1 == 0 ? right(drawn, 32 &- coder.fraction) : drawn & (1 &<< coder.fraction &- 1)
+                if stochastic && row & 1 == 0 { random = rows.next() }
+                let dither =
+                    row & 1 == 0 ? right(random, 32 &- coder.fractionBits) : random & (1 &<< coder.fractionBits &- 1)
                 let code = unsafe coder.code(from, dither, error)
-                seen = seen | code
+                usedBits = usedBits | code
                 unsafe packer.put(code, bits: bits)
                 if feedback { unsafe relaxed_prefetch(error + prefetchDistance) }
                 unsafe relaxed_prefetch(ahead + prefetchDistance)
@@ -312,35 +323,35 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
             }
             part &+= 1
         }
-        return isZero(right(seen, bits))
+        return isZero(right(usedBits, bits))
     }
 }
 
 /// The state of `writePacked` for one part of the rows.
 @unsafe private struct PackedPart {
-    private var drawn: DrawnRows
+    private var random: RandomRows
     private var from: UnsafePointer<Float>
     private(set) var error: UnsafeMutablePointer<Float>
     private var to: UnsafeMutableRawPointer
     private var word = LaneWords()
 
-    @inline(__always) init(_ rows: QuantizedRows, _ start: Int, _ out: UnsafeMutableRawPointer, part: Int) {
-        let place = start &+ part &* LaneWords.scalarCount
-        let block = unsafe rows.block &+ UInt64(truncatingIfNeeded: start &>> 3)
-        unsafe drawn = DrawnRows(rows.draw, block: block, part: part)
-        unsafe from = rows.x + place
+    @inline(__always) init(_ encoder: UnitEncoder, _ start: Int, _ out: UnsafeMutableRawPointer, part: Int) {
+        let firstIndex = start &+ part &* LaneWords.scalarCount
+        let block = unsafe encoder.block &+ UInt64(truncatingIfNeeded: start &>> 3)
+        unsafe random = RandomRows(encoder.draw, block: block, part: part)
+        unsafe from = encoder.x + firstIndex
         // Without feedback, nothing is written to `error`.
-        unsafe error = (rows.residual ?? UnsafeMutablePointer(mutating: rows.x)) + place
+        unsafe error = (encoder.residual ?? UnsafeMutablePointer(mutating: encoder.x)) + firstIndex
         unsafe to = out + 4 &* part &* LaneWords.scalarCount
     }
 
     /// Packs the codes of four rows. Returns the bitwise "or" of their fixed-point values, which shows a code that is too large.
-    @inline(__always) mutating func packFour<Width: CodeWidth, Feedback: Choice, R: Rounds>(
+    @inline(__always) mutating func packFour<Width: CodeWidth, Feedback: StaticFlag, R: Rounds>(
         _ coder: PackedCoder<Width, Feedback>, _: R.Type
     ) -> LaneWords {
         let bits = Width.bits
-        let first = unsafe drawn.next(R.self)
-        let second = unsafe drawn.next(R.self)
+        let first = unsafe random.next(R.self)
+        let second = unsafe random.next(R.self)
         let a = unsafe coder.fixedPoint(from, first &>> 16, error)
         let b = unsafe coder.fixedPoint(from + 16, first & 0xFFFF, error + 16)
         let c = unsafe coder.fixedPoint(from + 32, second &>> 16, error + 32)
@@ -354,7 +365,7 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
             unsafe word = right(word, bits) | left(codes.3, 32 &- bits)
         #else
             let four: LaneWords
-            if Feedback.isYes && bits < 8 {
+            if Feedback.isOn && bits < 8 {
                 four = codes.0 | left(codes.1, bits) | (left(codes.2, 2 &* bits) | left(codes.3, 3 &* bits))
             } else {
                 // left(..., 16) undoes an earlier right(..., 16), so one instruction joins two codes. With feedback, the codes are needed
@@ -367,7 +378,7 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
         unsafe from += 64
         unsafe error += 64
         // Feedback needs the separate codes, and has no registers left to keep the fractions.
-        return Feedback.isYes ? left(codes.0 | codes.1 | (codes.2 | codes.3), 16) : a | b | (c | d)
+        return Feedback.isOn ? left(codes.0 | codes.1 | (codes.2 | codes.3), 16) : a | b | (c | d)
     }
 
     @inline(__always) mutating func store() {
@@ -377,7 +388,7 @@ private enum No: Choice { static var isYes: Bool { @inline(__always) get { false
 }
 
 /// The constants of a bucket in every lane, for 1, 2, 4 or 8 bits and a scale of 1.
-private struct PackedCoder<Width: CodeWidth, Feedback: Choice> {
+private struct PackedCoder<Width: CodeWidth, Feedback: StaticFlag> {
     let low, step, factor: Lanes
 
     @inline(__always) init(low: Float, step: Float, factor: Float) {
@@ -393,7 +404,7 @@ private struct PackedCoder<Width: CodeWidth, Feedback: Choice> {
     ) -> LaneWords {
         let value = unsafe loadLanes(x)
         let found = rounded((value - low) * factor) &+ dither
-        if Feedback.isYes { unsafe storeError(value, right(found, 16), low, step, Width.bits, to: error) }
+        if Feedback.isOn { unsafe storeError(value, right(found, 16), low, step, Width.bits, to: error) }
         return found
     }
 }
@@ -410,7 +421,7 @@ private struct PackedCoder<Width: CodeWidth, Feedback: Choice> {
         )
         decoded = unsafe unsafeBitCast(first ^ (first ^ second) & (0 &- codes), to: Lanes.self)
     } else {
-        decoded = multiplyAdd(numbers(codes), step, low)
+        decoded = multiplyAdd(toFloats(codes), step, low)
     }
     unsafe UnsafeMutableRawPointer(error).storeBytes(of: x - decoded, as: Lanes.self)
 }
@@ -420,21 +431,21 @@ private struct PackedCoder<Width: CodeWidth, Feedback: Choice> {
 }
 
 /// The constants of a bucket in every lane, for any number of bits and any scale.
-private struct Coder {
+private struct AnyWidthCoder {
     let low, step, offset, scale, factor: Lanes
     let bits: UInt32
     let feedback: Bool
     /// The number of fraction bits below a code in fixed point. A 16-bit code leaves room for only 15.
-    var fraction: UInt32 { @inline(__always) get { bits == 16 ? 15 : 16 } }
+    var fractionBits: UInt32 { @inline(__always) get { bits == 16 ? 15 : 16 } }
     /// Half a step, in both halves of each word: added instead of random bits, it rounds to nearest.
-    var half: LaneWords { @inline(__always) get { LaneWords(repeating: 0x8000_0000 | 1 &<< (fraction &- 1)) } }
+    var half: LaneWords { @inline(__always) get { LaneWords(repeating: 0x8000_0000 | 1 &<< (fractionBits &- 1)) } }
 
-    @inline(__always) init(_ map: UnsafePointer<Float>, bits: UInt32, feedback: Bool) {
-        low = unsafe Lanes(repeating: map[0])
-        step = unsafe Lanes(repeating: map[1])
-        offset = unsafe Lanes(repeating: map[2])
-        scale = unsafe Lanes(repeating: map[3])
-        factor = unsafe Lanes(repeating: map[4])
+    @inline(__always) init(_ constants: UnsafePointer<Float>, bits: UInt32, feedback: Bool) {
+        low = unsafe Lanes(repeating: constants[BucketConstant.low])
+        step = unsafe Lanes(repeating: constants[BucketConstant.step])
+        offset = unsafe Lanes(repeating: constants[BucketConstant.offset])
+        scale = unsafe Lanes(repeating: constants[BucketConstant.scale])
+        factor = unsafe Lanes(repeating: constants[BucketConstant.factor])
         self.bits = bits
         self.feedback = feedback
     }
@@ -444,7 +455,7 @@ private struct Coder {
         _ x: UnsafePointer<Float>, _ dither: LaneWords, _ error: UnsafeMutablePointer<Float>
     ) -> LaneWords {
         let value = unsafe loadLanes(x)
-        let codes = right(rounded(multiplyAdd(value, scale, offset) * factor) &+ dither, fraction)
+        let codes = right(rounded(multiplyAdd(value, scale, offset) * factor) &+ dither, fractionBits)
         if feedback { unsafe storeError(value, codes, low, step, bits, to: error) }
         return codes
     }
@@ -458,17 +469,19 @@ private struct Coder {
 ///   end.
 @_documentation(visibility: internal)
 public func wideDequantize(
-    bits: Int, _ from: UnsafeRawPointer, buckets: Int, units: Int, map: UnsafePointer<Float>?, streaming: Bool,
+    bits: Int, _ from: UnsafeRawPointer, buckets: Int, units: Int, map constants: UnsafePointer<Float>?,
+    streaming: Bool,
     adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
 ) -> Int {
-    let codes = unsafe CodedRows(from: from, buckets: buckets, units: units, map: map, scale: scale, y: y)
+    let decoder = unsafe UnitDecoder(
+        from: from, buckets: buckets, units: units, constants: constants, scale: scale, y: y)
     let sink = Sink(streaming: streaming, adding: adding)
     return switch bits {
-    case 8: unsafe codes.read8(sink)
-    case 4: unsafe codes.read4(sink)
-    case 2: unsafe codes.read2(sink)
-    case 1: unsafe codes.read1(sink)
-    default: unsafe codes.read(bits: UInt32(truncatingIfNeeded: bits), sink)
+    case 8: unsafe decoder.read8(sink)
+    case 4: unsafe decoder.read4(sink)
+    case 2: unsafe decoder.read2(sink)
+    case 1: unsafe decoder.read1(sink)
+    default: unsafe decoder.read(bits: UInt32(truncatingIfNeeded: bits), sink)
     }
 }
 
@@ -498,11 +511,12 @@ private struct Knobs {
     }
 }
 
-@unsafe private struct CodedRows {
+/// The arguments of `wideDequantize`, and its loops.
+@unsafe private struct UnitDecoder {
     let from: UnsafeRawPointer
     let buckets: Int
     let units: Int
-    let map: UnsafePointer<Float>?
+    let constants: UnsafePointer<Float>?
     let scale: Float
     let y: UnsafeMutablePointer<Float>
 
@@ -534,8 +548,8 @@ private struct Knobs {
         var bucket = 0
         while unsafe bucket < buckets {
             let (low, step): (Float, Float)
-            if let map = unsafe map {
-                (low, step) = unsafe (map[0], map[1])
+            if let constants = unsafe constants {
+                (low, step) = unsafe (constants[BucketConstant.low], constants[BucketConstant.step])
             } else {
                 low = unsafe from.loadUnaligned(as: Float.self)
                 step = unsafe from.loadUnaligned(fromByteOffset: 4, as: Float.self)
@@ -543,7 +557,11 @@ private struct Knobs {
                 unsafe from += 8
             }
             let knobs = Knobs(low: low, step: step, bits: bits)
-            if isPacked { unsafe readRows(knobs, from, sink, y) } else { unsafe readAny(knobs, from, sink, y) }
+            if isPacked {
+                unsafe readPackedBucket(knobs, from, sink, y)
+            } else {
+                unsafe readAnyWidth(knobs, from, sink, y)
+            }
             unsafe from += codeBytes
             unsafe y += floats
             bucket &+= 1
@@ -552,7 +570,7 @@ private struct Knobs {
     }
 
     /// Decodes a bucket with 1, 2, 4 or 8 bits. Codes never straddle words.
-    @inline(__always) private func readRows(
+    @inline(__always) private func readPackedBucket(
         _ knobs: Knobs, _ from: UnsafeRawPointer, _ sink: Sink, _ y: UnsafeMutablePointer<Float>
     ) {
         let bits = knobs.bits
@@ -578,7 +596,7 @@ private struct Knobs {
         }
     }
 
-    @inline(__always) private func readAny(
+    @inline(__always) private func readAnyWidth(
         _ knobs: Knobs, _ from: UnsafeRawPointer, _ sink: Sink, _ y: UnsafeMutablePointer<Float>
     ) {
         let bits = knobs.bits

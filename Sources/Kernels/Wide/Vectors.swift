@@ -69,7 +69,7 @@ enum Sink {
     typealias LaneWords = SIMD16<UInt32>
 
     @inline(__always) func rounded(_ v: Lanes) -> LaneWords { relaxed_round16(v) }
-    @inline(__always) func numbers(_ v: LaneWords) -> Lanes { relaxed_float_of16(v) }
+    @inline(__always) func toFloats(_ v: LaneWords) -> Lanes { relaxed_float_of16(v) }
     @inline(__always) func isZero(_ v: LaneWords) -> Bool { relaxed_is_zero16(v) != 0 }
     @inline(__always) func multiplyAdd(_ a: Lanes, _ b: Lanes, _ c: Lanes) -> Lanes { relaxed_fma16(a, b, c) }
     @inline(__always) func left(_ v: LaneWords, _ bits: UInt32) -> LaneWords { relaxed_shift_left16(v, bits) }
@@ -81,7 +81,7 @@ enum Sink {
     typealias LaneWords = SIMD8<UInt32>
 
     @inline(__always) func rounded(_ v: Lanes) -> LaneWords { relaxed_round8(v) }
-    @inline(__always) func numbers(_ v: LaneWords) -> Lanes { relaxed_float_of8(v) }
+    @inline(__always) func toFloats(_ v: LaneWords) -> Lanes { relaxed_float_of8(v) }
     @inline(__always) func isZero(_ v: LaneWords) -> Bool { relaxed_is_zero8(v) != 0 }
     @inline(__always) func multiplyAdd(_ a: Lanes, _ b: Lanes, _ c: Lanes) -> Lanes { relaxed_fma8(a, b, c) }
     @inline(__always) func left(_ v: LaneWords, _ bits: UInt32) -> LaneWords { relaxed_shift_left8(v, bits) }
@@ -95,7 +95,7 @@ var partCount: Int { @inline(__always) get { 16 / LaneWords.scalarCount } }
 
 /// Random words for rows of 16 lanes. Row r uses the blocks 4 r ..< 4 r + 4 of a `DrawBits`. With AVX2, part 0 of the
 /// row uses the first two blocks and part 1 the last two.
-struct DrawnRows {
+struct RandomRows {
     // The increments of the Weyl sequence for one block, as in `DrawBits`.
     private static var low: UInt64 { @inline(__always) get { 0x9E37_79B9_7F4A_7C15 } }
     private static var high: UInt64 { @inline(__always) get { 0xBB67_AE85_84CA_A73B } }
@@ -137,7 +137,7 @@ struct DrawnRows {
     @inline(__always) mutating func next() -> LaneWords { next(SingleRounds.self) }
 
     @inline(__always) mutating func next<R: Rounds>(_: R.Type) -> LaneWords {
-        if R.areNone { return LaneWords(repeating: 0x8000_8000) }
+        if R.drawsNothing { return LaneWords(repeating: 0x8000_8000) }
         let (low, high) = (4 &* Self.low, 4 &* Self.high)
         #if KERNELS_AVX512
             let words = relaxed_aes_round4(relaxed_aes_round4(relaxed_aes_round4(counter, key), key), key)
@@ -155,21 +155,21 @@ struct DrawnRows {
 protocol Rounds {
     /// Whether nothing is drawn. Both 16-bit halves of each word are then 0x8000, which stands for 1/2, so that values
     /// are rounded to the nearest.
-    static var areNone: Bool { get }
+    static var drawsNothing: Bool { get }
     static func scramble(_ counters: SIMD4<UInt64>, _ keys: SIMD4<UInt64>) -> SIMD4<UInt64>
 }
 
 enum NoRounds: Rounds {
-    static var areNone: Bool { @inline(__always) get { true } }
+    static var drawsNothing: Bool { @inline(__always) get { true } }
     @inline(__always) static func scramble(_ counters: SIMD4<UInt64>, _: SIMD4<UInt64>) -> SIMD4<UInt64> { counters }
 }
 
 /// Computes one block after the other.
 enum SingleRounds: Rounds {
-    static var areNone: Bool { @inline(__always) get { false } }
+    static var drawsNothing: Bool { @inline(__always) get { false } }
     @inline(__always) static func scramble(_ counters: SIMD4<UInt64>, _ keys: SIMD4<UInt64>) -> SIMD4<UInt64> {
         #if KERNELS_AVX512
-            // Never called: with AVX-512, `DrawnRows` computes four blocks at once.
+            // Never called: with AVX-512, `RandomRows` computes four blocks at once.
             counters
         #else
             SIMD4(
@@ -181,25 +181,25 @@ enum SingleRounds: Rounds {
 
 /// Computes a round of both blocks with one instruction (VAES). Zen 3 has it, but not AVX-512.
 enum PairedRounds: Rounds {
-    static var areHere: Bool { partCount == 2 && relaxed_has_aes_round2() != 0 }
-    static var areNone: Bool { @inline(__always) get { false } }
+    static var isAvailable: Bool { partCount == 2 && relaxed_has_aes_round2() != 0 }
+    static var drawsNothing: Bool { @inline(__always) get { false } }
 
     @inline(__always) static func scramble(_ counters: SIMD4<UInt64>, _ keys: SIMD4<UInt64>) -> SIMD4<UInt64> {
         relaxed_aes_round2(relaxed_aes_round2(relaxed_aes_round2(counters, keys), keys), keys)
     }
 }
 
-/// Like `DrawnRows`, for whole rows.
-struct DrawnWords {
-    private var first: DrawnRows
+/// Like `RandomRows`, for whole rows.
+struct RandomWords {
+    private var first: RandomRows
     #if !KERNELS_AVX512
-        private var second: DrawnRows
+        private var second: RandomRows
     #endif
 
     @inline(__always) init(_ state: UnsafePointer<UInt64>?, block: UInt64) {
-        first = unsafe DrawnRows(state, block: block, part: 0)
+        first = unsafe RandomRows(state, block: block, part: 0)
         #if !KERNELS_AVX512
-            second = unsafe DrawnRows(state, block: block, part: 1)
+            second = unsafe RandomRows(state, block: block, part: 1)
         #endif
     }
 

@@ -49,10 +49,10 @@ import Testing
         }
         // Replacing commas with tabs would change the table if it has decimal commas, quotes or other separators.
         let hasDecimalCommas = text.contains(" ") && !text.contains(", ") && !text.contains("\n,")
-        let isPlain =
+        let canUseTabs =
             text.contains(",") && !hasDecimalCommas && !text.contains { "\";\t|:".contains($0) }
             && options.separator == nil
-        if isPlain && options.decimal == nil {
+        if canUseTabs && options.decimal == nil {
             forms.append(("tabs", try DataInput(scratch.file("data.tsv", text.replacing(",", with: "\t")))))
         }
         return forms

@@ -163,20 +163,20 @@ private struct Content {
     var keepsRemainders = false
     private(set) var remainders: [LabelRemainder] = []
     private let decoder: any Decoder
-    private let plainFile: (descriptor: Int32, name: String)?
+    private let regularFile: (descriptor: Int32, name: String)?
     private let buffer: PageBuffer<UInt8>
 
-    /// `plainFile` is a regular file that has the decoder's bytes, if there is one.
-    init(_ decoder: any Decoder, plainFile: (descriptor: Int32, name: String)? = nil) throws(InputError) {
+    /// `regularFile` is a regular file that has the decoder's bytes, if there is one.
+    init(_ decoder: any Decoder, regularFile: (descriptor: Int32, name: String)? = nil) throws(InputError) {
         self.decoder = decoder
-        self.plainFile = plainFile
+        self.regularFile = regularFile
         // The size is a multiple of the size of every type of number.
         buffer = try PageBuffer(count: 256 << 10)
     }
 
     /// A reader of open data, which must stay open.
     convenience init(_ input: DataInput) throws(InputError) {
-        try self.init(input.decoder, plainFile: input.isPlainFile ? (input.file.descriptor, input.name) : nil)
+        try self.init(input.decoder, regularFile: input.canBeMapped ? (input.file.descriptor, input.name) : nil)
     }
 
     /// The next `wanted` bytes of the header, or fewer at the end of the file.
@@ -213,7 +213,7 @@ private struct Content {
     private func numbersOnAllCores<Value: DenseElement>(
         _ wanted: Int, _ type: NumberType, into target: UnsafeMutablePointer<Value>
     ) -> Int {
-        guard let descriptor = plainFile?.descriptor else { return 0 }
+        guard let descriptor = regularFile?.descriptor else { return 0 }
         let (start, size) = (count, type.byteCount)
         let keepsRemainders = keepsRemainders
         let blocks = Blocks.map(of: wanted) { block -> [LabelRemainder]? in
@@ -253,12 +253,12 @@ private struct Content {
     private func read(at position: Int, into target: UnsafeMutablePointer<UInt8>, capacity: Int) throws(InputError)
         -> Int
     {
-        guard let plainFile else { return unsafe try decoder.read(into: target, capacity: capacity) }
-        let got = unsafe pread(plainFile.descriptor, target, capacity, position)
+        guard let regularFile else { return unsafe try decoder.read(into: target, capacity: capacity) }
+        let got = unsafe pread(regularFile.descriptor, target, capacity, position)
         guard got >= 0 else {
             let reason = unsafe String(cString: strerror(errno)).lowercased()
             throw InputError(
-                at: plainFile.name, found: "bytes that cannot be read (\(reason))", expected: "a readable file")
+                at: regularFile.name, found: "bytes that cannot be read (\(reason))", expected: "a readable file")
         }
         return got
     }

@@ -27,13 +27,16 @@ extension TableFields {
         }
         var expected = "\(Setting.label) with one of the columns "
         expected += names.prefix(40).joined(separator: ", ") + (names.count > 40 ? ", …" : "")
-        func isPlain(_ word: String) -> Bool { word.allSatisfy { $0.isLetter || $0.isNumber || "_./-".contains($0) } }
-        let command = "relaxed train " + (isPlain(path) ? path : "'\(path.replacing(scalar: "'", with: "'\\''"))'")
+        func needsNoQuotes(_ word: String) -> Bool {
+            word.allSatisfy { $0.isLetter || $0.isNumber || "_./-".contains($0) }
+        }
+        let command =
+            "relaxed train " + (needsNoQuotes(path) ? path : "'\(path.replacing(scalar: "'", with: "'\\''"))'")
         if hasNames ? RatingColumns(names).areKnown : mayBeRatings(profiles) {
             expected += "; for users' ratings of items, try: \(command) \(Setting.factors) 16"
         } else if let k = likely ?? usable.last {
             let title = name(ofFeature: k)
-            let column = isPlain(title) && title.first != "-" ? title : "\(layout.features[k] + 1)"
+            let column = needsNoQuotes(title) && title.first != "-" ? title : "\(layout.features[k] + 1)"
             expected += "; try: \(command) \(Setting.label) \(column)"
         }
         return InputError(at: name, found: "rows without labels", expected: expected)
