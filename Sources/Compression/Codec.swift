@@ -3,7 +3,7 @@
 
 /// A compression Q(.; xi) of vectors with a fixed number of floats, and the encoded form that is sent (section 3.1.1).
 public protocol Codec: AnyObject {
-    /// The codec as the command line names it, with all settings, such as `quantize:bits=4,bucket=512`.
+    /// The codec's name with all its settings, as on the command line, such as `quantize:bits=4,bucket=512`.
     var name: String { get }
     /// Number of floats in a vector, d; at least 0.
     var count: Int { get }
@@ -13,13 +13,15 @@ public protocol Codec: AnyObject {
     var hasFixedSize: Bool { get }
     /// Whether E Q(y) = y for every y, where the expectation is over draws.
     var isUnbiased: Bool { get }
-    /// Whether `encode` checks every element and refuses any that is not finite. Some codecs read only the elements that they draw.
+    /// Whether `encode` checks every element and throws if one is not finite. Codecs that sample elements at random
+    /// read only those.
     var checksEveryElement: Bool { get }
-    /// Whether the result of `encode` depends on what this instance encoded before. If not, one instance serves any number of vectors.
+    /// Whether the result of `encode` depends on the vectors that this instance encoded before. If not, one instance
+    /// can be reused for unrelated vectors.
     var hasMemory: Bool { get }
     /// Bytes of workspace that the instance holds. Page buffers need not be included. Default: 0.
     var memoryBytes: Int { get }
-    /// How the collective `natural` averages the workers' vectors with this codec.
+    /// How workers average their vectors with this codec if the collective is set to `natural`.
     var aggregation: CodecAggregation { get }
     /// A bound on alpha in E|Q(y) - y|^2 <= alpha |y|^2 for every y of this length (Remark 3.4.1); nil if there is none.
     var relativeErrorBound: Double? { get }
@@ -62,8 +64,8 @@ public protocol FusedFeedbackCodec: Codec {
         _ vector: Span<Float>, feedback memory: inout MutableSpan<Float>, scale: Float, draw: CodecDraw,
         into bytes: inout MutableRawSpan
     ) throws(CodecError) -> Int
-    /// Converts the feedback buffer to the plain residual, `count` floats followed by zeros. It may be called between any two calls, and does not
-    /// change their results.
+    /// Converts the feedback buffer to the residual itself: `count` floats, followed by zeros. Calling this between two
+    /// encodings does not change their results.
     func settle(_ memory: inout MutableSpan<Float>)
 }
 

@@ -7,7 +7,7 @@ public import Platform
 public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
     /// The text that named the codec.
     public let description: String
-    /// Nil for a codec that a program makes itself.
+    /// The parsed settings; nil for a custom codec that was given as a closure.
     package private(set) var tree: SettingTree?
     private let place: String
     private let factory: @Sendable (_ count: Int) throws(InputError) -> any Codec
@@ -27,9 +27,10 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
         _ = try makeCodec(count: 1)
     }
 
-    /// A codec that a program makes itself: `makeCodec` returns an instance for vectors of `count` floats.
+    /// Describes a custom codec: `makeCodec` returns an instance for vectors of `count` floats.
     ///
-    /// `description` names the codec in records and errors. Two configurations are equal if their `description` and `option` are.
+    /// `description` names the codec in records and errors. Two configurations are equal if their `description` and
+    /// `option` are.
     public init(
         _ description: String, option: String = "\(Setting.codec)",
         makeCodec: @escaping @Sendable (_ count: Int) throws(InputError) -> any Codec
@@ -61,7 +62,7 @@ public struct CodecConfiguration: Sendable, Hashable, CustomStringConvertible {
         return try factory(count)
     }
 
-    /// Names that papers and other programs use, in lower case without hyphens, and the names of the same codecs here.
+    /// Maps the names that papers and other programs use for a codec (in lower case, without hyphens) to our names.
     private static let namesElsewhere = [
         "powersgd": "low-rank", "signsgd": "sign", "1bit": "sign", "onebit": "sign", "terngrad": "ternary",
         "int8": "quantize:bits=8", "int4": "quantize:bits=4", "half": "fp16", "none": "identity",

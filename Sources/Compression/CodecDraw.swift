@@ -2,8 +2,8 @@
 
 internal import Kernels
 
-/// The draw xi of one encoding. Its random numbers depend only on (seed, rank, step) and on the element, so they are the same on all threads, runs
-/// and machines.
+/// The source of randomness for one encoding (xi in the book). Its random numbers depend only on seed, rank, step and
+/// the element's index, so they are the same on all threads, runs and machines.
 public struct CodecDraw: Sendable, Hashable {
     /// The run's seed.
     public var seed: UInt64

@@ -6,7 +6,7 @@ public enum CodecError: Error, Sendable, Equatable, CustomStringConvertible {
     case notFinite(index: Int, value: Float)
     /// The elements are finite, but a sum that the encoded form needs overflows.
     case tooLarge
-    /// The vector does not have the codec's number of floats, or the message is for another number.
+    /// The length of the vector, or the length that the message states, differs from the codec's `count`.
     case wrongCount(found: Int, expected: Int)
     /// The buffer for the encoded form is shorter than `maximumEncodedBytes`.
     case bufferTooSmall(found: Int, expected: Int)
@@ -35,7 +35,7 @@ public enum CodecError: Error, Sendable, Equatable, CustomStringConvertible {
 }
 
 extension CodecError {
-    /// Returns `notFinite` for the first non-finite element of a vector that is known to have one at `start` or later.
+    /// Returns the error `notFinite` for the first non-finite element at or after `start`. The vector must have one.
     public static func notFinite(in vector: Span<Float>, from start: Int = 0) -> CodecError {
         let index = (start..<vector.count).first { !vector[$0].isFinite } ?? start
         return .notFinite(index: index, value: vector[index])

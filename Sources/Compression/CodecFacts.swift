@@ -18,7 +18,7 @@ public struct CodecFacts: Sendable {
     public let settings: [SettingFacts]
     /// Message size, bias and error bound: one form, or one for each choice of settings that changes them.
     public let forms: [Form]
-    /// The codec with the settings that `bench codecs` measures by default.
+    /// Example configurations of the codec, which `bench codecs` measures by default.
     public let examples: [String]
 
     public init(
@@ -46,7 +46,7 @@ public struct CodecFacts: Sendable {
         public let bytes: String
         /// Additional bytes for each bucket; nil if there are no buckets.
         public let bucketBytes: String?
-        /// Whether every message has the length that the formula gives. If not, k or the length itself depends on the vector.
+        /// Whether every message has the length that the formula gives. If not, the length depends on the vector.
         public let hasFixedSize: Bool
         public let isUnbiased: Bool
         /// A bound on alpha in E|Q(y) - y|^2 <= alpha |y|^2; nil if there is none.

@@ -3,9 +3,10 @@
 internal import Kernels
 public import Platform
 
-/// A codec that can be named in text: its facts and its factory.
+/// A codec that can be selected by name: its description and a factory for instances.
 public struct CodecKind: Sendable {
-    /// Makes a codec for vectors of `count` floats from the settings that follow its name. The caller refuses settings that the factory did not take.
+    /// Makes a codec for vectors of `count` floats from the settings that follow its name. The caller reports an error
+    /// for any setting that the factory did not read.
     public typealias Factory = @Sendable (_ settings: inout NamedSettings, _ count: Int) throws(InputError) -> any Codec
 
     public let facts: CodecFacts

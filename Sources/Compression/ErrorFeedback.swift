@@ -4,14 +4,16 @@
 internal import Kernels
 public import Platform
 
-/// Compresses gradients with error feedback: what one message loses is added to the next.
+/// Compresses gradients with error feedback: the compression error of each message is added to the next gradient.
 ///
-/// v_t = g_t + delta_(t-1) and delta_t = v_t - Q(v_t) (eq. 3.8, 3.9). Lemma 3.4.1 requires that gamma delta passes unchanged from one iteration to
-/// the next. When the step size changes, the residual is therefore rescaled: v_t = g_t + (gamma_(t-1) / gamma_t) delta_(t-1). Then x_t minus
-/// gamma_(t-1) times the mean residual takes exactly the steps of SGD without compression.
+/// v_t = g_t + delta_(t-1) and delta_t = v_t - Q(v_t) (eq. 3.8, 3.9). Lemma 3.4.1 requires that gamma delta passes
+/// unchanged from one iteration to the next. When the step size changes, the residual is therefore rescaled: v_t = g_t
+/// + (gamma_(t-1) / gamma_t) delta_(t-1). Then x_t minus gamma_(t-1) times the mean residual takes exactly the steps of
+/// SGD without compression.
 ///
-/// The residual stays bounded if Q is a contraction, that is if E|Q(v) - v|^2 <= alpha |v|^2 with alpha below 1, as for top-k and sign. With a larger
-/// alpha, as for stochastic quantization to few bits in large buckets, it may grow without bound. Unbiased codecs need no feedback.
+/// The residual stays bounded if Q is a contraction, that is if E|Q(v) - v|^2 <= alpha |v|^2 with alpha below 1, as for
+/// top-k and sign. With a larger alpha, as for stochastic quantization to few bits in large buckets, it may grow
+/// without bound. Unbiased codecs need no feedback.
 public final class ErrorFeedback {
     /// The wrapped codec, whose `count` must not change. This instance, or another of the same configuration, decodes the messages.
     public var codec: any Codec { place.codec }
@@ -49,7 +51,8 @@ public final class ErrorFeedback {
         }
     }
 
-    /// Passes delta_t to `body`: the `codec.count` floats that the messages so far have lost.
+    /// Passes the residual delta_t to `body`. Its `codec.count` floats are the compression error that has not been sent
+    /// yet.
     public func withResidual<Result>(_ body: (Span<Float>) throws -> Result) rethrows -> Result {
         try memory.withResidual(at: 0, by: place, body)
     }

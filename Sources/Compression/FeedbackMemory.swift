@@ -4,7 +4,7 @@
 internal import Kernels
 public import Platform
 
-/// A codec with its fused form, if it has one, for error feedback.
+/// A codec for error feedback, together with its `FusedFeedbackCodec` interface if it has one.
 @_documentation(visibility: internal)
 public struct FeedbackCodec {
     public let codec: any Codec
@@ -21,7 +21,8 @@ public struct FeedbackCodec {
     public var floatCount: Int { fused?.feedbackCount ?? codec.count }
 }
 
-/// Several residuals in one buffer, one for each place in an iteration where the rank compresses. `ErrorFeedback` uses one of them.
+/// Several residuals in one buffer. A rank may compress several vectors per iteration, and each of these "places" has
+/// its own residual. `ErrorFeedback` has a single place.
 ///
 /// Every place encodes once per iteration, and all places have the same step size.
 @_documentation(visibility: internal)
@@ -89,7 +90,8 @@ public final class FeedbackMemory {
         }
     }
 
-    /// Passes delta_t of one place to `body`: the `codec.count` floats that its messages so far have lost.
+    /// Passes the residual delta_t of one place to `body`. Its `codec.count` floats are the compression error that has
+    /// not been sent yet.
     public func withResidual<Result>(
         at place: Int, by codec: FeedbackCodec, _ body: (Span<Float>) throws -> Result
     ) rethrows -> Result {

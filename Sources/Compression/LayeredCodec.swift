@@ -10,7 +10,8 @@ public protocol LayeredCodec: Codec {
 }
 
 extension CodecConfiguration {
-    /// The same codec, whose instances for whole models know the shapes of the tensors. Nil if it has no use for them.
+    /// Returns a configuration whose codecs compress a model with these tensor shapes layer by layer; nil if the shapes
+    /// make no difference.
     package func layered(_ shapes: [[Int]]) throws(InputError) -> CodecConfiguration? {
         let whole = shapes.reduce(0) { $0 + $1.reduce(1, *) }
         guard (try? makeCodec(count: 1)) is any LayeredCodec,

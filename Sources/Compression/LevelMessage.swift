@@ -52,7 +52,8 @@ struct LevelMessage: ~Copyable {
                 unsafe encode(vector, residual: residual.baseAddress, scale: scale, draw, &bytes, levels)
             }
         }
-        // The residual now holds v.
+        // After a failure, `residual` holds the sum vector + scale * residual, so the error names an element of that
+        // sum.
         if let bad { throw .notFinite(in: residual.span, from: bad) }
     }
 

@@ -18,7 +18,8 @@ extension Codec {
         return CodecHeader.byteCount + 4 * count
     }
 
-    /// Decodes what `encodePlain` wrote with this header: into the vector if `scale` is nil, otherwise adding scale times the message to the vector.
+    /// Decodes a message of `encodePlain`. If `scale` is nil, it overwrites the vector. Otherwise it adds `scale` times
+    /// the message to the vector.
     func decodePlain(
         _ bytes: RawSpan, _ header: CodecHeader, adding scale: Float?, to vector: inout MutableSpan<Float>
     ) throws(CodecError) {
@@ -35,7 +36,7 @@ extension Codec {
         guard isFinite else { throw notFinite(bytes) }
     }
 
-    /// The error for a message of the right length that has a float that is not finite.
+    /// The error for a message that has the right length but contains a non-finite float.
     private func notFinite(_ bytes: RawSpan) -> CodecError {
         var byte = CodecHeader.byteCount
         var value = Float.nan

@@ -2,6 +2,7 @@
 
 /// A codec for vectors of varying length, such as the elements that a sparsifier keeps.
 public protocol ResizableCodec: Codec {
-    /// Sets `count` for the next call, to at most the number that the codec was made for. Allocates no memory.
+    /// Sets `count` for the next call. It must not exceed the length that the codec was created with. Allocates no
+    /// memory.
     func resize(to count: Int)
 }

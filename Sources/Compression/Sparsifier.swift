@@ -1,5 +1,5 @@
-// Defines the message format of codecs that keep only some elements: a header, the places, then the kept values. Only
-// one thread at a time uses an instance.
+// Defines the message format of codecs that keep only some elements: a header, their positions, then the kept values.
+// Only one thread at a time uses an instance.
 
 import Kernels
 
@@ -19,20 +19,23 @@ protocol Sparsifier: Codec {
     /// Memory for `largestKept` values.
     var values: UnsafeMutablePointer<Float> { get }
 
-    /// The size of the places in a message with `kept` elements, in bytes.
+    /// The bytes that encode the positions of `kept` elements in a message.
     func placeBytes(kept: Int) -> Int
-    /// Writes the kept elements to `values` and their places to `bytes`, and returns their number; nil if it noticed that the vector is not finite.
+    /// Writes the kept elements to `values` and their positions to `bytes`. Returns their number, or nil if it found a
+    /// non-finite element.
     ///
-    /// If the choice depends on the elements and the vector is not finite, the result is nil or a non-finite element is among the kept ones.
+    /// If the selection depends on the values, a non-finite element is never overlooked: either the result is nil, or
+    /// such an element is among the kept ones.
     func select(_ x: UnsafePointer<Float>, draw: CodecDraw, places bytes: UnsafeMutableRawPointer) -> Int?
-    /// Returns the number of elements whose places are at the start of `bytes`, or nil if it follows only from the
-    /// length of the message.
+    /// Validates the positions at the start of `bytes`, and returns their number; nil if only the length of the message
+    /// determines that number.
     ///
-    /// Throws if no encoder can have written the places. `offset` is where `bytes` begins in the message.
+    /// Throws if the positions are invalid. `offset` is where `bytes` begins in the message.
     func readPlaces(_ bytes: UnsafeRawBufferPointer, offset: Int) throws(CodecError) -> Int?
-    /// Sets y[place] to `factor` * value for every kept element; with `adding`, adds scale * (`factor` * value) instead.
+    /// Sets y[i] to `factor` * value for every kept position i; with `adding`, adds scale * (`factor` * value) instead.
     ///
-    /// `readPlaces` must have accepted the places. Returns false if a value is not finite, or if there are more or fewer places than values.
+    /// `readPlaces` must have accepted the positions. Returns false if a value is not finite, or if the numbers of
+    /// positions and values differ.
     func scatter(
         places: UnsafeRawPointer, values: UnsafeRawPointer, kept: Int, adding: Bool, scale: Float,
         into y: UnsafeMutablePointer<Float>
@@ -60,7 +63,7 @@ extension Sparsifier {
         return kept ?? 0
     }
 
-    /// Encodes for a sparsifier without a second codec.
+    /// Encodes a message with the kept values as float32, for a sparsifier that is not part of a composition.
     func encodeValues(_ vector: Span<Float>, draw: CodecDraw, into bytes: inout MutableRawSpan) throws(CodecError)
         -> Int
     {
@@ -74,7 +77,7 @@ extension Sparsifier {
         }
     }
 
-    /// Decodes for a sparsifier without a second codec.
+    /// Decodes a message of `encodeValues`.
     func decodeValues(_ bytes: RawSpan, adding: Bool, scale: Float, into vector: inout MutableSpan<Float>)
         throws(CodecError)
     {
@@ -92,7 +95,7 @@ extension Sparsifier {
         }
     }
 
-    /// Writes the kept values to their places. Sets the vector to zero first, unless `adding`.
+    /// Writes the kept values to their positions in the vector. Sets the vector to zero first, unless `adding`.
     func put(
         places: UnsafeRawPointer, values: UnsafeRawPointer, kept: Int, adding: Bool, scale: Float,
         into vector: inout MutableSpan<Float>
@@ -110,7 +113,7 @@ extension Sparsifier {
     }
 }
 
-/// A sparsifier whose messages list the places of the kept elements, in the format of `SparseSelection`.
+/// A sparsifier whose messages list the indices of the kept elements, in the format of `SparseSelection`.
 protocol PlaceListSparsifier: Sparsifier {}
 
 extension PlaceListSparsifier {

@@ -2,7 +2,7 @@
 
 /// How a collective can average the workers' vectors with a codec, without decoding and encoding again on the way.
 public enum CodecAggregation {
-    /// It cannot: messages must be decoded before they are added.
+    /// There is no shortcut: messages must be decoded before they are added.
     case none
     /// Every worker gets all messages unchanged, and adds them up itself. Useful for short messages, such as those of sparse vectors.
     case gathered
@@ -17,10 +17,10 @@ public enum CodecAggregation {
 public protocol SummedCodec: Codec {
     /// Number of floats sent in each round; at least one round.
     var roundCounts: [Int] { get }
-    /// Whether the residual of error feedback is the worker's vector minus what its own contribution decodes to. If
-    /// not, the residual is the worker's vector minus the common result.
+    /// Which residual error feedback keeps. If true, it is the worker's vector minus its own decoded contribution. If
+    /// false, it is the worker's vector minus the common result.
     ///
-    /// It is false for codecs where the floats of one vector do not determine what is recovered from the sum.
+    /// It is false if one worker's contribution alone does not determine its part of the result.
     var feedsBackOwnContribution: Bool { get }
 
     /// Writes the floats that this worker contributes to a round.
@@ -32,7 +32,8 @@ public protocol SummedCodec: Codec {
     ///   - round: the number of the round, from 0.
     ///   - share: 1 / N.
     ///   - draw: the same on all workers and in all rounds.
-    ///   - floats: the floats of all rounds, one after the other. Those of earlier rounds are sums by now, and may be changed.
+    ///   - floats: the floats of all rounds, one after the other. Earlier rounds have already been summed over the
+    ///   workers, and the codec may modify them.
     func contribute(
         _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats: inout MutableSpan<Float>
     ) throws(CodecError)

@@ -7,7 +7,7 @@ import Platform
 package struct ConvertedRows {
     package let hasLabels: Bool
     private let count: Int
-    /// Column names and the texts of labels are formatted as CSV fields.
+    /// The names of the columns. Like string labels, they are formatted as CSV fields.
     private let columns: () -> [String]
     private let label: (_ row: Int) -> (text: String, exact: Label)
     private let nonzeros: (_ row: Int) -> [(index: Int, value: Double)]
@@ -51,7 +51,7 @@ package struct ConvertedRows {
 }
 
 extension DenseDataset {
-    /// The place of the first missing value; nil if there is none.
+    /// The row and column of the first missing value; nil if there is none.
     package var firstMissingValue: (row: Int, column: DenseColumn)? {
         for row in 0..<rowCount {
             if let place = values(ofRow: row).firstIndex(where: \.isNaN) { return (row, columns[place]) }

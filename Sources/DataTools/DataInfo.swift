@@ -5,7 +5,7 @@ package import Platform
 import Preparation
 package import Reporting
 
-/// The figures of a data set: lines and tables of text, and the same figures as JSON.
+/// The statistics of a data set, both as text and as JSON.
 package struct DataInfo {
     package let record: JSONObject
     package let text: String
@@ -22,8 +22,8 @@ package struct DataInfo {
 
     // MARK: Sparse rows
 
-    /// Describes sparse rows, and their most frequent features, on which the workers of hogwild collide. With a `rule`,
-    /// it also counts the rows of the two classes.
+    /// Describes sparse rows and lists their most frequent features, where Hogwild's workers collide most. With a
+    /// `rule`, it also counts the rows of the two classes.
     package init(
         _ loaded: DatasetFile.Loaded, name: String, positive rule: PositiveRule?, workers: Int, top: Int
     ) throws(InputError) {
@@ -109,11 +109,11 @@ package struct DataInfo {
 
     // MARK: Dense rows
 
-    /// Describes dense rows, with statistics of each column. The text has those of the first `top` columns.
+    /// Describes dense rows, with statistics of each column. The text output shows only the first `top` columns.
     package init(_ loaded: DenseReader.Loaded, name: String, format: DataFormat, workers: Int, top: Int) {
         let dataset = loaded.dataset
         let columns = Array(zip(dataset.columns, dataset.columnStatistics()))
-        // A missing text value appears in all one-hot columns of its source, which are adjacent. Count it once.
+        // A missing category shows up in all of its one-hot columns, which are adjacent. Count it only once.
         var missing = 0
         var lastSource: String?
         for (column, statistics) in columns {
@@ -261,13 +261,14 @@ package struct DataInfo {
         }
     }
 
-    /// The number of rows with each label, or the range of the labels if there are too many for classes.
+    /// The number of rows with each label, or the range of the labels if there are too many distinct ones to be
+    /// classes.
     private struct Labels {
         let record: JSONObject
         var range: String?
         var table: String?
 
-        /// `name` formats a label twice: for the JSON and for the text output.
+        /// `name` returns two forms of a label: one for the JSON and one for the text output.
         init(_ summary: LabelSummary?, rows: Int, name: (Label) -> (any Encodable, String)) {
             switch summary {
             case .distinct(let counts):

@@ -3,13 +3,14 @@
 import Datasets
 import Reporting
 
-/// Omega, Delta and rho of Niu et al. 2011, equation 2.6. The intercept is left out: it would make the last two 1.
+/// The sparsity measures Omega, Delta and rho of Niu et al. 2011, equation 2.6. The intercept is left out, because all
+/// rows share it, which would make Delta and rho equal 1.
 struct HogwildSparsity: Encodable {
     /// The most features in a row.
     let omega: Int
-    /// The largest share of the rows that have one feature.
+    /// The share of the rows that have the most frequent feature.
     let delta: Double
-    /// The largest share of the rows that have a feature in common with one row, that row included.
+    /// The largest share of the rows that overlap any one row in at least one feature. That row itself is counted.
     let rho: Double
     /// The number of rows from which `rho` is estimated.
     let sampledRows: Int
@@ -30,7 +31,7 @@ struct HogwildSparsity: Encodable {
         delta = Double(profile.features.first?.rows ?? 0) / Double(profile.rowCount)
         // Each of the other rows of the sample stands for several rows of the data.
         let others = Double(Self.mostNeighbours(in: sample)) * Double(profile.rowCount - 1) / Double(max(1, count - 1))
-        // A row with the most frequent feature meets all rows that have it.
+        // rho is at least delta, because all rows with the most frequent feature overlap each other.
         rho = omega == 0 ? 0 : max(delta, (1 + others) / Double(profile.rowCount))
         sampledRows = count
     }
@@ -47,7 +48,7 @@ struct HogwildSparsity: Encodable {
         sampledRows = rows
     }
 
-    /// The largest number of other rows that have a feature in common with one row.
+    /// The largest number of other rows with which any one row shares a feature.
     private static func mostNeighbours(in rows: [[UInt32]]) -> Int {
         // One bit for each row of the sample.
         typealias RowSet = SIMD32<UInt64>

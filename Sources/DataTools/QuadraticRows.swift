@@ -4,8 +4,8 @@ package import Datasets
 package import Platform
 import Reporting
 
-/// Rows with the loss (1/2) (a x_i - y)^2, which depends on a single coordinate. Their mean is a quadratic with known
-/// constants at x = 0.
+/// Generates rows whose loss (1/2) (a x_i - y)^2 depends on a single coordinate i. The mean loss is a quadratic with
+/// known constants at x = 0.
 ///
 /// The eigenvalues lambda_i have the mean m. A row of worker n has a = sqrt(d lambda_i) and y = sqrt(2 gap) ± u p_n ±
 /// s, where the p_n of the N workers have mean 0 and mean square 1. Then varsigma^2 = m u^2 and sigma^2 = m (d (2 gap +
@@ -50,7 +50,7 @@ package struct QuadraticRows {
             let least = (mean * (d * (2 * gap + shiftSquared) - 2 * gap)).squareRoot()
             throw InputError(
                 at: Setting("sigma"), found: "\(sigma)",
-                // The limit is printed a little too large, so that the rounded number is accepted.
+                // Print a slightly larger limit, so that the printed number is still accepted after rounding.
                 expected:
                     "at least \(Quantity.number(1.001 * least)), or a smaller \(Setting("gap")), \(Setting("varsigma")) "
                     + "or \(Setting("parameters"))"

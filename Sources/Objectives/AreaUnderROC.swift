@@ -34,7 +34,7 @@ func areaUnderROC(parts: [Range<Int>], key: (Int) -> RankKey) -> Double? {
     return ScoreBuckets(parts: parts, rows: rows, key: key).pairs(key: key).area
 }
 
-/// A row's score as an integer with the same order, and then a bit for its class.
+/// A sort key for a row: its score as an order-preserving integer, followed by one bit for its class.
 struct RankKey {
     let word: UInt64
 
@@ -47,7 +47,7 @@ struct RankKey {
     fileprivate var score: UInt64 { word &>> 1 }
 }
 
-/// The rows of each class among some rows, and how their pairs are ordered.
+/// Counts the positive and the negative rows of a set, and the pairs of them that are ranked correctly.
 private struct PairCounts {
     var positives = 0
     var negatives = 0
@@ -55,14 +55,14 @@ private struct PairCounts {
     /// higher score, and 1 if they tie.
     var twicePairs = 0.0
 
-    /// Rows that all have the same score.
+    /// The counts for rows that all have the same score.
     init(tiedPositives: Int = 0, tiedNegatives: Int = 0) {
         positives = tiedPositives
         negatives = tiedNegatives
         twicePairs = Double(tiedPositives) * Double(tiedNegatives)
     }
 
-    /// The rows with the words of these keys.
+    /// Sorts the keys of some rows in place, and counts their pairs.
     init(sorting words: inout [UInt64]) {
         sortByKey(&words)
         var start = 0
@@ -77,7 +77,7 @@ private struct PairCounts {
         }
     }
 
-    /// Adds rows whose scores are all higher.
+    /// Adds the counts of other rows, whose scores must all be higher than those counted so far.
     mutating func append(higher: PairCounts) {
         twicePairs += higher.twicePairs + 2 * Double(higher.positives) * Double(negatives)
         positives += higher.positives
@@ -89,7 +89,7 @@ private struct PairCounts {
     }
 }
 
-/// Ranges of scores with about as many rows each, which threads sort separately (sample sort).
+/// Divides the scores into buckets of similar size, which threads sort separately (sample sort).
 ///
 /// Bucket 2k + 1 has the scores that equal bound k, and bucket 2k those between the bounds k - 1 and k. A score that
 /// many rows share becomes a bound, so ties never need sorting.
@@ -97,9 +97,10 @@ private struct ScoreBuckets {
     static let fewestRows = 1 << 15
 
     private let parts: [Range<Int>]
-    /// Ascending, and a power of two in number. The last one is above all scores.
+    /// The bounds between buckets, in ascending order. Their number is a power of two, and the last one exceeds all
+    /// scores.
     private let bounds: [UInt64]
-    /// The parts in a task.
+    /// The number of parts that one task handles.
     private let length: Int
 
     init(parts: [Range<Int>], rows: Int, key: (Int) -> RankKey) {
@@ -149,7 +150,8 @@ private struct ScoreBuckets {
         return found.reduce(into: PairCounts()) { $0.append(higher: $1) }
     }
 
-    /// The bucket of each row. For each bound also the rows below it, and the rows of each class that equal it.
+    /// Finds the bucket of each row. For each bound, it also counts the rows in the bucket below it, and the rows of
+    /// each class whose score equals it.
     private func classify(_ parts: ArraySlice<Range<Int>>, _ key: (Int) -> RankKey)
         -> (buckets: [UInt8], between: [Int], tied: [Int])
     {

@@ -22,7 +22,7 @@ public import Platform
     /// The sum of squared differences between the targets and the means of their columns.
     private let targetSumOfSquares: Double
 
-    /// The number of partial gradients, if there are enough rows.
+    /// The number of partial gradients that fit into the budget, from 1 to 16. Small data sets use fewer.
     private static func gradientCount(parameters: Int) -> Int { max(1, min(16, gradientBudget / (4 * parameters))) }
 
     /// Evaluates `objective` on `rows`, whose memory must stay valid while the evaluator exists. `name` is for messages.
@@ -62,7 +62,7 @@ public import Platform
         return result
     }
 
-    /// Like `evaluate(_:onSample:)`. The AUC is only for two classes.
+    /// Like `evaluate(_:onSample:)`, with a choice of metrics. The AUC is computed only if there are two classes.
     package func evaluate(_ parameters: Span<Float>, figures: EvaluationFigures) -> Evaluation {
         var result = evaluate(parameters, onSample: figures.contains(.sample))
         guard figures.contains(.auc), objective.predictionsPerRow == 2, result.accuracy != nil else { return result }
@@ -146,7 +146,7 @@ public import Platform
         }
     }
 
-    /// All rows in at most `limit` parts, each of whole blocks.
+    /// Divides all rows into at most `limit` slices, which begin at block boundaries.
     private func slices(atMost limit: Int = 256) -> [Range<Int>] {
         let rowCount = unsafe rows.rowCount
         let blocks = (rowCount + Self.blockRows - 1) / Self.blockRows

@@ -81,7 +81,8 @@ extension DenseObjective {
     }
 }
 
-/// Rows of float32, or of bytes that represent them, with the labels to predict. Rows are `stride` numbers apart.
+/// A view of dense rows and their labels. The values are float32, or bytes that encode floats. Rows are `stride`
+/// numbers apart.
 ///
 /// Labels are contiguous: one class per row, as a whole number in 0..<classes, or `labelsPerRow` real targets per row.
 @_documentation(visibility: internal)
@@ -133,7 +134,7 @@ extension DenseObjective {
             unsafe self.init(dataset)
             return
         }
-        // Packed rows have no plain values, and this pointer is never read.
+        // Packed rows have no array of values, so this pointer is never read.
         unsafe self.init(
             values: .floats(dataset.labelPointer), rowCount: dataset.rowCount, width: dataset.columnCount,
             labels: dataset.labelName == nil ? nil : dataset.labelPointer)

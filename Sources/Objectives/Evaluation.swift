@@ -12,7 +12,7 @@ public struct Evaluation: Sendable, Codable, Equatable {
     public var rmse: Double?
     /// The number of rows in the sample; nil if all rows were evaluated.
     public var sampledRows: Int?
-    /// Further figures by name, which a host program has computed.
+    /// Additional metrics by name, computed by a host program.
     package var figures: [String: Double]?
 
     public init(loss: Double, accuracy: Double? = nil, auc: Double? = nil, r2: Double? = nil) {
@@ -46,7 +46,7 @@ public struct EvaluationFigures: OptionSet, Sendable {
 /// each. The sample therefore represents all labels even if the rows are sorted by label.
 @_documentation(visibility: internal)
 public enum SampledRows {
-    /// One in this many rows is in the sample.
+    /// The sample has one eighth of the rows.
     public static let of = 8
 
     /// The first rows of `part`; at least one, unless the part is empty.

@@ -17,14 +17,14 @@ public final class LinearEvaluator {
     public let objective: LinearObjective
     /// Number of features of the model. Features of a row beyond it count as 0.
     public let features: Int
-    /// Number of parts with a partial gradient each.
+    /// The number of slices of the rows. Each has its own partial gradient.
     private let slices: Int
     /// Number of parts whose losses are summed separately.
     private let parts: Int
     private var sums: PageBuffer<Sums>
     private var scores: PageBuffer<Float>
     private var gradients: PageBuffer<Double>
-    /// `targetSquares` of all rows.
+    /// The total sum of squares of the targets, for R2.
     private lazy var targetSumOfSquares = targetSquares(ranges)
 
     private static func sliceCount(parameters: Int) -> Int {
@@ -216,7 +216,7 @@ public final class LinearEvaluator {
     }
 }
 
-/// A pointer for several threads. Its user must make sure that each rank accesses only its own slices.
+/// A pointer that threads may share. The caller must make sure that each rank accesses only its own slices.
 @unsafe struct SendablePointer<Pointee>: @unchecked Sendable {
     // Sendable: slices of different ranks are disjoint, and the coordinator reads only when the team has finished.
     let pointer: UnsafeMutablePointer<Pointee>
@@ -333,7 +333,8 @@ extension LinearEvaluator {
         }
     }
 
-    /// Sets sums[j - start] to the sum over rows of derivative times value, for the features j of a window.
+    /// For each feature j of a window, sets sums[j - start] to the sum over all rows of (the row's derivative) * (its
+    /// value of j).
     private func sumGradients(
         of window: Range<Int>, _ derivatives: SendablePointer<Double>, team: WorkerTeam,
         into sums: SendablePointer<Double>

@@ -83,7 +83,7 @@ extension LinearModel {
         trailer = text.trailer
     }
 
-    /// The solvers of LIBLINEAR, with the loss that gives the same predictions.
+    /// Maps each LIBLINEAR solver to the loss that gives the same predictions.
     static let losses: [String: LossKind] = [
         "L2R_LR": .logistic, "L2R_LR_DUAL": .logistic, "L1R_LR": .logistic,
         "L2R_L2LOSS_SVC_DUAL": .hinge, "L2R_L2LOSS_SVC": .hinge, "L2R_L1LOSS_SVC_DUAL": .hinge,

@@ -57,7 +57,8 @@ public final class SparsePenalty: Sendable {
     }
 }
 
-/// One worker's view of its rows and of the model, which predicts a row and applies the sparse SGD step in place.
+/// One worker's view of its rows and of the model. It computes the prediction for a row, and applies the sparse SGD
+/// step in place.
 @_documentation(visibility: internal)
 @frozen @unsafe public struct LinearStep: @unchecked Sendable {
     // Sendable: no thread writes to rows and penalty while a view exists, and all accesses to the model are relaxed atomics.
@@ -72,7 +73,7 @@ public final class SparsePenalty: Sendable {
     /// M / n_j for each feature; nil if there is no penalty.
     public let penaltyWeights: UnsafePointer<Float>?
     public let l2: Float
-    /// The worker's own word of random state for rounding; not nil if there is a penalty.
+    /// The worker's random state for stochastic rounding; never nil if there is a penalty.
     public let dither: UnsafeMutablePointer<UInt64>?
     @usableFromInline package var weightPrefetch: WeightPrefetch
 
@@ -141,7 +142,7 @@ public final class SparsePenalty: Sendable {
         unsafe prefetchForAdding(model, rows.indices + start + nonzeros.lowerBound, nonzeros.count)
     }
 
-    /// Does the step of `apply` for some of the row's nonzeros and, if requested, for the intercept.
+    /// Like `apply`, but updates only the given range of the row's nonzeros and, if requested, the intercept.
     @inlinable @inline(__always)
     public func apply(_ row: Int, nonzeros: Range<Int>, intercept: Bool, derivative: Float, stepSize: Float) {
         let start = unsafe rows.rowOffsets[row] &+ nonzeros.lowerBound
@@ -150,7 +151,7 @@ public final class SparsePenalty: Sendable {
         if unsafe intercept && interceptIndex >= 0 { unsafe addProduct(scale, 1, to: model + interceptIndex) }
     }
 
-    /// Does the same as `read(_:into:)` for some of the row's nonzeros and, if requested, for the intercept.
+    /// Like `read(_:into:)`, but copies only the given range of the row's nonzeros and, if requested, the intercept.
     @inlinable @inline(__always)
     public func read(
         _ row: Int, nonzeros: Range<Int>, intercept: Bool, into coordinates: UnsafeMutablePointer<Float>
@@ -229,7 +230,7 @@ public final class SparsePenalty: Sendable {
         return unsafe coordinateCount(row)
     }
 
-    /// Returns the same bits as `prediction(_:)`, computed from what `read` has copied.
+    /// Returns exactly the same value as `prediction(_:)`, computed from the parameters that `read` has copied.
     @inlinable @inline(__always) public func prediction(_ row: Int, from coordinates: UnsafePointer<Float>) -> Float {
         let start = unsafe rows.rowOffsets[row]
         let count = unsafe rows.rowOffsets[row &+ 1] &- start

@@ -37,7 +37,7 @@ public enum LogisticLoss: Loss {
 /// The loss of support vector machines: max(0, 1 - y z) with y = -1 or +1. The derivative at the kink is 0.
 @_documentation(visibility: internal)
 public enum HingeLoss: Loss {
-    // NaN must stay NaN. With `max` or a plain comparison it would count as a perfect prediction.
+    // A NaN must stay NaN. `max` or a simple comparison would turn it into a loss of 0.
     @inlinable public static func value(_ z: Double, _ y: Double) -> Double { y * z >= 1 ? 0 : 1 - y * z }
     @inlinable public static func derivative(_ z: Float, _ y: Float) -> Float { y * z >= 1 ? 0 : z.isNaN ? z : -y }
     @inlinable public static func derivative(_ z: Double, _ y: Double) -> Double { y * z >= 1 ? 0 : z.isNaN ? z : -y }

@@ -5,7 +5,7 @@ public import Synchronization
 /// Like `LinearStep`, for low-precision parameters: one worker's view of its rows and of the model, with its own rounding.
 @_documentation(visibility: internal)
 @frozen @unsafe public struct LowPrecisionStep<Code: ParameterCode, Rounding: UnbiasedRounding> {
-    /// The same step on floats. Only its rows, its loss, the intercept and the penalty are used.
+    /// The corresponding step for float parameters. Only its rows, loss, intercept and penalty are used.
     public let floats: LinearStep
     @usableFromInline let codes: UnsafeMutablePointer<Atomic<Code>>
     @usableFromInline let unit: Float

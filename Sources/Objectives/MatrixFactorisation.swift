@@ -31,7 +31,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
     public let deviation: Float
     /// The strength of the L2 penalty, at least 0.
     public private(set) var l2: Double
-    /// s, the size of the ratings relative to stars. It is 1 in a saved model.
+    /// s, the size of the ratings relative to a scale of five stars. It is 1 in a saved model.
     package private(set) var scale: Float = 1
     /// sqrt(s), the unit of the biases in x.
     @usableFromInline package private(set) var biasUnit: Float = 1
@@ -55,7 +55,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
         self.l2 = l2
     }
 
-    /// Takes the users, the items, the mean and the deviation from some ratings.
+    /// Takes the numbers of users and items, the mean and the standard deviation from `ratings`.
     public init(factors: Int, l2: Double = 0, fitting ratings: RatingsDataset) throws(InputError) {
         let mean = ratings.mean
         let rows = unsafe ratings.rows
@@ -65,14 +65,14 @@ public struct MatrixFactorisation: Sendable, Equatable {
                 return sum + difference * difference
             }
         }
-        // Equal ratings leave nothing to learn, but still need a step size.
+        // If all ratings are equal, the deviation is 0. The lower limit keeps the step size defined.
         let deviation = max((squares / Double(max(1, ratings.rowCount))).squareRoot(), 1e-3)
         try self.init(
             users: ratings.users.count, items: ratings.items.count, factors: factors, mean: Float(mean),
             deviation: Float(deviation), l2: l2)
     }
 
-    /// The same problem for ratings on another `scale`. The penalty follows the scale.
+    /// The same problem for ratings on another `scale`. The penalty is scaled in proportion.
     package func scaled(to scale: Float) -> MatrixFactorisation {
         var shape = self
         shape.l2 *= Double(scale / self.scale)
@@ -91,7 +91,7 @@ public struct MatrixFactorisation: Sendable, Equatable {
 
     public var parameterCount: Int { (users + items) * (factors + 1) }
 
-    /// Where the rows of items begin in x; those of users are at the start.
+    /// The index in x at which the factors of the items begin. The factors of the users begin at 0.
     @inlinable public var itemFactors: Int { users &* factors }
     /// Where the biases of users begin in x.
     @inlinable public var userBiases: Int { (users &+ items) &* factors }

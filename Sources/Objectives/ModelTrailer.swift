@@ -2,19 +2,20 @@ package import Datasets
 internal import FoundationEssentials
 internal import Platform
 
-/// The lines after the weights of a model of sparse rows, which say how its training rows were prepared. LIBLINEAR
+/// The lines after the weights in the file of a sparse model. They say how the training rows were prepared. LIBLINEAR
 /// stops reading before them.
 package struct ModelTrailer: Sendable, Equatable {
     package struct Details: Codable, Sendable, Equatable {
         /// The numeric labels that were joined into the positive class.
         package var positive: [String]?
-        /// The scales that are folded into the weights. Further training needs them, and so do `interceptRemainders`.
+        /// The feature scales, which are already folded into the weights. They are needed for further training, and to
+        /// apply `interceptRemainders`.
         package var scales: FeatureScales?
         /// See `ModelFile.interceptRemainders`.
         package var interceptRemainders: [Double]?
         /// True if the features are the columns of an array.
         package var isArray: Bool?
-        /// Nil for models of other programs and of earlier versions.
+        /// The data that the model was trained on; nil for models of other programs and of earlier versions.
         package var history: TrainingHistory?
     }
 
@@ -41,7 +42,7 @@ package struct ModelTrailer: Sendable, Equatable {
         return text
     }
 
-    /// Takes in a line; returns false if it is not one of a trailer.
+    /// Parses one line of a trailer. Returns false if the line does not belong to a trailer.
     mutating func read(_ line: String, at place: String) throws(InputError) -> Bool {
         if line == Self.zeroBasedLine {
             countsFromZero = true

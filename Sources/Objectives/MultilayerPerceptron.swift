@@ -34,7 +34,8 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
     public var l2: Double
     public let parameterCount: Int
 
-    /// The largest width of a layer, and the most rows of a block. The product of two such numbers cannot overflow.
+    /// The upper limit for the width of a layer and for the rows of a block. The product of two such numbers cannot
+    /// overflow.
     static let maximumExtent = Int(Int32.max)
 
     public var predictionsPerRow: Int { outputs }
@@ -75,7 +76,7 @@ public struct MultilayerPerceptron: DenseObjective, Codable, Equatable {
         parameterCount = count
     }
 
-    /// The place of one layer in the flat parameter vector.
+    /// The position of one layer in the flat parameter vector.
     struct Layer {
         let inputs: Int
         let outputs: Int

@@ -2,7 +2,7 @@ internal import Datasets
 internal import Kernels
 internal import Platform
 
-/// One worker's buffers: gathered rows and labels, and what the backward pass needs of each layer.
+/// One worker's buffers: the rows and labels of a block, and the results of each layer that the backward pass needs.
 @safe final class PerceptronWorkspace: DenseWorkspace, @unchecked Sendable {
     // Sendable: only one thread uses it at a time, and handing it to another thread orders the accesses.
 
@@ -248,7 +248,7 @@ internal import Platform
         for (k, layer) in layers.enumerated() {
             let sums = unsafe self.sums[k]
             unsafe fillRows(sums, with: x + layer.biases, width: layer.outputs, count: count)
-            // Skip weights that are all zero, like those of a model without hidden layers at the start.
+            // Skip the product if all weights are zero, as they are initially in a model without hidden layers.
             let (weights, weightCount) = unsafe (x + layer.weights, layer.inputs * layer.outputs)
             if !(0..<weightCount).allSatisfy({ unsafe weights[$0] == 0 }) {
                 unsafe multiplier.addTimesTransposed(

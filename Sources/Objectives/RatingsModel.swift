@@ -12,7 +12,8 @@ public struct RatingsModel: Sendable {
     public let items: NameTable
     /// The lowest and the highest training rating; nil if the model's file does not have them.
     public let range: ClosedRange<Float>?
-    /// Nil for models of earlier versions. Their files also lack the deviation of the ratings.
+    /// The data that the model was trained on; nil for models of earlier versions, whose files also lack the deviation
+    /// of the ratings.
     package var history: TrainingHistory?
 
     public init(
@@ -45,12 +46,13 @@ public struct RatingsModel: Sendable {
         let all = predictions(shape.items) { (user, UInt32($0)) }.enumerated().filter {
             !rated.contains(UInt32($0.offset))
         }
-        // Ties are in the order of the items.
+        // Ties go to the item with the lower number.
         return all.sorted { ($1.element, $0.offset) < ($0.element, $1.offset) }.prefix(count)
             .map { (item: $0.offset, rating: $0.element) }
     }
 
-    /// Returns parameters for the users and items of `other`: from this model if it has them, otherwise from `other`.
+    /// Returns parameters in the layout of `other`. Users and items that this model knows get its values, and the rest
+    /// keep those of `other`.
     ///
     /// - Precondition: both models have the same number of factors.
     public func parameters(for other: RatingsModel) -> [Float] {
@@ -66,7 +68,7 @@ public struct RatingsModel: Sendable {
             x[biases.new + row] = parameters[biases.own + number] + shift
         }
         for row in 0..<new.users {
-            // The shift compensates for the different mu, so that predictions do not change.
+            // The shift compensates for the different mean rating mu, so that predictions do not change.
             take(
                 row, users.number(of: other.users[row]), factors: (0, 0), biases: (own.userBiases, new.userBiases),
                 shift: own.mean - new.mean)
@@ -79,11 +81,12 @@ public struct RatingsModel: Sendable {
         return x
     }
 
-    /// Returns the parameters with which training continues in `grown`, a shape with more users and items after this
-    /// model's. `seed` determines the random factors of new ones.
+    /// Returns the initial parameters for further training in `grown`, a shape that appends new users and items to this
+    /// model's. `seed` determines the random factors.
     ///
-    /// New users and items start with factors of 0, so that they are predicted as they were while unknown. But factors
-    /// of 0 on both sides of a rating have no gradient. So those that are not `linked` to an old one start at random.
+    /// New users and items start with factors of 0, so that their predictions are the same as when they were unknown.
+    /// But if both the user and the item of a rating have factors of 0, the gradient is 0. So a new user or item starts
+    /// with random factors unless a rating links it to a known one (`linked`).
     package func parameters(in grown: MatrixFactorisation, linked: (users: [Int], items: [Int]), seed: UInt64)
         -> [Float]
     {
@@ -128,9 +131,11 @@ extension RatingsModel {
 
     /// The content of the model file.
     ///
-    /// - Tensors: the matrices `users.factors` and `items.factors`, with one row per user or item, and the vectors `users.bias` and `items.bias`.
-    /// - Metadata: the format and its version, the kind, the mean of the ratings, their range if known, and the names of `users` and `items`, one per
-    ///   line. Further training also finds the deviation of the ratings and the model's history there.
+    /// - Tensors: the matrices `users.factors` and `items.factors`, with one row per user or item, and the vectors
+    ///   `users.bias` and `items.bias`.
+    /// - Metadata: the format and its version, the kind, the mean of the ratings, their range if known, and the names
+    ///   of `users` and `items`, one per line. For further training, it also has the deviation of the ratings and the
+    ///   model's history.
     public func safeTensors() -> SafeTensors {
         func tensor(_ shape: [Int], from start: Int) -> SafeTensors.Tensor {
             let end = start + shape.reduce(1, *)

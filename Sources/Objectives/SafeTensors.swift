@@ -40,7 +40,7 @@ public struct SafeTensors: Sendable, Equatable {
             self.init(shape: shape, values: values)
         }
 
-        /// The values as the file has them.
+        /// The values as bytes, in the format of the file.
         fileprivate var bytes: [UInt8] {
             let size = type.byteCount
             return unsafe Blocks.array(of: byteCount, length: size * Blocks.usualLength) { block, start in
@@ -98,7 +98,8 @@ public struct SafeTensors: Sendable, Equatable {
         try file.commit()
     }
 
-    /// The text of a metadata key. In errors, `name` stands for the file, and `expected` says what the text should be.
+    /// Returns the metadata value for `key`, or throws if it is missing. `name` (the file) and `expected` (a
+    /// description of the value) are for the error.
     func text(_ key: String, _ expected: String, _ name: String) throws(InputError) -> String {
         if let found = metadata[key] { return found }
         throw InputError(at: name, found: "no \(key) in the metadata", expected: expected)

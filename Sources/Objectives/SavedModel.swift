@@ -1,7 +1,8 @@
 package import Datasets
 public import Platform
 
-/// A model that `train` saved: LIBLINEAR's text for models on sparse rows, safetensors for perceptrons on dense rows and for ratings.
+/// A model that `train` saved. Models for sparse rows use LIBLINEAR's text format. Perceptrons and matrix
+/// factorisations use safetensors.
 @_documentation(visibility: internal)
 public enum SavedModel: Sendable {
     case linear(LinearModel)
@@ -28,7 +29,8 @@ public enum SavedModel: Sendable {
             return
         }
         let text = try ModelText(bytes, name: path)
-        // All solvers but one train a separate model for each class, and write a column of weights for each, unless there are 2 classes.
+        // All solvers but one train each class against the rest. They write one column of weights per class, or a
+        // single column for 2 classes.
         let solver = try text.words("solver_type", 1)[0]
         let isOneVersusRest =
             if LinearModel.losses[solver]?.isClassification == true { try text.number("nr_class") > 2 } else { false }
@@ -39,7 +41,7 @@ public enum SavedModel: Sendable {
         }
     }
 
-    /// Nil unless the model is for sparse rows.
+    /// The lines after the weights; nil unless the model is for sparse rows.
     package var trailer: ModelTrailer? {
         switch self {
         case .linear(let model): model.trailer
@@ -48,7 +50,8 @@ public enum SavedModel: Sendable {
         }
     }
 
-    /// The same model for scaled rows, and their scales. Nil unless floats are too coarse to score rows as they are.
+    /// The equivalent model for scaled rows, and the scales to apply. Nil unless scoring the unscaled rows in single
+    /// precision would be too inaccurate.
     package var onScaledRows: (model: SavedModel, scales: FeatureScales)? {
         guard let remainders = trailer?.details.interceptRemainders,
             let scales = trailer?.details.scales?.withoutTargets
@@ -150,7 +153,7 @@ struct ModelText: ~Copyable {
             bytes, from: position, columns: columns, most: min(count, bytes.count / 2))
         position = end
         line += weights.count / columns
-        // What is left are the trailer, blank lines, unusual numbers and errors.
+        // The loop handles what the fast parser left: the trailer, blank lines, unusual numbers and errors.
         while position < bytes.count - 1 {
             let start = position
             if bytes[start...].starts(with: ModelTrailer.tablePrefix.utf8) {
@@ -194,7 +197,7 @@ struct ModelText: ~Copyable {
         return number
     }
 
-    /// The error for the header line of a key.
+    /// Returns the error for an invalid header line with this key.
     func refusal(_ key: String, expected: String) -> InputError {
         refusal(header[key]?.line ?? 0, [key] + (header[key]?.words ?? []), expected: expected)
     }

@@ -9,7 +9,7 @@ public import Platform
 public final class SoftmaxEvaluator {
     /// Number of rows per worker whose scores are in memory at once.
     private static let blockRows = 256
-    /// The fewest feature ranges that the workers divide among themselves to compute a gradient.
+    /// To compute a gradient, the workers divide the features into at least this many ranges.
     private static let shares = 16
 
     public let data: SparseDataset
@@ -65,7 +65,8 @@ public final class SoftmaxEvaluator {
         return unsafe Blocks.copy(of: UnsafeBufferPointer(start: found.pointer, count: found.count))
     }
 
-    /// Like `evaluate(_:onSample:)`. The AUC is only for two classes, and always from all rows.
+    /// Like `evaluate(_:onSample:)`, with a choice of metrics. The AUC is computed only if there are two classes, and
+    /// always from all rows.
     package func evaluate(_ parameters: Span<Float>, figures: EvaluationFigures) -> Evaluation {
         var result = evaluate(parameters, onSample: figures.contains(.sample))
         if figures.contains(.auc), objective.classes == 2, let pairs = try? scores(parameters) {
@@ -184,8 +185,8 @@ public final class SoftmaxEvaluator {
     }
 }
 
-/// For each row, feature j in `window` and class k, adds the row's derivative for k times its value of j to sums[j *
-/// classes + k].
+/// For each row, each feature j in `window` and each class k, adds (the row's derivative for k) * (its value of j) to
+/// sums[j * classes + k].
 private func addGradients(
     _ rows: CSRRows, of window: Range<Int>, _ derivatives: UnsafePointer<Float>, classes: Int,
     into sums: UnsafeMutablePointer<Double>

@@ -1,4 +1,5 @@
-// Formats the predictions of `relaxed predict`, a line for each row. The main thread uses it, and all cores format.
+// Formats the predictions of `relaxed predict`, a line for each row. The main thread calls it, and it formats on all
+// cores.
 
 import Datasets
 import Glibc
@@ -6,7 +7,7 @@ import Kernels
 package import Objectives
 package import Platform
 
-/// What `--out` gets for each row (`--write`).
+/// The kind of prediction that `--out` writes for each row, as chosen by `--write`.
 package enum PredictionForm: String, CaseIterable {
     /// The predicted label, or the predicted value of a regression.
     case labels
@@ -28,8 +29,8 @@ extension PredictionForm {
         return Self.lines(rows: scores.count, names: names) { scores[$0] > 0 ? 1 : 0 }
     }
 
-    /// The lines for the outputs of a network, which are consecutive for each row. `names` are those of its classes;
-    /// nil for a regression.
+    /// Formats the outputs of a neural network, one line per row. `values` has the outputs row after row. `names` are
+    /// the names of the classes; nil for a regression.
     package func lines(_ values: [Double], outputs: Int, names: [String]?, separator: Unicode.Scalar) -> BlockText {
         let rows = values.count / outputs
         guard let names else { return Self.lines(rows: rows, outputs: outputs, separator: separator) { values[$0] } }
@@ -66,9 +67,11 @@ extension PredictionForm {
         }
     }
 
-    /// The lines of a regression with `outputs` consecutive values for each row. They are the same in all forms.
+    /// Formats the predictions of a regression with `outputs` consecutive values per row. The form makes no difference
+    /// here.
     ///
-    /// Each value gets the fewest digits that read back as it: as a `Float` if that is exact, otherwise as a `Double`.
+    /// Each value gets the fewest digits that parse back to it. It is printed as a `Float` if that is exact, otherwise
+    /// as a `Double`.
     private static func lines(
         rows: Int, outputs: Int, separator: Unicode.Scalar, value: @escaping (Int) -> Double
     ) -> BlockText {
@@ -108,7 +111,7 @@ extension PredictionForm {
 
     /// A line for each row with the name of its class.
     private static func lines(rows: Int, names: [String], class chosen: @escaping (_ row: Int) -> Int) -> BlockText {
-        // One array, because all threads would count their references to the arrays of single names.
+        // Join the names into one array. With an array per name, the threads would contend for their reference counts.
         let bytes = names.flatMap { Array(($0 + "\n").utf8) }
         let starts = names.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.utf8.count + 1) }
         return unsafe BlockText(lines: rows, mostBytesPerLine: 1 + (names.map(\.utf8.count).max() ?? 0)) { rows, text in

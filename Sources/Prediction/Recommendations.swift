@@ -1,4 +1,4 @@
-// Finds the best items for each user, for `relaxed predict --top`. The main thread calls it, and all cores rank.
+// Finds the best items for each user, for `relaxed predict --top`. The main thread calls it, and it ranks on all cores.
 
 package import Datasets
 package import Objectives
@@ -9,8 +9,8 @@ package import Reporting
 package struct Recommendations: JSONRecord {
     private let best: [(user: String, item: String, rating: Float)]
 
-    /// Finds `count` items for `user`, or else for each known user of `data`. Items that a user has rated in `data` are
-    /// left out.
+    /// Finds the best `count` items for `user` or, if that is nil, for each known user of `data`. Items that a user has
+    /// rated in `data` are left out.
     package init(_ count: Int, by model: RatingsModel, without data: RatingsDataset, for user: Int?) {
         var rated: [UInt32: Set<UInt32>] = [:]
         var order: [UInt32] = []

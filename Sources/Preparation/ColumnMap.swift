@@ -5,9 +5,9 @@ package import Datasets
 package enum ColumnMap: Codable, Sendable {
     /// The numbered features of a file of sparse rows.
     case features(fromZero: Bool)
-    /// The first `count` of these as dense rows, for a network. Default: all.
+    /// The first `count` features of a sparse file, stored as dense rows for a neural network. Default: all features.
     case denseFeatures(fromZero: Bool, count: Int?)
-    /// A table or an array as dense rows. Without `columns`, their positions count.
+    /// A table or an array as dense rows. If `columns` is nil, columns are matched by position.
     case dense(columns: [DenseColumn]?, inFile: [String]?, label: String?)
     case sparseTable(TableEncoding)
     /// An array of `count` columns as sparse rows.
@@ -15,7 +15,7 @@ package enum ColumnMap: Codable, Sendable {
 
     package var encoding: TableEncoding? { if case .sparseTable(let encoding) = self { encoding } else { nil } }
 
-    /// Nil unless the file had sparse rows.
+    /// Whether the file numbers its features from 0; nil unless the file had sparse rows.
     package var countsFromZero: Bool? {
         switch self {
         case .features(let fromZero), .denseFeatures(let fromZero, _): fromZero
@@ -23,7 +23,8 @@ package enum ColumnMap: Codable, Sendable {
         }
     }
 
-    /// Whether data in this format can get these features. `data convert` writes sparse features as LIBSVM text.
+    /// Whether a file in this format can be read with these features. Sparse tables and arrays also accept LIBSVM text,
+    /// because `data convert` writes them in that format.
     func accepts(_ format: DataFormat) -> Bool {
         switch self {
         case .features: format == .libsvm

@@ -1,19 +1,21 @@
-// Decides how much a file may change a model that was trained before. Any thread may use this plain value.
+// Chooses the step size for continuing to train a saved model. Any thread may use this plain value.
 
 internal import Datasets
 internal import Objectives
 internal import Platform
 internal import Reporting
 
-/// How the training rows relate to those that a saved model has learned from.
+/// How the training rows relate to the rows that a saved model was trained on, and the step size that follows.
 ///
-/// At the step size of a new model, a few rows would overwrite what many have taught. At the small step size with which
-/// the last run ended, a large file would teach nothing. So the step size follows the file's share of all rows so far,
-/// like the weight of a new term in a running mean.
+/// With the step size of a new model, a small file would overwrite what the model has learned. With the small final
+/// step size of the last run, a large file would have no effect. So the step size is proportional to the file's share
+/// of all rows so far, like the weight of a new term in a running mean.
 package struct Continuation: Sendable {
-    /// The rows that a model without a history is taken to have seen, unless the file has more.
+    /// If a model has no history, we assume that it was trained on this many rows, or on as many as the file has if
+    /// that is more.
     private static let assumedRows = 50_000
-    /// A second run on the same rows can only overfit or converge further.
+    /// The step share for rows that the model was already trained on. It is small, because a second run can only refine
+    /// the fit or overfit.
     private static let shareForRepeatedFile = 0.25
     /// Smaller steps would be lost when the weights are rounded to single precision.
     private static let leastShare = 1e-4
@@ -27,8 +29,9 @@ package struct Continuation: Sendable {
     /// - Parameters:
     ///   - file: The history that a new model would get from the training rows.
     ///   - newShare: The share of the file's values that belong to features, users or items that the model lacks. Their
-    ///     parameters start untrained, so they need large steps however much the model has seen.
-    ///   - isFactorisation: Factors overfit a file much sooner than weights do, so they get half the step size.
+    ///   parameters start untrained, so they need large steps however much the model has seen.
+    ///   - isFactorisation: Whether the model is a matrix factorisation. Its factors overfit a file much sooner than
+    ///   weights do, so they get half the step size.
     init(on file: TrainingHistory, after earlier: TrainingHistory?, newShare: Double, isFactorisation: Bool) {
         isRepeated = earlier?.contains(file) ?? false
         if isRepeated {
@@ -51,7 +54,7 @@ package struct Continuation: Sendable {
             }
     }
 
-    /// Says what `stepShare` is, and why.
+    /// A sentence for the user that gives `stepShare` and the reason for it.
     package var stepNote: String {
         stepShare == 1
             ? "\(reason), so the step size is that of a new model"
@@ -61,7 +64,8 @@ package struct Continuation: Sendable {
 }
 
 extension HashedRows {
-    /// Recognises the same training rows in a later run, from the `checksum` of a few of them.
+    /// A hash of the row count and of up to 256 evenly spaced rows. A later run uses it to recognise the same training
+    /// data.
     func fingerprint(_ checksum: (Self) -> UInt64) throws(InputError) -> UInt64 {
         let count = min(rowCount, 256)
         return checksum(try copy((0..<count).map { $0 * rowCount / count })) &+ UInt64(rowCount)

@@ -5,14 +5,15 @@ package import Messaging
 public import Objectives
 package import Platform
 
-/// A request for data and a model. Each property means what the option of that name means, and nil is its default.
+/// A request for data and a model. Each property corresponds to the command-line option of the same name, and nil
+/// selects its default.
 public struct DataPlan: Sendable {
     /// The file, or `-` for standard input; nil for the bundled flights.
     public var path: String?
     public var test: String?
     /// Ignored if there is a `test` file.
     public var holdOut: HoldOut?
-    /// Draws the share of `holdOut`.
+    /// The seed that selects the held-out rows if `holdOut` is a share.
     public var seed: UInt64 = 1
 
     public var format: DataFormat?
@@ -43,10 +44,10 @@ public struct DataPlan: Sendable {
     package var partition: PartitionRule?
     /// The processes that read at the same time.
     package var processes: ProcessGroup?
-    /// Whether each process reads a file of its own, whose name has its number in place of `%d`.
+    /// Whether each process reads its own file. `%d` in the path then stands for the number of the process.
     package var hasOwnFile = false
 
-    /// Whether the default scales are those of version 0.3, for a sweep that it has begun.
+    /// Whether to use the default scaling of version 0.3, in order to resume a sweep that this version began.
     package var hasFormerDefaults = false
 
     public init(path: String?) { self.path = path }
@@ -81,7 +82,7 @@ public struct DataPlan: Sendable {
         }
     }
 
-    /// The error for a partition with unequal sizes where a theorem is needed.
+    /// The error for a run that needs a theorem, but whose partition gives the workers unequal numbers of rows.
     package static func lacksTheorem(for partition: PartitionRule) -> InputError {
         InputError(
             at: .partition, found: "\(partition)",
@@ -97,9 +98,10 @@ public struct DataPlan: Sendable {
 
     // MARK: Formats
 
-    /// Opens the rows. `format` or `kind` sets their format; otherwise their first bytes do.
+    /// Opens the data file. `format` or `kind` sets its format; by default, the format is detected from the first
+    /// bytes.
     ///
-    /// Throws for a setting that this format cannot use.
+    /// Throws if the plan has a setting that does not apply to this format.
     package func open(as kind: DataFormat? = nil) throws(InputError) -> DataInput {
         let path = if let path { ofThisProcess(path) } else { try BundledData.flightsLateTrain() }
         let input = try openUnchecked(path, as: kind ?? (factors == nil ? nil : .ratings))
@@ -116,7 +118,8 @@ public struct DataPlan: Sendable {
         return try DataInput(path, format: format ?? kind)
     }
 
-    /// Throws for a setting that the file `name` in `format` cannot use, other than those in `allowed`.
+    /// Throws if the plan has a setting that does not apply to `format` and is not in `allowed`. `name` is the file's
+    /// name.
     func check(_ format: DataFormat, of name: String, except allowed: [Setting] = []) throws(InputError) {
         let dense = DataFormat.allCases.filter(\.isDense)
         let (rows, tables): ([DataFormat], [DataFormat]) = ([.libsvm] + dense, [.csv, .ratings])

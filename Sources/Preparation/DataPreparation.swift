@@ -1,17 +1,17 @@
-// Holds all that was fitted to training rows, and keeps it in a model's file. Any thread may use it.
+// Holds the preprocessing that was fitted to the training rows, and stores it in a model's file. Any thread may use it.
 
 public import Datasets
 public import Objectives
 public import Platform
 
-/// How a file becomes the rows of a model: its columns, codes, classes and scales.
+/// How a file becomes the rows of a model: its columns, categories, classes and scales.
 ///
 /// `PreparedData` fits it to the training rows, and saves it with the model.
 public struct DataPreparation: Sendable {
     package var columns: ColumnMap
     package var labels: LabelMap
     var scales: Scales
-    /// Nil for models of other programs and of earlier versions.
+    /// The data that the model was trained on; nil for models of other programs and of earlier versions.
     var history: TrainingHistory?
 
     public var loss: ModelLoss { labels.loss }
@@ -71,7 +71,7 @@ extension DataPreparation {
             scales: Scales(features: trailer.details.scales), history: trailer.details.history)
     }
 
-    /// What follows the weights of a model of sparse rows.
+    /// The lines that follow the weights in the file of a sparse model.
     var trailer: ModelTrailer {
         var trailer = ModelTrailer()
         (trailer.countsFromZero, trailer.table) = (columns.countsFromZero ?? false, columns.encoding)
@@ -81,13 +81,13 @@ extension DataPreparation {
         return trailer
     }
 
-    /// A model of dense rows from the file `data`.
+    /// Makes the saved form of a neural network. `data` is the name of its training file.
     func model(_ network: MultilayerPerceptron, _ parameters: [Float], data: String) -> DenseModel {
         var model = DenseModel(
             network: network, parameters: parameters, standardisation: scales.inputs,
             targetStandardisation: scales.targets, classNames: labels.classes,
             notes: ["data": data, Key.scaling: scales.scaling.rawValue])
-        // With the names, the model reads tables whose columns are in another order.
+        // Save the column names, so that the model can read tables whose columns are in another order.
         if case .dense(let columns, .some, let label) = columns { (model.columns, model.labelName) = (columns, label) }
         model.notes[Key.firstFeature] = columns.countsFromZero.map { $0 ? "0" : "1" }
         model.notes[Key.positive] = labels.positive?.joined(separator: ",")

@@ -1,4 +1,5 @@
-// Reads the files of a plan, and collects the notes on them. One thread calls it; all threads of its team parse.
+// Reads the files of a `DataPlan`, and collects notes for the user about them. One thread calls it, and all threads of
+// its team parse.
 
 package import Datasets
 package import Platform
@@ -11,14 +12,14 @@ package final class DataReader {
         case training, testing
         /// Rows without a label are left out, unless the file has no labels at all.
         case inspecting
-        /// Every row is kept. If one has no label, none gets one.
+        /// Every row is kept. If any row lacks a label, all labels are ignored.
         case predicting
     }
 
     /// Rows with their features, and with the labels of the file.
     package struct File {
         package var rows: StoredRows
-        /// Gives other files the same features.
+        /// How columns became features. Pass it to `read` to give another file the same features.
         package var columns: ColumnMap
         package let hasLabels: Bool
         var groups: RowGroups?
@@ -26,14 +27,15 @@ package final class DataReader {
 
     package let plan: DataPlan
     package let team: WorkerTeam
-    /// What the user should know about the files so far.
+    /// Notes for the user about the files read so far.
     package var notes: [String] = []
 
     package init(_ plan: DataPlan, team: WorkerTeam) { (self.plan, self.team) = (plan, team) }
 
-    /// Reads rows with the features of `known`. By default, the plan and the file choose the features and the storage.
+    /// Reads rows, and maps their columns to features as `known` says. If it is nil, the plan and the file determine
+    /// the features, and whether rows are dense or sparse.
     ///
-    /// - Precondition: without `known`, the data are not ratings.
+    /// - Precondition: if `known` is nil, the data are not ratings.
     package func read(_ input: DataInput, like known: ColumnMap?, for purpose: Purpose) throws -> File {
         if let known, !known.accepts(input.format) {
             throw InputError(
@@ -52,7 +54,8 @@ package final class DataReader {
     private func label(of input: DataInput, for purpose: Purpose) -> String? {
         let own = plan.label.map(plan.ofThisProcess)
         guard purpose == .testing else { return own }
-        // Both files have the same column or array of labels, but a separate file has only those of the training rows.
+        // The name of a label column or array also applies to the test file. A separate file of labels covers only the
+        // training rows.
         return plan.testLabel ?? (input.format == .csv || input.format == .npz ? own : nil)
     }
 
@@ -148,7 +151,7 @@ package final class DataReader {
                 rows: .dense(rows),
                 columns: .dense(columns: rows.columns, inFile: rows.fileColumns, label: rows.labelName),
                 hasLabels: rows.labelName != nil, groups: rows.groups)
-            // Only sparse rows have the hinge loss.
+            // The hinge loss is implemented only for sparse rows, so it needs the array converted.
             let usual: ColumnMap? = plan.loss == .hinge ? .sparseArray(count: rows.columnCount) : nil
             guard case .sparseArray(let count) = known ?? usual else { return file }
             guard count == rows.columnCount else {
@@ -162,7 +165,7 @@ package final class DataReader {
 
     // MARK: Ratings
 
-    /// With `known`, users and items get its numbers.
+    /// Reads ratings. If `known` is given, users and items are numbered as in its tables.
     package func ratings(
         _ input: DataInput, like known: (users: NameTable, items: NameTable)? = nil, needsValues: Bool = true,
         needsEveryRow: Bool = false

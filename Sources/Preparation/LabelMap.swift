@@ -7,14 +7,15 @@ package struct LabelMap: Codable, Sendable {
     var loss: ModelLoss
     /// The label of each class, as the model's file has it. The negative class comes first. Empty for regression.
     var classes: [String] = []
-    /// The labels of the second class, if the user has named them.
+    /// The labels of the positive class, if the user has named them.
     var positive: [String]?
     /// Whether all labels but `positive` are negative. Otherwise only `classes` may occur.
     var joinsLabels = false
 
     package var areTexts: Bool { classes.contains { Label(parsing: $0) == nil } }
 
-    /// The rows with their targets. Throws if a label does not suit the loss or the classes.
+    /// Returns the rows with their labels converted to targets. Throws if a label does not suit the loss or the
+    /// classes.
     package func applied(to rows: StoredRows) throws(InputError) -> StoredRows {
         switch rows {
         case .dense(let rows):
@@ -28,7 +29,8 @@ package struct LabelMap: Codable, Sendable {
             if joinsLabels, let positive {
                 let rule = try PositiveRule(parsing: positive.joined(separator: ","))
                 let found = try rows.binaryClasses(rule, needsPositive: false)
-                // Other programs need a file with the model's own two labels, which therefore stays valid.
+                // A file that has only the model's own two labels is accepted too, because other programs need that
+                // form.
                 if !found.positive.isEmpty || found.negative != labels { return .sparse(try rows.binary(found)) }
             }
             return .sparse(try rows.binary(positive: .model(positive: labels[1], negative: labels[0])))
@@ -37,7 +39,8 @@ package struct LabelMap: Codable, Sendable {
 }
 
 extension LabelMap {
-    /// Without a `loss` and `positive` labels, the labels of the file choose the loss.
+    /// Fits the classes to a file. If neither `loss` nor `positive` is given, the loss is chosen from the file's
+    /// labels.
     package init(fitting file: DataReader.File, loss wanted: ModelLoss?, positive: [String]?) throws(InputError) {
         self.init(loss: wanted ?? (positive == nil ? Self.usualLoss(for: file) : .logistic))
         let texts = file.rows.dense?.classNames ?? file.columns.encoding?.classNames
@@ -66,7 +69,8 @@ extension LabelMap {
         }
     }
 
-    /// A model's classes for a file whose `positive` labels the user has named. Only binary models can change them.
+    /// Returns the map with the `positive` labels that the user has named for this file. Throws if they differ from the
+    /// model's and the model is not binary.
     package func naming(_ positive: [String]?, in file: DataReader.File) throws(InputError) -> LabelMap {
         if positive == nil || positive == self.positive { return self }
         if loss == .logistic || loss == .hinge { return try LabelMap(fitting: file, loss: loss, positive: positive) }
@@ -74,7 +78,8 @@ extension LabelMap {
         throw InputError(at: .positive, "needs a binary model; this one has \(classes.count) classes")
     }
 
-    /// The rule for sparse rows. Those of a table have numbers in place of its texts.
+    /// The rule that selects the positive class of sparse rows. If the rows come from a table, its string labels have
+    /// been replaced by class numbers.
     package static func rule(_ positive: [String]?, _ table: TableEncoding?) throws(InputError) -> PositiveRule? {
         guard let positive else { return nil }
         guard let names = table?.classNames else { return try PositiveRule(parsing: positive.joined(separator: ",")) }
@@ -86,7 +91,7 @@ extension LabelMap {
         return .model(positive: Label(place), negative: Label(1 - place))
     }
 
-    /// Of two whole numbers, the larger one is positive.
+    /// The default rule. If the labels are two whole numbers, the larger one is positive.
     private static func usualRule(for rows: SparseDataset) -> PositiveRule {
         guard case .distinct(let counts) = rows.labelSummary(), counts.count == 2, counts.allSatisfy(\.label.isWhole)
         else { return .conventional }
@@ -98,7 +103,8 @@ extension LabelMap {
         let labels = rows.labelSummary()
         guard case .distinct(let counts) = labels, !labels.isOneMeasurement else { return .squared }
         guard let table = file.columns.encoding else {
-            // A few whole numbers that hardly repeat may be classes or amounts. The logistic loss refuses and lists them.
+            // A few whole numbers that rarely repeat could be classes or quantities. Choosing the logistic loss then
+            // leads to an error that lists them, so that the user decides.
             let isUnclear = counts.count <= 10 && 2 * counts.count > rows.rowCount && counts.allSatisfy(\.label.isWhole)
             return counts.count <= 2 || isUnclear ? .logistic : rows.hasManyClasses ? .softmax : .squared
         }

@@ -1,4 +1,5 @@
-// Makes the files of all processes fit one model. The main thread of each process uses it.
+// Makes processes that each read their own file agree on features, classes and scales. The main thread of each process
+// uses it.
 
 internal import Datasets
 internal import FoundationEssentials
@@ -7,14 +8,14 @@ internal import Objectives
 internal import Platform
 internal import Reporting
 
-/// The training files of all processes. Without `%d` in their name, it is just this process's file.
+/// The training files of all processes. If the path has no `%d`, all read the same file, and nothing is exchanged.
 struct OwnFiles {
     private let reader: DataReader
     private let group: ProcessGroup?
 
     init(_ reader: DataReader) { (self.reader, group) = (reader, reader.plan.hasOwnFile ? reader.plan.processes : nil) }
 
-    /// Returns on all processes what process 0 has fitted.
+    /// Calls `fit` on process 0, and returns its result on all processes.
     func agreed<Part: Codable>(_ fit: () throws -> Part) throws -> Part {
         guard let group else { return try fit() }
         var message = ControlMessage()
@@ -23,7 +24,8 @@ struct OwnFiles {
         return try JSONDecoder().decode(Part.self, from: Data(message.takeAll(UInt8.self)))
     }
 
-    /// Reads this process's file with the features of all. Process 0 determines the columns of tables and arrays.
+    /// Reads this process's file, so that all processes get the same features. Process 0 determines the columns of
+    /// tables and arrays.
     func read(_ input: DataInput, like known: ColumnMap?) throws -> DataReader.File {
         guard let group else { return try reader.read(input, like: known, for: .training) }
         if input.format.isDense {
@@ -56,7 +58,8 @@ struct OwnFiles {
         return file
     }
 
-    /// Two empty rows for each distinct label of all sparse files; nil if `file` alone determines the classes.
+    /// Returns a stand-in file from which the classes can be fitted. It has two empty rows for each label that occurs
+    /// in the sparse file of any process. Returns nil if `file` alone determines the classes.
     func allLabels(of file: DataReader.File) throws -> DataReader.File? {
         guard let group, let own = file.rows.sparse else { return nil }
         var message = ControlMessage()
@@ -88,14 +91,14 @@ struct OwnFiles {
             fingerprint: try group.share(ControlMessage(own.1)).reduce(0) { $0 &+ $1.first(UInt64.self) })
     }
 
-    /// The notes of all processes, each once.
+    /// The notes of all processes, without duplicates.
     func notes() throws -> [String] {
         try (group?.share(texts: reader.notes).flatMap(\.self) ?? reader.notes).distinct
     }
 }
 
 extension ProcessGroup {
-    /// Returns the texts of all processes on all processes.
+    /// Gathers the strings of every process, and returns them on all processes.
     func share(texts: [String]) throws(InputError) -> [[String]] {
         var message = ControlMessage(texts.count)
         for text in texts { message.add(text: text) }

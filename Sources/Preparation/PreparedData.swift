@@ -1,4 +1,5 @@
-// Fits a preparation to training rows, applies it, and saves it with the model. One thread uses it around a run.
+// Fits a preparation to training rows, applies it, and saves it with the model. One thread uses it before and after a
+// run.
 
 package import Datasets
 internal import Objectives
@@ -18,13 +19,13 @@ public struct PreparedData {
     public let preparation: DataPreparation
     public let train: StoredRows
     public let test: StoredRows?
-    /// What the user should know about the data, a sentence each.
+    /// Notes for the user about the data, one sentence each.
     public let notes: [String]
     package let format: DataFormat?
     package let groups: RowGroups?
     package let continuation: Continuation?
     package let readSeconds: Double
-    /// Nil unless the test rows are held out.
+    /// How the test rows were split off the training file; nil if they were not.
     let holdOut: HoldOut?
 
     /// Reads with the threads of `team`. Throws `InputError` if the plan does not suit the data, and for ratings.
@@ -37,7 +38,7 @@ public struct PreparedData {
         try self.init(input, DataReader(plan, team: team), like: nil)
     }
 
-    /// With a model to `start` from, nothing is fitted: the rows get its preparation.
+    /// If there is a model to `start` from, the rows are prepared as its training rows were, and nothing is fitted.
     init(_ input: DataInput, _ reader: DataReader, like start: StartingModel?) throws {
         let begin = monotonicNanoseconds()
         let plan = reader.plan
@@ -61,7 +62,7 @@ public struct PreparedData {
         if let rows = train.dense {
             reader.notes += [rows.categoryNote, test?.dense.flatMap(rows.classMismatch)].compactMap(\.self)
         }
-        // Groups are named by the values of the file, so they are found before scaling.
+        // Find the groups before scaling, because they are named after the original values.
         if file.groups == nil, let column = plan.partition?.groupColumn, let rows = train.sparse {
             file.groups = try RowGroups(column: column, floats: rows.values(ofColumn: column))
         }
@@ -84,7 +85,8 @@ public struct PreparedData {
         readSeconds = Double(monotonicNanoseconds() - begin) / 1e9
     }
 
-    /// Unless the training file `isNumbered`, the test rows decide whether features count from 0.
+    /// Reads the test file, if there is one. `isNumbered` says whether the numbering of the training features is
+    /// already fixed. If not, the test file decides whether features count from 0.
     private static func readTest(like train: inout DataReader.File, isNumbered: Bool, _ reader: DataReader) throws
         -> StoredRows?
     {

@@ -14,7 +14,7 @@ struct RatingsTrainingData: TrainingRows {
     /// The lowest and the highest rating of all files so far.
     private let range: ClosedRange<Float>?
     private let history: TrainingHistory
-    /// Nil unless a saved model is continued.
+    /// The users and items that the file adds to a saved model; nil for a new model.
     private let growth: RatingsDataset.Growth?
     let continuation: Continuation?
     let readSeconds: Double
@@ -66,7 +66,7 @@ struct RatingsTrainingData: TrainingRows {
             factors: plan.factors ?? model?.shape.factors ?? 16, l2: plan.l2 ?? 0.1, train: train,
             test: test)
         if let model { problem = try problem.keepingScale(of: model) }
-        // A given penalty defines the objective, so nothing is scaled then.
+        // An explicit `l2` defines the objective, so the problem is rescaled only with the default penalty.
         return plan.l2 == nil && !plan.hasFormerDefaults ? problem.followingScale(within: range) : problem
     }
 
@@ -85,10 +85,11 @@ struct RatingsTrainingData: TrainingRows {
         try model.write(to: path, option: option)
     }
 
-    /// The shape of a saved model, whose biases have the unit of the ratings.
+    /// The shape in which the model is saved, with the biases in the same unit as the ratings.
     private var savedShape: MatrixFactorisation { ratingsProblem.shape.scaled(to: 1) }
 
-    /// Returns the initial parameters of a run that continues `model`. `seed` determines those that are random.
+    /// Returns the initial parameters of a run that continues `model`. `seed` initialises the factors that start at
+    /// random.
     func start(from model: RatingsModel, seed: UInt64) -> [Float] {
         let saved = model.parameters(in: savedShape, linked: growth?.linked ?? ([], []), seed: seed)
         return savedShape.converting(saved, to: ratingsProblem.shape)

@@ -5,9 +5,10 @@ internal import Platform
 
 struct Scales: Codable, Sendable {
     var scaling = ColumnScaling.byKind
-    /// For dense rows. With `targets`, neither the squared loss nor its step size depends on the unit of the targets.
+    /// The standardisation of dense rows and of their targets. Standardised targets make the squared loss and its step
+    /// size independent of the targets' unit.
     var inputs, targets: Standardisation?
-    /// For sparse rows. Those of a table already have the scales of its encoding.
+    /// The scales of sparse rows. Rows from a table have already been scaled by its `TableEncoding`.
     var features: FeatureScales?
 
     func applied(to rows: StoredRows) throws -> StoredRows {
@@ -50,7 +51,8 @@ extension Scales {
         }
     }
 
-    /// A file of sparse rows usually has the scales that its author wanted.
+    /// The default scaling of a sparse file. It is usually none, because the file's author has probably scaled the
+    /// features already.
     private static func usualScaling(of rows: SparseDataset, _ reader: DataReader) throws -> ColumnScaling {
         let warning = try rows.scaleWarning()
         guard reader.plan.scalesAsNeeded, !reader.plan.hasFormerDefaults, try warning != nil || rows.hasMixedUnits()

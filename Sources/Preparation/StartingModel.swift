@@ -10,12 +10,12 @@ internal import Training
 
 /// A model that an earlier run or another program saved, in any format that `predict` reads.
 ///
-/// The continued model knows everything that this one knows. Its numbering, classes, scales and hashing stay. It grows
-/// by numbered features, users and items, because these can be appended without moving any others.
+/// Further training keeps the model's feature numbers, classes, scales and hashing. New numbered features, users and
+/// items are added, because they can be appended without moving existing parameters.
 package struct StartingModel {
     package let path: String
     private let model: SavedModel
-    /// Nil for ratings.
+    /// How the model's training rows were prepared; nil for ratings.
     let preparation: DataPreparation?
 
     /// Reads the model. Throws if it is for another kind of data than `input`.
@@ -40,7 +40,7 @@ package struct StartingModel {
     /// Returns the initial parameters, in the order of the training problem. `seed` initialises the users and items
     /// that the model does not have.
     package func parameters(for rows: any TrainingRows, seed: UInt64) -> [Float] {
-        /// New features have weights of 0, before the intercepts.
+        /// New features get weights of 0, which are inserted before the intercepts.
         func scaled(_ saved: [Float], outputs: Int) -> [Float] {
             var plain = saved
             let added = repeatElement(Float(0), count: max(0, rows.problem.parameterCount - saved.count))
@@ -118,7 +118,7 @@ package struct StartingModel {
 
     // MARK: Features of sparse rows
 
-    /// Nil unless the model is for sparse rows.
+    /// The model's number of features; nil unless the model is for sparse rows.
     private var featureCount: Int? {
         switch model {
         case .linear(let model): model.weights.count
@@ -133,12 +133,14 @@ package struct StartingModel {
         return Double(rows.nonzeroCount(beyond: featureCount)) / Double(max(1, rows.nonzeroCount))
     }
 
-    /// Gives sparse rows all features of the model, and says what they add. Throws if they are numbered in another way.
+    /// Widens sparse rows to all features of the model, and adds notes on new and absent features. Throws if the file
+    /// numbers its features differently from the model.
     func giveFeatures(to file: inout DataReader.File, of input: DataInput, _ reader: DataReader) throws(InputError) {
         guard let rows = file.rows.sparse, let count = featureCount, let columns = preparation?.columns else { return }
         if case .features(let fromZero) = columns {
             if !input.isSparseMatrix { try checkNumbering(of: rows, fromZero: fromZero, count: count, reader) }
-            // Training would erase its weight, to undo the large error that the zeros cause in every row.
+            // The feature was far from 0 in the model's data, so zeros would cause a large error in every row. Training
+            // would then erase the feature's weight.
             if let absent = try preparation?.scales.features?.neededFeature(absentFrom: rows) {
                 throw InputError(
                     at: rows.name, found: "no row with feature \(Int(absent) + (fromZero ? 0 : 1))",
@@ -174,7 +176,8 @@ package struct StartingModel {
                 at: rows.name, found: "features that count from 0", expected: "features from 1, as in the model \(path)"
             )
         }
-        // A file without feature 0 cannot show how it counts, unless it is shifted by exactly one.
+        // If no row has feature 0, the file may count from 0 or from 1. We reject it only if its last feature is
+        // exactly one beyond the model's.
         guard fromZero, !reader.plan.countsFromZero, !rows.usesFirstFeature else { return }
         if rows.featureCount == count + 1 {
             throw InputError(

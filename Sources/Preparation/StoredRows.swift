@@ -1,4 +1,4 @@
-// Holds rows in either storage. Any thread may use it.
+// Holds rows that are either dense or sparse. Any thread may use it.
 
 public import Datasets
 internal import Platform
@@ -18,7 +18,8 @@ public enum StoredRows: Sendable {
         }
     }
 
-    /// Both storages hold out the same rows. `groups` become those of the training rows.
+    /// Splits the rows into training and test rows. The split is the same for dense and sparse storage. `groups` is
+    /// updated to cover only the training rows.
     func split(_ holdOut: HoldOut, seed: UInt64, groups: inout RowGroups?) throws(InputError) -> (
         StoredRows, StoredRows
     ) {
@@ -37,7 +38,7 @@ public enum StoredRows: Sendable {
         }
     }
 
-    /// For rows that continue a model: a note if they lack some of its classes.
+    /// A note for the user if the rows lack some classes of the model that they continue to train; otherwise nil.
     var absentClassesNote: String? {
         guard let all = sparse?.classLabels?.count ?? dense?.classNames?.count,
             case .distinct(let own) = sparse?.labelSummary() ?? dense?.labelSummary(), own.count < all

@@ -6,15 +6,15 @@ package import Platform
 internal import Reporting
 package import Training
 
-/// The training and test data of a run, and the model to train on them: a linear model for sparse rows, a network for
-/// dense rows, and a matrix factorisation for ratings.
+/// The training and test data of a run, and the model to train on them: a linear model for sparse rows, a neural
+/// network for dense rows, and a matrix factorisation for ratings.
 package protocol TrainingRows {
     var problem: any MinibatchProblem { get }
     /// The format of the training file; nil if there is none.
     var format: DataFormat? { get }
     /// The name of the loss; nil for ratings, which have only one.
     var lossName: String? { get }
-    /// Whether the model may have an accuracy.
+    /// Whether the model may be a classifier, and so have an accuracy.
     var mayPredictClasses: Bool { get }
     var readSeconds: Double { get }
     /// Returns the lines to print before the run: the data, the model, and how the data were read.
@@ -22,13 +22,14 @@ package protocol TrainingRows {
     /// Returns a line for each data set. The model gets a line too if it has more parameters than the data have
     /// features. Each line ends with a newline.
     func describe() -> String
-    /// What the user should know about the data before the runs.
+    /// Notes about the data, to be printed before the runs.
     var notes: [String] { get }
-    /// The network, for the record of the run; nil for other models.
+    /// The shape of the neural network, for the run record; nil for other models.
     var networkRecord: RunRecord.Network? { get }
-    /// The groups of `--partition by:COLUMN` if they were read with the rows. Default: nil, for those of the problem.
+    /// The groups of `--partition by:COLUMN`, if they were read with the rows. Default: nil, which means that the
+    /// problem provides them.
     var groups: RowGroups? { get }
-    /// How the rows relate to those of the saved model that they continue. Default: nil, for a new model.
+    /// How the rows relate to the data of the saved model that is trained further. Default: nil, for a new model.
     var continuation: Continuation? { get }
     /// The same rows with the model that `plan` or `start` describes. The loss stays the same. Throws if the
     /// plan does not suit the rows.
@@ -47,7 +48,7 @@ extension TrainingRows {
     package var continuation: Continuation? { nil }
     package var mayPredictClasses: Bool { lossName != nil && lossName != ModelLoss.squared.rawValue }
 
-    /// The groups that get a worker each; nil unless the plan has `--partition by:COLUMN`.
+    /// The groups of rows, one per worker; nil unless the plan has `--partition by:COLUMN`.
     package func groups(of plan: DataPlan) throws(InputError) -> RowGroups? {
         guard let column = plan.partition?.groupColumn else { return nil }
         if let groups { return groups }
@@ -63,8 +64,8 @@ extension TrainingRows {
             + (cpus.isEmpty ? ", not pinned\n" : " on CPUs \(CPUList.format(cpus)) (\(placement.rule))\n")
     }
 
-    /// Returns the batch size B of a worker. Default: 64, or the rows of each of N `workers` if they are fewer.
-    /// Throws if there are fewer rows than `asked`.
+    /// Returns the batch size B of a worker. Default: 64, or a worker's number of rows if that is smaller. Throws if
+    /// there are fewer rows than `asked`.
     package func batchSize(_ asked: Int?, workers: Int) throws(InputError) -> Int {
         guard let asked else { return max(1, min(64, rowCount / workers)) }
         guard (1...rowCount).contains(asked) else {
@@ -80,7 +81,7 @@ extension DataPlan {
     /// Reads and prepares the training rows from `input`, and the test rows.
     package func read(_ input: DataInput, like start: StartingModel? = nil, team: WorkerTeam) throws -> any TrainingRows
     {
-        // Each format exchanges other messages, so processes with different formats would wait for each other.
+        // The messages that processes exchange while reading depend on the format, so different formats would deadlock.
         let formats = try processes?.share(texts: ["data in the format \(input.format.rawValue)"]).flatMap(\.self) ?? []
         if let other = formats.firstIndex(where: { $0 != formats[0] }) {
             throw InputError(at: "process \(other)", found: formats[other], expected: "\(formats[0]), as in process 0")

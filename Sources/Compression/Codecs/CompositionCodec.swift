@@ -6,13 +6,14 @@ internal import Platform
 /// A sparsifier chooses elements, and a second codec encodes their values, as in `top-k:fraction=0.01+quantize:bits=8`.
 ///
 /// Let |S(y) - y|^2 <= a |y|^2 for the sparsifier S, and let b be the bound of the second codec.
-/// - If S keeps elements unchanged, the squared error is at most max(b, a + b (1 - a)) |y|^2, because the two codecs make their errors at different
-///   elements. For `random-k` without scale it is a + b (1 - a) on average.
-/// - If S is unbiased, E|S(y)|^2 <= (1 + a) |y|^2. If the second codec is unbiased too, so is the composition, with a bound of (1 + a)(1 + b) - 1.
-///   Otherwise the bound is (sqrt(a) + sqrt((1 + a) b))^2.
+/// - If S keeps elements unchanged, the squared error is at most max(b, a + b (1 - a)) |y|^2, because the two codecs
+///   make their errors at different elements. For `random-k` without scale it is a + b (1 - a) on average.
+/// - If S is unbiased, E|S(y)|^2 <= (1 + a) |y|^2. If the second codec is unbiased too, so is the composition, with a
+///   bound of (1 + a)(1 + b) - 1. Otherwise the bound is (sqrt(a) + sqrt((1 + a) b))^2.
 ///
-/// Encoded form: `CodecHeader` (setting: the first codec's number, plus 256 times the second's), the first codec's header and places, then the second
-/// codec's message, whose header has the number of elements. The second codec draws with another seed.
+/// Encoded form: `CodecHeader` (setting: the first codec's number, plus 256 times the second's), the first codec's
+/// header and the positions of the kept elements, then the second codec's message, whose header has the number of
+/// elements. The second codec uses a different random seed.
 @_documentation(visibility: internal)
 public final class CompositionCodec: Codec {
     /// A composition has no name of its own, and its size and bounds follow from those of its two codecs.
@@ -28,7 +29,8 @@ public final class CompositionCodec: Codec {
     private let header: CodecHeader
     private static let headerBytes = 2 * CodecHeader.byteCount
 
-    /// `second` must be made for the largest number of elements that `first` keeps. If that number varies, `second` must be a `ResizableCodec`.
+    /// `second` must be sized for the largest number of elements that `first` can keep. If that number varies, `second`
+    /// must be a `ResizableCodec`.
     init(first: any Sparsifier, second: any Codec, numbers: (UInt8, UInt8)) {
         precondition(second.count == first.largestKept, "\(second.count) elements for \(first.largestKept)")
         precondition(first.keepsFixedNumber || second is any ResizableCodec, "\(second.name) cannot vary its length")
@@ -41,7 +43,7 @@ public final class CompositionCodec: Codec {
         secondBound = second.relativeErrorBound
     }
 
-    // The second codec's size and bound for the largest number of elements.
+    // The second codec's message size and error bound when the sparsifier keeps as many elements as it can.
     private let largestSecond: Int
     private let secondBound: Double?
 
@@ -103,9 +105,9 @@ public final class CompositionCodec: Codec {
         }
     }
 
-    /// Throws if the second codec decodes to numbers so large that the first codec's factor makes them infinite.
+    /// Throws if a value that the second codec decodes would overflow when multiplied by the first codec's factor.
     private func checkScaled(_ message: RawSpan, kept: Int) throws(CodecError) {
-        // No codec decodes an element to more than the sum of all magnitudes.
+        // A decoded element never exceeds the sum of all magnitudes, so this bound usually makes decoding unnecessary.
         let sum = unsafe largestMagnitude(first.values, count: kept) * Float(kept) * first.factor
         guard sum > .greatestFiniteMagnitude / 4 else { return }
         var values = unsafe MutableSpan(_unsafeStart: first.values, count: kept)

@@ -1,28 +1,35 @@
-// Implements the count sketch: it adds up the elements in a small table, at places given by hashes, and estimates them
-// from the table. Only one thread at a time uses an instance.
+// Implements the count sketch: it adds up the elements in a small table, at positions given by hashes, and estimates
+// them from the table. Only one thread at a time uses an instance.
 
 internal import Kernels
 public import Platform
 
-/// A table of `rows` x `width` floats. In each row, a hash gives every element a sign and a column, and adds it there with that sign.
+/// A table of `rows` x `width` floats. In each row, a hash gives every element a sign and a column, and adds it there
+/// with that sign.
 ///
 /// The sketch is from Charikar, Chen and Farach-Colton 2002; Ivkin et al. 2019 use it for gradients.
 ///
-/// An element is estimated as the median over the rows of its sign times its column. In one row the estimate is the element plus the other elements
-/// of its column with random signs, so its mean is the element and its variance at most |y|^2 / width. The element's own sign flips the errors of all
-/// rows together and leaves their distribution unchanged, so the median of any number of rows is unbiased too (for an even number, the mean of the
-/// two in the middle). Half of the rows have an error at least as large as the median's, so E|Q(y) - y|^2 <= rows / ceil(rows / 2) * (d - 1) / width
-/// * |y|^2. That is never more than twice the bound of one row, and large errors are rare.
+/// Each row gives an estimate of an element: its sign times the entry in its column. The final estimate is the median
+/// over the rows.
 ///
-/// With `recover=top-k` only the k largest estimates are kept; ties go to the lowest index. That is biased, and there is no bound for every y. It
-/// finds the heavy hitters of a vector that has them.
+/// The estimate of one row is the element plus the other elements of its column, with random signs. So it is unbiased,
+/// and its variance is at most |y|^2 / width. The element's own sign flips the errors of all rows together and leaves
+/// their distribution unchanged, so the median of any number of rows is unbiased too (for an even number, the mean of
+/// the two in the middle). Half of the rows have an error at least as large as the median's, so E|Q(y) - y|^2 <= rows /
+/// ceil(rows / 2) * (d - 1) / width * |y|^2. That is never more than twice the bound of one row, and large errors are
+/// rare.
+///
+/// With `recover=top-k` only the k largest estimates are kept; ties go to the lowest index. That is biased, and there
+/// is no bound for every y. It finds the heavy hitters of a vector that has them.
 ///
 /// The hashes depend on the draw's seed and step, not on its rank.
 ///
-/// **Aggregation.** The sum of several vectors' tables is the table of their sum. Workers with the same seed and step therefore sum their tables, 4
-/// rows width bytes each, and recover the sum of the vectors. The residual for error feedback is v_n minus the result.
+/// **Aggregation.** The sum of several vectors' tables is the table of their sum. Workers with the same seed and step
+/// therefore sum their tables, 4 rows width bytes each, and recover the sum of the vectors. The residual for error
+/// feedback is v_n minus the result.
 ///
-/// Encoded form: `CodecHeader` (setting: rows), then seed and step as 64-bit integers, then the table in float32, row by row.
+/// Encoded form: `CodecHeader` (setting: rows), then seed and step as 64-bit integers, then the table in float32, row
+/// by row.
 @_documentation(visibility: internal)
 public final class CountSketchCodec: SummedCodec {
     public static let facts = CodecFacts(
@@ -140,7 +147,7 @@ public final class CountSketchCodec: SummedCodec {
     public var roundCounts: [Int] { [tableCount] }
     public var feedsBackOwnContribution: Bool { false }
 
-    /// Writes the table of the vector.
+    /// Writes the vector's sketch table to `floats`.
     public func contribute(
         _ vector: Span<Float>, to round: Int, share: Float, draw: CodecDraw, floats table: inout MutableSpan<Float>
     ) throws(CodecError) {

@@ -4,15 +4,16 @@
 internal import Kernels
 package import Platform
 
-/// Rotates each bucket at random, which makes its floats nearly normal, and rounds them to the best levels for normal
-/// numbers. So the relative error hardly depends on the input: 0.571, 0.133 and 0.0096 at 1, 2 and 4 bits.
+/// Rotates each bucket at random, which makes its floats nearly normally distributed, and rounds them to the levels
+/// that are optimal for a normal distribution. So the relative error hardly depends on the input: 0.571, 0.133 and
+/// 0.0096 at 1, 2 and 4 bits.
 ///
 /// With a uniformly random rotation, the codec would be exactly unbiased. Random signs and a Walsh-Hadamard transform
 /// are much faster, but leave a bias in buckets that a few floats dominate. As in the paper, the codec counts as
 /// unbiased. No error bound is known that holds for every vector.
 ///
-/// Encoded form: `CodecHeader` (setting: bits + 256 log2(bucket)), the seed of the signs as UInt64, then the blocks that
-/// `EdenCoder` describes.
+/// Encoded form: `CodecHeader` (setting: bits + 256 log2(bucket)), the seed of the signs as UInt64, then the blocks
+/// that `EdenCoder` describes.
 package final class EdenCodec: ResizableCodec {
     package static let facts = CodecFacts(
         name: "eden", number: 17, summary: "floats rounded to 2^bits levels after a random rotation",

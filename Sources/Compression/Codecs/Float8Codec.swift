@@ -4,11 +4,12 @@
 package import Kernels
 package import Platform
 
-/// 8-bit floats, times a scale for each bucket that maps its largest magnitude to the largest number of the format.
+/// Encodes each element as an 8-bit float. Each bucket has a scale, which maps the bucket's largest magnitude to the
+/// largest number of the format.
 ///
 /// Without a scale, the bytes are those of PyTorch's `float8_e4m3fn` and `float8_e5m2`, except that a float beyond the
-/// format becomes its largest number. That makes stochastic rounding biased. With a scale, its mean is right to 2^-16
-/// of a step.
+/// format becomes its largest number. That makes stochastic rounding biased. With a scale, its bias is at most 2^-16 of
+/// a step.
 ///
 /// Encoded form: `CodecHeader` (setting: bucket / 32, or 0 for the whole vector; bit 14 alone for no scale; bit 15 for
 /// E5M2), then the buckets that `Float8Coder` describes. The message does not say how floats were rounded.
@@ -114,7 +115,8 @@ package final class Float8Codec: ResizableCodec {
         return sum * (1 + 0x1p-10)
     }
 
-    /// The largest step up to `limit`, or half of it for nearest rounding; nil if floats up to `limit` are clipped.
+    /// The largest gap between neighbouring numbers of the format up to `limit`, or half of it for nearest rounding;
+    /// nil if floats up to `limit` are clipped.
     package func largestError(within limit: Double) -> Double? {
         let largest = Double(coder.format.largest)
         guard limit <= (coder.scaling == .unscaled ? largest : Double(Float.greatestFiniteMagnitude)) else {

@@ -6,12 +6,14 @@ public import Platform
 
 /// IEEE float16 (`fp16`) or bfloat16 (`bf16`), 2 bytes per float.
 ///
-/// Encoded form: `CodecHeader` (setting 0); for `fp16` an exponent e as UInt16, 0 ... 112; then d 16-bit floats, where h represents h * 2^e. The
-/// exponent is 0 unless a magnitude exceeds 65504, the largest float16. Then it is the smallest exponent that makes all floats fit, so that large
-/// floats are not clipped. The message does not say how floats were rounded.
+/// Encoded form: `CodecHeader` (setting 0); for `fp16` an exponent e as UInt16, 0 ... 112; then d 16-bit floats, where
+/// h represents h * 2^e. The exponent is 0 unless a magnitude exceeds 65504, the largest float16. Then it is the
+/// smallest exponent that makes all floats fit, so that large floats are not clipped. The message does not say how
+/// floats were rounded.
 ///
-/// Stochastic rounding is unbiased with two exceptions. With `fp16`, the mean of magnitudes below 2^(e-14) is right to 2^-14 of a step. A float
-/// beyond the largest number of the format times 2^e becomes that number; only floats within 1/128 of the largest float32 are that large.
+/// Stochastic rounding is unbiased with two exceptions. With `fp16`, magnitudes below 2^(e-14) have a bias of at most
+/// 2^-14 of a step. A float beyond the largest number of the format times 2^e becomes that number; only floats within
+/// 1/128 of the largest float32 are that large.
 @_documentation(visibility: internal)
 public final class HalfCodec: ResizableCodec {
     /// The facts of `fp16` or of `bf16`.

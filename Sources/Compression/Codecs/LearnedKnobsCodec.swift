@@ -2,14 +2,15 @@
 
 internal import Platform
 
-/// `quantize:knobs=learned`: like `QuantizeCodec`, but the knobs move to where the floats of a bucket are.
+/// `quantize:knobs=learned`: like `QuantizeCodec`, but the quantization values (the book's "knobs") are fitted to the
+/// floats of each bucket.
 ///
 /// The knobs begin evenly spaced, and no move increases the mean squared error, so the bound of even knobs holds. For
 /// stochastic rounding the two outer knobs stay, which keeps the codec unbiased (Zhang et al. 2017). For nearest
 /// rounding the moves are those of Lloyd's algorithm.
 ///
-/// Encoded form: `CodecHeader` (setting: 256 + bits), the bucket length as UInt32, then for each bucket its 2^bits knobs
-/// as float32 and its codes as one string of bits, the lowest bit of a byte first, padded with zeros.
+/// Encoded form: `CodecHeader` (setting: 256 + bits), the bucket length as UInt32, then for each bucket its 2^bits
+/// knobs as float32 and its codes as one string of bits, the lowest bit of a byte first, padded with zeros.
 final class LearnedKnobsCodec: Codec {
     private static let sweeps = 8
 
@@ -91,7 +92,7 @@ final class LearnedKnobsCodec: Codec {
         return offset
     }
 
-    /// Fits `knobs` to the ascending floats of a bucket.
+    /// Fits `knobs` to the floats of a bucket, which must be sorted in ascending order.
     private func learn(from x: Span<Float>) {
         let low = Double(x[0])
         let high = Double(x[x.count - 1])
@@ -103,8 +104,8 @@ final class LearnedKnobsCodec: Codec {
         }
     }
 
-    /// Moves each inner knob to the place between its neighbours a and b where the variance of rounding is smallest.
-    /// Of the floats between them, sum (b - x) / (b - a) lie below that place.
+    /// Moves each inner knob to the position between its neighbours a and b that minimises the variance of rounding.
+    /// That position is a quantile of the floats x between a and b: sum (b - x) / (b - a) of them lie below it.
     private func moveToQuantiles(_ x: Span<Float>) {
         for k in 1..<knobs.count - 1 {
             let (a, b) = (knobs[k - 1], knobs[k + 1])
@@ -172,7 +173,8 @@ final class LearnedKnobsCodec: Codec {
         }
     }
 
-    /// The number of indices in 0..<count for which `holds` is true. These must come first.
+    /// Returns the number of indices in 0..<count for which `holds` is true. They must all precede those for which it
+    /// is false.
     private static func leading(_ count: Int, where holds: (Int) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {

@@ -4,22 +4,23 @@
 internal import Kernels
 public import Platform
 
-/// Approximates the vector, arranged as a matrix, by a matrix of rank r that one step of subspace iteration finds.
+/// Arranges the vector as a matrix, and approximates it with rank r by one step of subspace iteration.
 ///
-/// M is the vector as a matrix of `rows` x `columns`, row by row and padded with zeros. With Q from an earlier step, P = orthonormalised M Q. Then
-/// the new Q = transposed(M) P, and the result is P transposed(Q).
+/// M is the vector as a matrix of `rows` x `columns`, row by row and padded with zeros. With Q from an earlier step, P
+/// = orthonormalised M Q. Then the new Q = transposed(M) P, and the result is P transposed(Q).
 ///
 /// The codec is biased. The result is the projection of M on the span of P, so E|Q(y) - y|^2 <= |y|^2, and there is no
 /// better bound for every y. The codec works well with `ErrorFeedback`, and if M is near a matrix of low rank.
 ///
-/// With `start=warm`, Q starts from the previous call. An encoding then depends on all vectors that this instance encoded before, and two instances
-/// agree only if they encoded the same ones. With `start=random` it depends on the vector and on the draw's seed and step. The draw's rank is
-/// ignored, so that workers with the same seed start alike.
+/// With `start=warm`, Q starts from the previous call. An encoding then depends on all vectors that this instance
+/// encoded before, and two instances agree only if they encoded the same ones. With `start=random` it depends on the
+/// vector and on the draw's seed and step. The draw's rank is ignored, so that workers with the same seed start alike.
 ///
-/// **Aggregation.** Both products are linear in M, so workers sum them instead of compressed vectors: P in the first round, and Q for the mean P in
-/// the second. Afterwards all workers have the same approximation of the mean vector and the same start for the next step. This takes 4 r
-/// (rows + columns) bytes in two rounds, for any N. The residual of worker n is v_n - P transposed(Q_n) with its own Q_n. The mean of these residuals
-/// is the mean of the v_n minus the result, as in PowerSGD, but no residual keeps what distinguishes its worker's data from the others'.
+/// **Aggregation.** Both products are linear in M, so workers sum them instead of compressed vectors: P in the first
+/// round, and Q for the mean P in the second. Afterwards all workers have the same approximation of the mean vector and
+/// the same start for the next step. This takes 4 r (rows + columns) bytes in two rounds, for any N. The residual of
+/// worker n is v_n - P transposed(Q_n) with its own Q_n. The mean of these residuals is the mean of the v_n minus the
+/// result, as in PowerSGD, but the differences between the workers' data do not accumulate in the residuals.
 ///
 /// Encoded form: `CodecHeader` (setting r), then P and Q in float32, vector by vector: 4 r rows and 4 r columns bytes.
 @_documentation(visibility: internal)
@@ -137,7 +138,7 @@ public final class LowRankCodec: SummedCodec {
         }
     }
 
-    /// Also keeps Q as the start of the next step.
+    /// Decodes the summed factors into `vector`, and keeps Q as the start of the next step.
     public func recover(
         from floats: inout MutableSpan<Float>, share: Float, draw: CodecDraw, into vector: inout MutableSpan<Float>
     ) throws(CodecError) {
@@ -250,8 +251,8 @@ public final class LowRankCodec: SummedCodec {
 }
 
 extension LowRankCodec: ShapedCodec, LayeredCodec {
-    /// The first axis longer than 1 becomes the rows, and all later axes the columns, as in PowerSGD. Nil for a vector, and
-    /// if `rows` is set.
+    /// Returns the codec for a tensor of this shape. As in PowerSGD, the first axis longer than 1 becomes the rows, and
+    /// all later axes the columns. Returns nil for a one-dimensional tensor, or if the user has set `rows`.
     private func ofMatrix(_ shape: [Int]) throws(InputError) -> LowRankCodec? {
         let extents = shape.filter { $0 > 1 }
         guard request.rows == nil, extents.count > 1 else { return nil }
@@ -260,7 +261,7 @@ extension LowRankCodec: ShapedCodec, LayeredCodec {
 
     func shaped(_ shape: [Int]) throws(InputError) -> any Codec { try ofMatrix(shape) ?? self }
 
-    /// A model without a matrix stays folded.
+    /// Returns a codec that factors each matrix of a model separately; nil if the model has no matrix.
     public func layered(_ shapes: [[Int]]) throws(InputError) -> (any Codec)? {
         let matrices = try shapes.map(ofMatrix)
         if matrices.allSatisfy({ $0 == nil }) { return nil }
@@ -269,8 +270,8 @@ extension LowRankCodec: ShapedCodec, LayeredCodec {
     }
 }
 
-/// Several arrays of floats in one block. A large block has its own pages. A small one comes from the heap, because
-/// there may be many: a codec that `hasMemory` has an instance for every place that compresses.
+/// Several arrays of floats in one allocation. A large one gets its own pages. A small one comes from the heap, because
+/// there may be many: a codec that `hasMemory` needs one instance for each vector that a rank compresses.
 @safe private final class FactorMemory {
     @safe struct Factor {
         let pointer: UnsafeMutablePointer<Float>
@@ -280,7 +281,7 @@ extension LowRankCodec: ShapedCodec, LayeredCodec {
     private let pages: PageBuffer<Float>?
     private let base: UnsafeMutablePointer<Float>
     private let counts: [Int]
-    /// With fewer floats, pages would be mostly empty.
+    /// Smaller allocations use the heap, because their pages would be mostly empty.
     private static let fewestInPages = 16_384
 
     init(_ counts: [Int]) throws(InputError) {

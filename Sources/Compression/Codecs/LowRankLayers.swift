@@ -2,18 +2,19 @@
 
 internal import Platform
 
-/// `low-rank` for a model with several tensors. Vectors, and matrices that their factors would not shorten, travel whole.
+/// `low-rank` for a model with several tensors. Vectors are sent uncompressed, and so are matrices that are no larger
+/// than their factors.
 ///
-/// Encoded form: the messages of the tensors, one after the other. In an aggregation, the first round has all P, and the
-/// second all Q and the whole tensors.
+/// Encoded form: the messages of the tensors, one after the other. In an aggregation, the first round has all P, and
+/// the second all Q and the uncompressed tensors.
 final class LowRankLayers: SummedCodec {
     private struct Tensor {
         let codec: any Codec
-        /// Nil if the tensor travels whole.
+        /// The codec that factors the tensor; nil if it is sent uncompressed.
         let factors: LowRankCodec?
-        /// Its places in the vector and in a message.
+        /// The tensor's range in the vector, and its range in a message.
         let floats, bytes: Range<Int>
-        /// Its places within the two rounds.
+        /// The tensor's ranges in the first and in the second round of an aggregation.
         let p, q: Range<Int>
     }
 
@@ -117,7 +118,7 @@ final class LowRankLayers: SummedCodec {
         }
     }
 
-    /// Lets `body` change a matrix's floats of both rounds as if they were adjacent.
+    /// Passes the factors P and Q of one matrix to `body` as one contiguous buffer, which `body` may change.
     private func withPair(
         of tensor: Tensor, in floats: inout MutableSpan<Float>,
         _ body: (inout MutableSpan<Float>) throws(CodecError) -> Void
@@ -130,7 +131,7 @@ final class LowRankLayers: SummedCodec {
         for i in own.indices { floats[i + (i < split ? p : q)] = own[i] }
     }
 
-    /// The error with its index in the whole vector.
+    /// Converts the index in a tensor's error to an index in the whole vector.
     private static func placed(_ error: CodecError, in tensor: Tensor) -> CodecError {
         guard case .notFinite(let index, let value) = error else { return error }
         return .notFinite(index: tensor.floats.lowerBound + index, value: value)

@@ -8,14 +8,16 @@ public import Platform
 ///
 /// If 2^e <= |x| < 2^(e + 1), the result is 2^(e + 1) with probability |x| / 2^e - 1, and otherwise 2^e.
 ///
-/// A float takes 9 bits. The rounding is unbiased to the last bit of the draw, because the 23 bits of the fraction are
-/// the probability of rounding up. The variance of an element is at most x^2 / 8. That includes denormals: a vector
-/// that has some is encoded times 2^23. Only if the same vector also has floats above 2^104 are denormals rounded to 0
-/// or 2^-126, with a standard deviation of at most 2^-127 each. Above 2^127 the next power of two is not a float. The
+/// A float takes 9 bits. The rounding is exactly unbiased, because the 23 bits of the fraction are the probability of
+/// rounding up. The variance of an element is at most x^2 / 8. That includes denormals: a vector that has some is
+/// multiplied by 2^23 before encoding.
+///
+/// There are two edge cases. If a vector has both denormals and floats above 2^104, its denormals are rounded to 0 or
+/// 2^-126, with a standard deviation of at most 2^-127 each. Above 2^127 the next power of two is not a float. The
 /// largest float replaces it, and the bias is at most half an ulp.
 ///
-/// Encoded form: `CodecHeader` (setting 0), then as UInt32 the power of two by which the floats were multiplied, 0 or 23, then d + ceil(d / 8) bytes
-/// as `NaturalCoder` describes.
+/// Encoded form: `CodecHeader` (setting 0), then as UInt32 the power of two by which the floats were multiplied, 0 or
+/// 23, then d + ceil(d / 8) bytes as `NaturalCoder` describes.
 @_documentation(visibility: internal)
 public final class NaturalCodec: ResizableCodec {
     public static let facts = CodecFacts(

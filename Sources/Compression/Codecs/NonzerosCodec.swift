@@ -3,7 +3,8 @@
 internal import Kernels
 public import Platform
 
-/// The nonzero elements and their places, or all elements if that takes fewer bytes. Lossless, but a negative zero may become positive.
+/// Sends the nonzero elements and their indices, or all elements if that takes fewer bytes. Lossless, but a negative
+/// zero may become positive.
 ///
 /// Averaging with this codec is a sparse AllReduce: sums of sparse vectors have more nonzeros, so their messages are
 /// longer (footnote of section 2.1.2). If this is the first codec of a composition, the message always has the sparse

@@ -55,12 +55,13 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     public let bucket: Int
     public let layout: Layout
     private var message: LevelMessage
-    /// For the Elias layout: the message in the dense layout, and the levels of a part of a bucket.
+    /// Workspace for the Elias layout: a message in the dense layout, and the unpacked levels of part of a bucket.
     private let dense: PageBuffer<UInt8>
     private let some: PageBuffer<Float>
     private let tables = EliasTables()
 
-    /// Uses 1 ... 32,767 `levels`. `bucket` floats share a norm: 1 ... 2^32 - 1, or 0 for the whole vector. Multiples of 512 are fastest.
+    /// `levels` must be in 1 ... 32,767. `bucket` is the number of floats that share a norm: 1 ... 2^32 - 1, or 0 for
+    /// the whole vector. Multiples of 512 are fastest.
     public init(
         count: Int, levels: Int = 127, bucket: Int = 512, layout: Layout = .dense, instructions: InstructionSet = .best
     ) throws(InputError) {
@@ -98,8 +99,8 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
     public var isUnbiased: Bool { true }
     public var relativeErrorBound: Double? { bound(min(message.quantizer.bucket, count)) }
 
-    /// Exact for the dense layout. For the Elias layout it is the largest possible size, to within a few bits: no level
-    /// is 0, and the levels are as large as the norm allows.
+    /// The size of a message, exact for the dense layout. For the Elias layout it is the worst case, to within a few
+    /// bits: no level is 0, and the levels are as large as the norm allows.
     public var maximumEncodedBytes: Int {
         layout == .dense ? message.byteCount : bitsOffset + (maximumBits + 7) / 8
     }
@@ -168,9 +169,10 @@ public final class QSGDCodec: FusedFeedbackCodec, ResizableCodec {
             + (rest == 0 ? 0 : EliasLevels.maximumBits(count: rest, levels: levels))
     }
 
-    /// Converts the message from the dense layout, and returns its length.
+    /// Converts the message from the dense layout to the Elias layout, and returns its length.
     private func writeElias(into bytes: inout MutableRawSpan) throws(CodecError) -> Int {
-        // The step of a norm that was clipped to the largest float. `maximumBits` is valid only for smaller steps.
+        // A bucket reaches this step only if its norm overflowed and was clipped. `maximumBits` holds only for smaller
+        // steps.
         let limit = (Float.greatestFiniteMagnitude / Float(levels)).nextDown
         let length: Int? = unsafe bytes.withUnsafeMutableBytes { bytes in
             let start = bytes.baseAddress!

@@ -4,14 +4,16 @@
 internal import Kernels
 public import Platform
 
-/// Rounds every float of a bucket to one of 2^bits evenly spaced values from the bucket's smallest float to its largest (eq. 3.1). The book calls
-/// these values knobs.
+/// Rounds every float of a bucket to one of 2^bits evenly spaced values from the bucket's smallest float to its largest
+/// (eq. 3.1). The book calls these values knobs.
 ///
-/// Encoded form: `CodecHeader` (setting: the bits), the bucket length as UInt32 (0: the whole vector), then the buckets one after the other, each
-/// 8 + ceil(bits * n / 8) bytes for its n floats, as `Quantizer` describes. The message does not say how floats were rounded.
+/// Encoded form: `CodecHeader` (setting: the bits), the bucket length as UInt32 (0: the whole vector), then the buckets
+/// one after the other, each 8 + ceil(bits * n / 8) bytes for its n floats, as `Quantizer` describes. The message does
+/// not say how floats were rounded.
 ///
-/// A draw uses 16 random bits per float. The bias is therefore at most 2^-17 of a step, plus a float32 rounding error
-/// of 2^-22 of the bucket's largest magnitude. Nearest rounding is accurate to 2^-16 of a step, and rounds ties up.
+/// Stochastic rounding uses 16 random bits per float. The bias is therefore at most 2^-17 of a step, plus a float32
+/// rounding error of 2^-22 of the bucket's largest magnitude. Nearest rounding is accurate to 2^-16 of a step, and
+/// rounds ties up.
 @_documentation(visibility: internal)
 public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     public static let facts = CodecFacts(
@@ -42,7 +44,8 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     private var header: CodecHeader
     static let headerBytes = CodecHeader.byteCount + 4
 
-    /// Uses 1 ... 16 `bits` per float. `bucket` floats share a range: 1 ... 2^32 - 1, or 0 for the whole vector. Multiples of 512 are fastest.
+    /// `bits` per float must be in 1 ... 16. `bucket` is the number of floats that share a minimum and a maximum: 1 ...
+    /// 2^32 - 1, or 0 for the whole vector. Multiples of 512 are fastest.
     public init(
         count: Int, bits: Int = 8, bucket: Int = 512, rounding: Rounding = .stochastic,
         instructions: InstructionSet = .best
@@ -82,19 +85,19 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
     public var hasFixedSize: Bool { true }
     public var isUnbiased: Bool { rounding == .stochastic }
 
-    /// (B - 2) / (2 (2^bits - 1)^2) for buckets of B floats.
+    /// The bound is (B - 2) / (2 (2^bits - 1)^2) for buckets of B floats.
     ///
-    /// A float's mean squared error is at most Delta^2/4, where Delta is the distance between knobs. (max - min)^2 is at most 2 |y|^2, and the
-    /// smallest and the largest float are knobs themselves. For denormals the error may be four times as large, because their step is rounded up to a
-    /// multiple of the smallest float.
+    /// A float's mean squared error is at most Delta^2/4, where Delta is the distance between knobs (the quantization
+    /// values). (max - min)^2 is at most 2 |y|^2, and the smallest and the largest float have no error. For denormals
+    /// the error may be four times as large, because their step is rounded up to a multiple of the smallest float.
     public var relativeErrorBound: Double? {
         let size = Double(min(quantizer.bucket, count))
         let levels = Double(1 << bits - 1)
         return Self.addingFloatRounding((max(0, size - 2) / (2 * levels * levels)), squares: size)
     }
 
-    /// The sum of (x - c)(c' - x) over all floats, where c and c' are the knobs on either side. For nearest rounding,
-    /// the sum of the squared distances to the nearer knob.
+    /// The expected squared error: the sum of (x - c)(c' - x) over all floats x, where c and c' are the quantization
+    /// values on either side of x. For nearest rounding, it is the sum of the squared distances to the nearer value.
     public func errorBound(for vector: Span<Float>) -> Double? {
         var sum = 0.0
         var squares = 0.0
@@ -115,7 +118,8 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
         return Self.addingFloatRounding(sum, squares: squares)
     }
 
-    /// The distance between knobs, or half of it for nearest rounding, plus the rounding of float32.
+    /// The distance between quantization values, or half of it for nearest rounding, plus the rounding error of
+    /// float32.
     public func largestError(within limit: Double) -> Double? {
         let step = 2 * limit / Double(1 << bits - 1)
         return (rounding == .nearest ? step / 2 : step) + 0x1p-16 * step + 0x1p-22 * limit
@@ -155,7 +159,8 @@ public final class QuantizeCodec: FusedFeedbackCodec, ResizableCodec {
                 }
             }
         }
-        // The residual now holds v.
+        // After a failure, `residual` holds the sum vector + scale * residual, so the error names an element of that
+        // sum.
         if let nonFiniteIndex { throw .notFinite(in: residual.span, from: nonFiniteIndex) }
         return maximumEncodedBytes
     }

@@ -1,5 +1,4 @@
-// Implements random-k, which sends k elements at places that follow from the draw. Only one thread at a time uses an
-// instance.
+// Implements random-k, which sends k elements at random indices. Only one thread at a time uses an instance.
 
 internal import Kernels
 public import Platform
@@ -7,15 +6,16 @@ public import Platform
 /// Keeps exactly k elements, each with probability k/d, and multiplies them by d/k, which makes the codec unbiased.
 /// Messages contain only the values and the draw.
 ///
-/// E|Q(y) - y|^2 = (d/k - 1) |y|^2. With the scale `none`, kept elements are not multiplied; that is biased, and
-/// E|Q(y) - y|^2 = (1 - k/d) |y|^2. k is a given number or ceil(fraction * d), at least 1 and at most d. The places are
+/// E|Q(y) - y|^2 = (d/k - 1) |y|^2. With the scale `none`, kept elements are not multiplied; that is biased, and E|Q(y)
+/// - y|^2 = (1 - k/d) |y|^2. k is a given number or ceil(fraction * d), at least 1 and at most d. The indices are
 /// stratified (see `StratifiedPlaces`). The codec reads only the elements that it draws, so it does not notice others
 /// that are not finite.
 ///
-/// Encoded form, 28 + 4 k bytes: `CodecHeader` (setting 0, or 1 for the scale `none`), the draw's seed (UInt64), rank (UInt32) and step (UInt64),
-/// then the kept float32, before scaling, in the order of the draw.
+/// Encoded form, 28 + 4 k bytes: `CodecHeader` (setting 0, or 1 for the scale `none`), the draw's seed (UInt64), rank
+/// (UInt32) and step (UInt64), then the kept float32, before scaling, in the order of the draw.
 ///
-/// **Aggregation.** Decoding is linear in the values, so workers with the same draw sum their kept values, 4 k bytes each, and send no places.
+/// **Aggregation.** Decoding is linear in the values, so workers with the same draw sum their kept values, 4 k bytes
+/// each, and send no indices.
 @_documentation(visibility: internal)
 public final class RandomKCodec: Sparsifier, SummedCodec {
     public static let facts = CodecFacts(

@@ -25,7 +25,8 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
     public let bucket: Int
     private var message: LevelMessage
 
-    /// `bucket` floats share a scale: 1 ... 2^32 - 1, or 0 for the whole vector. Multiples of 512 are fastest.
+    /// `bucket` is the number of floats that share a scale: 1 ... 2^32 - 1, or 0 for the whole vector. Multiples of 512
+    /// are fastest.
     public init(count: Int, bucket: Int = 512, instructions: InstructionSet = .best) {
         self.count = count
         self.bucket = bucket
@@ -51,7 +52,8 @@ public final class TernaryCodec: FusedFeedbackCodec, ResizableCodec {
     public var hasFixedSize: Bool { true }
     public var isUnbiased: Bool { true }
 
-    /// (sqrt(n) - 1) / 2 for buckets of n floats. The worst case is one float m and n - 1 floats m / (sqrt(n) + 1).
+    /// The bound is (sqrt(n) - 1) / 2 for buckets of n floats. In the worst case, one float equals m and the other n -
+    /// 1 equal m / (sqrt(n) + 1).
     public var relativeErrorBound: Double? {
         (max(1, Double(min(message.quantizer.bucket, count)).squareRoot()) - 1) / 2
     }

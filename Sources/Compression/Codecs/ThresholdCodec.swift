@@ -33,7 +33,7 @@ public final class ThresholdCodec: PlaceListSparsifier {
     let header: CodecHeader
     private var selector: MagnitudeSelector
 
-    /// The threshold is greater than 0.
+    /// The threshold must be greater than 0.
     public init(count: Int, threshold: Threshold = .rootMeanSquares(2), instructions: InstructionSet = .best)
         throws(InputError)
     {
@@ -96,7 +96,8 @@ public final class ThresholdCodec: PlaceListSparsifier {
         try decodeValues(bytes, adding: true, scale: scale, into: &vector)
     }
 
-    /// The magnitude that elements of x must reach. It is infinite if x is not finite, so that the non-finite elements are chosen.
+    /// The magnitude that elements of x must reach to be kept. If x has a non-finite element, the result is infinite,
+    /// so that only such elements are selected.
     private func limit(for x: UnsafePointer<Float>) -> Float {
         switch threshold {
         case .magnitude(let value): return max(value, .leastNonzeroMagnitude)

@@ -3,13 +3,13 @@
 internal import Kernels
 public import Platform
 
-/// Keeps exactly the k elements of largest magnitude, unchanged. Of equal ones, the first are kept. The codec is
-/// biased.
+/// Keeps exactly the k elements of largest magnitude, unchanged. Ties go to the lowest index. The codec is biased.
 ///
 /// k is a given number or ceil(fraction * d), at least 1 and at most d. |Q(y) - y|^2 <= (1 - k/d) |y|^2 for every y.
 ///
-/// Encoded form, 8 + 4 b + 6 k bytes for b = ceil(d/65536) blocks: `CodecHeader` (setting 0); for each block of 65,536 elements the number of
-/// elements kept, as a UInt32; the places within their blocks as UInt16, ascending in each block; then the kept float32 in the same order.
+/// Encoded form, 8 + 4 b + 6 k bytes for b = ceil(d/65536) blocks: `CodecHeader` (setting 0); for each block of 65,536
+/// elements the number of elements kept, as a UInt32; the indices within their blocks as UInt16, ascending in each
+/// block; then the kept float32 in the same order.
 @_documentation(visibility: internal)
 public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
     public static let facts = CodecFacts(
@@ -72,8 +72,8 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
         try encodeValues(vector, draw: draw, into: &bytes)
     }
 
-    /// The feedback buffer holds v and the threshold that selected the kept elements. Setting the kept elements to zero
-    /// right away would take a second pass.
+    /// The feedback buffer holds v = gradient + residual and the threshold that selected the kept elements. They are
+    /// set to zero later, because doing so right away would take a second pass.
     public var feedbackCount: Int { selector.feedbackCount }
 
     public func encode(
@@ -134,12 +134,13 @@ public final class TopKCodec: PlaceListSparsifier, FusedFeedbackCodec {
 /// Returns ceil(fraction * count), at least 1 unless `count` is 0.
 func elements(_ fraction: Double, of count: Int) -> Int {
     precondition(fraction > 0 && fraction <= 1, "a fraction of \(fraction)")
-    // 0.07 of 100 is 7, although 0.07 as a double times 100 is slightly more.
+    // 0.07 * 100 must give 7, although the product of the doubles is slightly larger.
     let product = fraction * Double(count)
     return min(count, max(1, Int((product - product.ulp).rounded(.up))))
 }
 
-/// Returns the number of places at the start of `bytes`, in the format of `SparseSelection`. Throws if no encoder can have written them.
+/// Returns the number of indices listed at the start of `bytes`, in the format of `SparseSelection`. Throws if the list
+/// is invalid.
 func readSparsePlaces(_ bytes: UnsafeRawBufferPointer, offset: Int, count: Int) throws(CodecError) -> Int {
     guard count > 0 else { return 0 }
     let head = SparseSelection.placeBytes(count: count, kept: 0)

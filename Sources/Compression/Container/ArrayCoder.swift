@@ -1,17 +1,17 @@
-// Encodes arrays to containers and decodes them, between buffers of the caller. Only one thread at a time uses an
-// instance.
+// Encodes the caller's arrays to containers and decodes them, in buffers that the caller provides. Only one thread at a
+// time uses an instance.
 
 package import Platform
 
 /// A codec for containers of one tensor. It keeps its workspaces for the latest shape, and copies no payload.
 package final class ArrayCoder {
-    /// The name of a container in errors.
+    /// How error messages refer to a container.
     private static let place = "the encoded bytes"
 
     private let configuration: CodecConfiguration
     private let hasFeedback: Bool
     private var encoder: (shape: [Int], codec: any Codec, name: String?)?
-    /// Made by the first encoding. From then on the shape is fixed.
+    /// The state of error feedback, created by the first encoding. After that, the shape cannot change.
     private var feedback: ErrorFeedback?
     private var decoder: (name: String, codec: any Codec)?
 
@@ -36,15 +36,17 @@ package final class ArrayCoder {
         return shape.reduce(1, *)
     }
 
-    /// The room that `encode` needs for an array of this shape.
+    /// The size of the buffer that `encode` needs for an array of this shape, in bytes.
     package func maximumBytes(shape: [Int]) throws(InputError) -> Int {
         let codec = try codec(for: shape)
         return head(payloadBytes: 0).count + codec.maximumEncodedBytes + TensorContainer.end(CRC32()).count
     }
 
-    /// Writes the container of a row-major array, and returns its length. `stepSize` is for error feedback, and above 0.
+    /// Writes the container of a row-major array, and returns its length. `stepSize` is used by error feedback, and
+    /// must be above 0.
     ///
-    /// Throws `InputError` if the shape or the room does not suit the codec, and `CodecError` if it refuses the values.
+    /// Throws `InputError` if the shape or the size of the buffer does not suit the codec, and `CodecError` if the
+    /// codec rejects the values.
     package func encode(
         _ values: Span<Float>, shape: [Int], draw: CodecDraw, stepSize: Double,
         into bytes: UnsafeMutableRawBufferPointer
@@ -55,7 +57,8 @@ package final class ArrayCoder {
         }
         let (codec, start) = (try codec(for: shape), head(payloadBytes: 0).count)
         if hasFeedback && feedback == nil { feedback = try ErrorFeedback(codec) }
-        // Some codecs read only the elements that they draw. The others would stay in the residual.
+        // Some codecs read only the elements that they sample. A non-finite value among the others would stay in the
+        // residual.
         if hasFeedback && !codec.checksEveryElement, let i = values.indices.first(where: { !values[$0].isFinite }) {
             feedback?.reset()
             throw CodecError.notFinite(index: i, value: values[i])
@@ -76,7 +79,8 @@ package final class ArrayCoder {
         return start + length + end.count
     }
 
-    /// Copies what error feedback will add to the next array. Throws if there is no residual of that length.
+    /// Copies the residual, which error feedback will add to the next array. Throws if there is no residual of that
+    /// length.
     package func copyResidual(to residual: UnsafeMutableBufferPointer<Float>) throws(InputError) {
         guard hasFeedback else { throw InputError(at: "the codec", "has no error feedback") }
         guard let feedback else { return unsafe residual.update(repeating: 0) }
@@ -96,12 +100,14 @@ package final class ArrayCoder {
         encoder = nil
         try Self.requireMemory(floats: count)
         let codec = try configuration.makeCodec(shape: shape)
-        // The names of some codecs are not valid settings for an empty vector.
+        // Store no codec name for an empty array: the name could include settings that are invalid when it is parsed
+        // again.
         encoder = (shape, codec, count == 0 ? nil : codec.name)
         return codec
     }
 
-    /// A workspace can be as large as the array. To ask for the free memory takes longer than to encode a small array.
+    /// Throws if a workspace as large as the array does not fit into memory. Small arrays are not checked, because
+    /// querying the free memory takes longer than encoding them.
     private static func requireMemory(floats: Int) throws(InputError) {
         guard floats >= 1 << 24 else { return }
         var estimate = MemoryEstimate()
@@ -118,8 +124,10 @@ package final class ArrayCoder {
 
     // MARK: Decoding
 
-    /// The shape of the array in a container. The checksum is compared only where that takes far less time than to
-    /// write the array, which is also where damage could make the caller allocate much.
+    /// Returns the shape of the array in a container.
+    ///
+    /// The checksum is verified only if the array is empty or far larger than the container. The check is then cheap,
+    /// and a damaged shape could make the caller allocate a lot of memory.
     package static func shape(of bytes: RawSpan) throws(InputError) -> [Int] {
         let entry = try TensorContainer(parsing: bytes, name: place, comparesChecksum: false).onlyEntry()
         if entry.count == 0 || entry.count / 256 > bytes.byteCount {

@@ -24,7 +24,7 @@ struct CRC32 {
     }
 
     private mutating func addByTable(_ bytes: RawSpan) {
-        // zlib starts again if it gets a null pointer.
+        // zlib resets the checksum if it gets a null pointer.
         guard !bytes.isEmpty else { return }
         value = unsafe bytes.withUnsafeBytes {
             unsafe UInt32(crc32_z(uLong(value), $0.baseAddress!.assumingMemoryBound(to: UInt8.self), $0.count))

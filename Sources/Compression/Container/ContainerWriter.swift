@@ -15,9 +15,9 @@ extension [UInt8]: ByteSink {
     package mutating func write(_ bytes: RawSpan) { unsafe bytes.withUnsafeBytes { unsafe append(contentsOf: $0) } }
 }
 
-/// Writes the format that `TensorContainer` describes. After an error, the bytes so far are not a container.
+/// Writes the format that `TensorContainer` describes. After an error, the output is not a valid container.
 package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
-    /// The tensors so far.
+    /// The tensors written so far.
     package private(set) var entries: [TensorContainer.Entry] = []
     private var sink: Sink
     private let tensorCount: Int
@@ -44,7 +44,8 @@ package struct ContainerWriter<Sink: ByteSink & ~Copyable>: ~Copyable {
         guard values.count == codec.count else {
             throw CodecError.wrongCount(found: values.count, expected: codec.count)
         }
-        // The names of some codecs are not valid settings for an empty vector.
+        // Store an empty tensor without a codec, whose name could include settings that are invalid when it is parsed
+        // again.
         guard values.count > 0 else { return try append(unencoded: RawSpan(), name: name, type: "F32", shape: shape) }
         let message = try PageBuffer<UInt8>(count: codec.maximumEncodedBytes, hugePages: true)
         var space = unsafe MutableRawSpan(_unsafeStart: message.pointer, byteCount: message.count)

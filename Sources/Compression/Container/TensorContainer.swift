@@ -2,18 +2,19 @@
 
 package import Platform
 
-/// The list of tensors in a container: the bytes that hold encoded tensors with all that is needed to decode them.
+/// The table of contents of a container, a self-describing format for encoded tensors.
 ///
-/// An integer has 8 bytes, little-endian. A text is its length in bytes as an integer, then UTF-8.
+/// An integer has 8 bytes, little-endian. A string is its length in bytes as an integer, then UTF-8.
 ///
 /// | part | holds |
 /// | --- | --- |
 /// | start | the 8 bytes `RLXCODEC`, the version, the number of tensors |
-/// | each tensor | the texts name, type and codec; the number of extents, and each extent; the payload's length, and the payload |
+/// | each tensor | the strings name, type and codec; the number of extents, and each extent; the payload's length, and
+/// the payload |
 /// | end | the CRC-32 of all earlier bytes, in 4 bytes |
 ///
-/// The payload is the codec's message. If the codec is the empty text, it is the elements themselves. A last entry
-/// of the type `JSON` is not a tensor, but the metadata.
+/// The payload is the codec's message. If the codec's name is empty, the payload is the unencoded elements. If the last
+/// entry has the type `JSON`, it holds the metadata.
 package struct TensorContainer: Sendable {
     package struct Entry: Sendable, Equatable {
         package let name: String
@@ -22,7 +23,7 @@ package struct TensorContainer: Sendable {
         /// The codec with all its settings; nil if the elements are stored as they are.
         package let codec: String?
         package let shape: [Int]
-        /// The place of the payload in the container.
+        /// The byte range of the payload in the container.
         package let payload: Range<Int>
 
         /// The number of elements.
@@ -30,7 +31,7 @@ package struct TensorContainer: Sendable {
     }
 
     package let entries: [Entry]
-    /// The place of the metadata in the container; nil if it has none.
+    /// The byte range of the metadata in the container; nil if it has none.
     package let metadata: Range<Int>?
     /// The container's name in errors.
     package let name: String
@@ -75,14 +76,14 @@ package struct TensorContainer: Sendable {
         try checkEntries(in: bytes)
     }
 
-    /// Throws for mistakes of another program that wrote the container, which the checksum cannot show.
+    /// Throws if the entries are inconsistent. A faulty writer can produce such a container with a valid checksum.
     private func checkEntries(in bytes: RawSpan) throws(InputError) {
         var names: Set<String> = []
         for entry in entries {
             guard names.insert(entry.name).inserted else {
                 throw InputError(at: name, found: "two tensors \"\(entry.name)\"", expected: "each name once")
             }
-            // Zeros are left out, so that no partial product overflows.
+            // Extents of 0 count as 1, so that the check also covers every partial product.
             guard entry.shape.reduce(1, { $0.multiplied(by: max(1, $1)) }) <= Int.max / 8 else {
                 throw InputError(at: place(of: entry), found: "the shape \(entry.shape)", expected: "a smaller tensor")
             }
@@ -94,10 +95,11 @@ package struct TensorContainer: Sendable {
         }
     }
 
-    /// The place of a tensor in errors.
+    /// How error messages refer to a tensor.
     package func place(of entry: Entry) -> String { "\(name), tensor \"\(entry.name)\"" }
 
-    /// Decodes a tensor that has a codec. `bytes` are those that were parsed, and `kinds` are the known codecs.
+    /// Decodes a tensor that has a codec. `bytes` must be the container that was parsed, and `kinds` are the known
+    /// codecs.
     package func decode(
         _ entry: Entry, from bytes: RawSpan, into values: inout MutableSpan<Float>,
         of kinds: [CodecKind] = CodecKind.builtIn
@@ -161,7 +163,7 @@ private struct Fields {
         InputError(at: name, found: found, expected: "a file that is neither cut off nor damaged")
     }
 
-    /// The place of the next `count` bytes.
+    /// Skips `count` bytes, and returns their range.
     mutating func skip(_ count: Int, in bytes: RawSpan) throws(InputError) -> Range<Int> {
         guard count <= bytes.byteCount - position else {
             throw damage("the end after \(bytes.byteCount) bytes, within \(part)")

@@ -5,15 +5,15 @@ internal import Kernels
 package import Platform
 
 /// The header and the weights of a model's file. After the line `w`, each line has the weights of one feature, and the
-/// last one the intercepts.
+/// last line has the intercepts.
 package struct ModelFile {
-    /// What a Float lacks of each intercept in the file; nil if the file has only the digits of floats. The trailer
-    /// keeps them, so that a reader of floats loses nothing.
+    /// The error of rounding each intercept in the file to a Float; nil if the intercepts are floats already. The
+    /// trailer stores these remainders, so that reading the weights as floats loses nothing.
     package private(set) var interceptRemainders: [Double]?
     private let header: String
     private let columns: Int
     private var weights: [Float]
-    /// The lines whose numbers have all the digits of a Double, ascending.
+    /// The lines that are written with the full precision of a Double, in ascending order.
     private var exactLines: [Int] = []
 
     /// The file of a linear model. The intercept is the last parameter. `scales` are folded into the weights.
@@ -29,7 +29,8 @@ package struct ModelFile {
     }
 
     package init(_ model: SoftmaxModel, scales: FeatureScales? = nil) throws(InputError) {
-        // With two classes, only the joint solver has two columns.
+        // With two classes, LIBLINEAR stores two columns of weights only for the solver that trains all classes
+        // jointly.
         let loss = model.labels.count == 2 || model.oneVersusRest == .squared ? nil : model.oneVersusRest
         try self.init(
             solver: loss.map { Self.solvers[$0]! } ?? SoftmaxModel.solver, labels: model.labels,
@@ -58,7 +59,8 @@ package struct ModelFile {
             weights = Self.balanced(scales?.folded(parameters, outputs: columns) ?? parameters, columns: columns)
             return
         }
-        // Nothing may round the weights after the intercepts have made up for them.
+        // Balance the weights first. The intercepts will compensate for their rounding, so they must not be rounded
+        // again.
         let scaled = Self.balanced(parameters, columns: columns)
         weights = scales.folded(scaled, outputs: columns)
         interceptRemainders = scales.interceptRemainders(of: weights, foldedFrom: scaled, outputs: columns)

@@ -3,12 +3,13 @@
 internal import Datasets
 internal import Platform
 
-/// The lines of a model's file that hold nothing but plain numbers.
+/// A fast parser for the lines of a model file that contain only ordinary numbers.
 enum WeightLines {
     private static let chunkBytes = 256 << 10
 
-    /// Reads lines of `columns` finite numbers from `start` on, as long as the lines are such and the numbers at most
-    /// `most`. Returns the numbers, and where the first other line begins. A zero byte must end `bytes`.
+    /// Reads lines of `columns` finite numbers from `start` on. Stops at the first line of another kind, or before it
+    /// would exceed `most` numbers. Returns the numbers, and the offset of the first unread line. `bytes` must end with
+    /// a zero byte.
     static func read(_ bytes: [UInt8], from start: Int, columns: Int, most: Int) -> (weights: [Float], end: Int) {
         unsafe bytes.withUnsafeBufferPointer { bytes in
             let text = unsafe UnsafeBufferPointer(rebasing: bytes[start..<bytes.count - 1])
@@ -44,7 +45,8 @@ enum WeightLines {
         let lowBits: UInt64 = 0x7F7F_7F7F_7F7F_7F7F
         var count = unsafe text[(text.count / 8 * 8)...].count { $0 == UInt8(ascii: "\n") }
         for k in 0..<text.count / 8 {
-            // Newlines become zero bytes, and only these end up with their high bit clear.
+            // Counts the newlines in eight bytes at once: the XOR makes them zero, and only zero bytes end up with
+            // their high bit clear.
             let word = unsafe bytes.loadUnaligned(fromByteOffset: 8 &* k, as: UInt64.self) ^ 0x0A0A_0A0A_0A0A_0A0A
             count &+= (~(((word & lowBits) &+ lowBits) | word | lowBits)).nonzeroBitCount
         }
