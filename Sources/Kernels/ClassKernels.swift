@@ -18,7 +18,7 @@ public func addClassProducts(
     }
 }
 
-/// The same, and meanwhile prefetches the weights of the `count` features at `later`.
+/// Like the function above, but also prefetches the weights of the `count` features listed in `later`.
 package func addClassProducts(
     to sums: UnsafeMutablePointer<Float>, _ model: ParameterPointer, isShared: Bool, _ indices: UnsafePointer<UInt32>,
     _ values: UnsafePointer<Float>, _ count: Int, classes: Int, prefetching later: UnsafePointer<UInt32>
@@ -79,10 +79,11 @@ public func markClassLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>,
     }
 }
 
-/// Up to 32 outputs that are processed together, in four vectors of eight. Either no outputs remain after them, or at least 8.
+/// A group of up to 32 outputs that are processed together, in four vectors of eight. Groups are cut so that each has
+/// at least 8 outputs.
 ///
-/// The vectors are eight outputs apart, but the last ones may overlap those before them. An output in two vectors gets the same result from
-/// both.
+/// If a group has fewer than 32 outputs, its last vectors overlap the earlier ones. An output that is in two vectors
+/// gets the same result from both.
 private struct Outputs {
     let places: (Int, Int, Int, Int)
     let end: Int

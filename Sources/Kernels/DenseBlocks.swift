@@ -8,8 +8,8 @@ public func gatherRows(
     rows: UnsafePointer<Int>, count: Int
 ) {
     for i in 0..<count {
-        // The rows are in random order, and the processor's own prefetcher recognises a row only after its first cache
-        // lines. So these are prefetched here.
+        // Prefetch the first cache lines of a later row. The rows are in random order, so the hardware prefetcher would
+        // only start after these lines.
         if i + 2 < count {
             let later = unsafe source + rows[i + 2] * stride
             for line in Swift.stride(from: 0, to: min(width, 128), by: 16) { unsafe prefetchForReading(later + line) }

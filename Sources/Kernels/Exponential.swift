@@ -9,7 +9,7 @@
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func exponential(_ x: SIMD8<Float>) -> SIMD8<Float> {
-    // A NaN fails both comparisons and stays.
+    // A NaN fails both comparisons, so it passes through unchanged.
     let above = x.replacing(with: -87.3, where: x .< -87.3)
     let clamped = above.replacing(with: 88.3, where: above .> 88.3)
     let shifter = SIMD8<Float>(repeating: 0x1.8p23)

@@ -70,8 +70,8 @@ public func factorStep(
     }
 }
 
-/// The address of plain floats, in the type that these loops expect. No thread may write to the floats while a loop
-/// reads them.
+/// Casts a pointer to ordinary floats to the pointer type that these loops expect. No thread may write to the floats
+/// while a loop reads them.
 @_documentation(visibility: internal)
 public func parameterPointer(_ memory: UnsafePointer<Float>) -> ParameterPointer {
     // Atomic<Float> has the layout of a Float.

@@ -15,7 +15,7 @@ public import Glibc
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sigmoid(_ x: Float) -> Float {
-    // A NaN fails both comparisons and stays.
+    // A NaN fails both comparisons, so it passes through unchanged.
     let above = -79.5 > x ? -79.5 : x
     let clamped = 79.5 < above ? 79.5 : above
     let shifter: Float = 0x1.8p23

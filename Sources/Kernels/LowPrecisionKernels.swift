@@ -46,7 +46,8 @@ extension Int16: ParameterCode {
     }
 }
 
-/// sum over k of codes[indices[k]] * values[k] for `count` nonzeros: the prediction, in units.
+/// Returns the sum of codes[indices[k]] * values[k] over `count` nonzeros. Multiplied by the model's unit, this is the
+/// prediction.
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func sparseDot<Code: ParameterCode>(
@@ -136,7 +137,7 @@ public protocol UnbiasedRounding {
 @frozen @unsafe public struct DrawnRounding: UnbiasedRounding {
     @usableFromInline let draws: UnsafeMutablePointer<DrawBits.Cursor>
 
-    /// Draws from `draws`, the calling worker's own random bits. Eight updates take two blocks.
+    /// `draws` is the calling worker's own source of random bits. Eight updates use two blocks of it.
     @inlinable public init(_ draws: UnsafeMutablePointer<DrawBits.Cursor>) { unsafe self.draws = unsafe draws }
 
     @inlinable @inline(__always)

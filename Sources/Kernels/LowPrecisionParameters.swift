@@ -6,8 +6,8 @@ public import Synchronization
 
 /// A model of d parameters, each an integer code times a common unit.
 ///
-/// The unit adapts to the largest parameter. A parameter that would leave the range of codes stays at the end of the
-/// range until `fit` chooses a larger unit.
+/// The unit adapts to the largest parameter. A parameter that would exceed the range of codes saturates until `fit`
+/// chooses a larger unit.
 @_documentation(visibility: internal)
 @safe public final class LowPrecisionParameters<Code: ParameterCode>: @unchecked Sendable {
     // Sendable: threads access the codes as relaxed atomics. The other properties change only while no worker trains.
@@ -22,7 +22,7 @@ public import Synchronization
     public private(set) var unit: Float = 1
     /// The number of times that the unit was chosen.
     public private(set) var fits = 0
-    /// The number of parameters that `fit` found at the end of the range, summed over all its calls.
+    /// The number of saturated parameters that `fit` found, summed over all its calls.
     public private(set) var limited = 0
 
     /// Parameters that are all zero. Throws if there is not enough memory.
@@ -53,7 +53,8 @@ public import Synchronization
         }
     }
 
-    /// Chooses another unit if parameters have reached the end of the range or leave much of it unused. `room` is as for `take`.
+    /// Chooses a new unit if parameters have saturated, or if they leave much of the range unused. `room` means the
+    /// same as in `take`.
     @specialized(where Code == Int8) @specialized(where Code == Int16)
     public func fit(room: Float) {
         var (largest, atEnd): (Int32, Int) = (0, 0)

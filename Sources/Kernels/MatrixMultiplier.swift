@@ -10,7 +10,7 @@ package import Platform
 ///
 /// The order of each sum depends only on n and k. So a row of C depends neither on the other rows of A nor on the processor.
 @safe package struct MatrixMultiplier: ~Copyable {
-    /// A block of B, which stays in the second-level cache, has at most so many rows and floats.
+    /// The most rows and the most floats in a block of B, chosen so that the block stays in the second-level cache.
     private static let (blockDepth, blockFloats) = (256, 65_536)
 
     private let scratch: PageBuffer<Float>
@@ -32,7 +32,8 @@ package import Platform
         _ a: UnsafePointer<Float>, _ aStride: Int, _ b: UnsafePointer<Float>, to c: UnsafeMutablePointer<Float>, m: Int,
         n: Int, k: Int
     ) {
-        // Dot products read B in place. But they end with sums over lanes, which only pay if rows are long or C is narrow.
+        // The dot-product kernel reads B without copying it, but must sum its lanes for every element of C. That pays
+        // off only if the rows are long or C is narrow.
         guard k >= 256 || k >= 16 && n < 32 else {
             return unsafe multiply(a, (aStride, 1), b, (1, k), into: c, m: m, n: n, k: k, adding: true)
         }

@@ -1,5 +1,5 @@
-// Copies and reads memory at full bandwidth. Benchmarks time these functions and compare other figures with them. Any
-// thread may call them while no other thread writes to the memory.
+// Copies and reads memory at full bandwidth. Benchmarks time these functions as a baseline. Any thread may call them
+// while no other thread writes to the memory.
 
 internal import CPlatformShims
 

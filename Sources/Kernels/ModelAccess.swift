@@ -1,7 +1,7 @@
 // Gives loops over whole vectors plain or atomic access to parameters. Every worker thread uses it.
 //
-// Memory model: parameters that several threads share are relaxed atomics, as in SparseKernels.swift. A thread that has them to itself uses
-// plain accesses, which the compiler may combine, and which give bit-identical results.
+// Memory model: parameters that several threads share are relaxed atomics, as in SparseKernels.swift. A thread with
+// exclusive access uses plain accesses, which the compiler may combine, and which give bit-identical results.
 
 internal import CPlatformShims
 internal import Synchronization
@@ -47,7 +47,7 @@ enum SharedAccess: ModelAccess {
     }
 }
 
-/// Eight floats of the calling thread's own memory.
+/// Loads eight floats from the calling thread's own memory.
 @inline(__always) func eight(_ values: UnsafePointer<Float>, _ place: Int) -> SIMD8<Float> {
     unsafe UnsafeRawPointer(values + place).loadUnaligned(as: SIMD8<Float>.self)
 }

@@ -1,6 +1,6 @@
 // Computes floats modulo a period, for messages that carry only this remainder. Any thread may call these functions.
 
-/// target[i] = source[i] / period minus the nearest integer. This is the phase, from -1/2 to 1/2.
+/// Computes the phase of each element, from -1/2 to 1/2: target[i] = source[i] / period, minus the nearest integer.
 @_documentation(visibility: internal)
 public func takePhases(
     into target: UnsafeMutablePointer<Float>, of source: UnsafePointer<Float>, period: Float, count: Int
@@ -12,7 +12,7 @@ public func takePhases(
     }
 }
 
-/// target[i] += factor * r, where x[i] + r is the number nearest to x[i] whose phase is phases[i].
+/// Finds the smallest shift r that gives x[i] + r the phase phases[i], and adds factor * r to target[i].
 @_documentation(visibility: internal)
 public func addRemainders(
     into target: UnsafeMutablePointer<Float>, of phases: UnsafePointer<Float>, from x: UnsafePointer<Float>,

@@ -13,7 +13,7 @@ internal import Synchronization
 
     /// d, the number of coordinates.
     public let count: Int
-    /// nil if the memory belongs to a caller of `reading`.
+    /// The model's own memory; nil if `reading` has borrowed the caller's.
     private let buffer: PageBuffer<Float>?
     /// The first coordinate; valid while this object is alive.
     public let pointer: ParameterPointer
@@ -58,7 +58,7 @@ internal import Synchronization
         unsafe Blocks.array(of: count, length: 2 * Self.blockLength) { unsafe copy($0, sparingZerosOf: $1) }
     }
 
-    /// Copies the coordinates `range` to the same places of `target`, unless they are all 0 in both.
+    /// Copies the coordinates in `range` to the same indices of `target`. Skips the copy if both ranges are all 0.
     ///
     /// A page takes no memory until it is written to. So copies of a wide model whose rows use few features stay small.
     package func copy(_ range: Range<Int>, sparingZerosOf target: UnsafeMutablePointer<Float>) {
@@ -68,7 +68,7 @@ internal import Synchronization
     }
 
     private static func hasNoBits(_ floats: UnsafePointer<Float>, _ count: Int) -> Bool {
-        // The loop over a piece has no exit, so that the compiler vectorises it.
+        // Scan in pieces, because the compiler vectorises only a loop without an early exit.
         let piece = 1_024
         for first in stride(from: 0, to: count, by: piece) {
             var bits: UInt32 = 0
@@ -78,12 +78,14 @@ internal import Synchronization
         return true
     }
 
-    /// The coordinates, for a caller that is the only one to touch its part of them. Atomic<Float> has the layout of a Float.
+    /// The coordinates as ordinary floats. The caller must have exclusive access to the part that it uses.
+    /// Atomic<Float> has the layout of a Float.
     @inlinable package var floats: UnsafeMutablePointer<Float> {
         unsafe UnsafeMutableRawPointer(pointer).assumingMemoryBound(to: Float.self)
     }
 
-    /// The coordinates in a block of a pass over a whole model. One thread is done with fewer before others wake up.
+    /// The number of coordinates per task in a parallel pass over the model. With fewer, one thread would finish before
+    /// the others wake up.
     package static let blockLength = 1 << 18
 
     /// Whether all coordinates are 0.
@@ -94,7 +96,8 @@ internal import Synchronization
     /// Whether these coordinates are finite.
     package func areFinite(_ range: Range<Int>) -> Bool { largestMagnitudeBits(in: range) < Float.infinity.bitPattern }
 
-    /// Magnitudes have the order of their bits, with NaN last. The compiler vectorises a maximum of integers.
+    /// The largest bit pattern of a magnitude. Bit patterns are ordered like magnitudes, with NaN last, and the
+    /// compiler vectorises a maximum of integers.
     private func largestMagnitudeBits(in range: Range<Int>) -> UInt32 {
         let first = unsafe floats + range.lowerBound
         var largest: UInt32 = 0

@@ -17,7 +17,8 @@ package func copyParameters(
     for j in whole..<count { unsafe target[j] = SharedAccess.load(parameters + j) }
 }
 
-/// parameters[j] += scale * gradient[j]. Skips groups of eight zeros, whose cache lines other workers can then keep.
+/// parameters[j] += scale * gradient[j]. Skips groups of eight zeros, to avoid invalidating their cache lines on other
+/// cores.
 package func addNonzeroSteps(
     _ gradient: UnsafePointer<Float>, scale: Float, to parameters: ParameterPointer, isShared: Bool, count: Int
 ) {

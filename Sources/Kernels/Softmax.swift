@@ -39,8 +39,8 @@ public func softmaxDerivatives(_ scores: UnsafeMutablePointer<Float>, label: Int
     return share.isFinite
 }
 
-/// The sum of the losses as in ``softmaxGradient(_:labels:rows:classes:scale:)``, and the number of rows whose label has the largest score. Of
-/// equal scores the first wins; a row with a NaN counts as wrong. Overwrites the scores.
+/// The sum of the losses as in ``softmaxGradient(_:labels:rows:classes:scale:)``, and the number of rows whose label
+/// has the largest score. Ties go to the first class, and a row with a NaN counts as wrong. Overwrites the scores.
 @_documentation(visibility: internal)
 public func softmaxLoss(
     _ scores: UnsafeMutablePointer<Float>, labels: UnsafePointer<Float>, rows: Int, classes: Int

@@ -16,7 +16,7 @@ public import Synchronization
 @_documentation(visibility: internal)
 public typealias ParameterPointer = UnsafeMutablePointer<Atomic<Float>>
 
-/// One thread's own floats, in the type that the loops for shared models expect.
+/// Casts a thread's own floats to the pointer type that the loops for shared models expect.
 @_documentation(visibility: internal)
 @inlinable @inline(__always) public func atomics(_ memory: UnsafeMutablePointer<Float>) -> ParameterPointer {
     // Atomic<Float> has the layout of a Float.
@@ -32,7 +32,8 @@ public func sparseDot(
     unsafe sparseDot(model, indices, values, count) { _ in }
 }
 
-/// The same, with calls of `prefetch` for half of the places k. `sparseAdd` makes the calls for all others.
+/// Like the function above, but also calls `prefetch` for about half of the nonzeros k. `sparseAdd` covers the other
+/// half.
 @inlinable @inline(__always)
 package func sparseDot(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
@@ -109,7 +110,7 @@ public func sparseAdd(
     unsafe sparseAdd(model, indices, values, count, scale: scale) { _ in }
 }
 
-/// The same, with calls of `prefetch` for the places k that `sparseDot` leaves out.
+/// Like the function above, but also calls `prefetch` for the nonzeros k that `sparseDot` leaves out.
 @inlinable @inline(__always)
 package func sparseAdd(
     _ model: ParameterPointer, _ indices: UnsafePointer<UInt32>, _ values: UnsafePointer<Float>, _ count: Int,
@@ -182,12 +183,12 @@ public func ditheredSum(_ x: Float, _ increment: Float, step: Float, _ state: Un
     return Double(word &>> 11) * 0x1p-53 * Double(abs(neighbour - sum)) < Double(abs(lacking)) ? neighbour : sum
 }
 
-/// (x + step) / (1 + decay) - x, accurate to a few units in its own last place. The formula as written here would lose
-/// a small decay, because adding it to 1 rounds it away.
+/// Returns (x + step) / (1 + decay) - x, with a relative error of a few ulps. Evaluating that formula directly would
+/// lose a small decay, because 1 + decay rounds to 1.
 @_documentation(visibility: internal)
 @inlinable @inline(__always)
 public func decayingIncrement(_ x: Float, moving step: Float, decay: Float) -> Float {
-    // A decay this large leaves nothing of x, but does not overflow to infinity.
+    // Cap the decay to avoid overflow. At 2^40 it already shrinks x to nothing.
     let decay = min(decay, 0x1p40)
     return step.addingProduct(-decay, x) / (1 + decay)
 }

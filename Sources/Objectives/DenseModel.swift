@@ -242,7 +242,7 @@ extension DenseModel {
 }
 
 extension DenseModel {
-    /// Returns raw rows as the network needs them, standardised like the training rows. Labels do not change.
+    /// Standardises raw rows in the same way as the training rows. Labels do not change.
     ///
     /// Throws if the number of columns is wrong.
     public func standardised(_ rows: DenseDataset) throws(InputError) -> DenseDataset {

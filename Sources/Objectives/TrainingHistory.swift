@@ -2,14 +2,14 @@
 
 internal import FoundationEssentials
 
-/// What further training has to know about the earlier runs of a model. Predictions do not depend on it.
+/// The data of a model's earlier training runs, which further training needs to know. Predictions do not depend on it.
 package struct TrainingHistory: Codable, Sendable, Equatable {
     /// Only the latest files are remembered, so that a model that is trained every day does not keep growing.
     private static let mostFiles = 32
     /// The key in the metadata of a safetensors file.
     package static let key = "history"
 
-    /// The rows of all files. A file that was used several times counts once.
+    /// The total number of rows in all files. A file that was used several times counts once.
     package private(set) var rows: Int
     /// A fingerprint of each file's training rows, the oldest first.
     private var files: [String]
@@ -22,7 +22,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
         files = [String(fingerprint, radix: 16)]
     }
 
-    /// Nil if there is no text, or if it is not a history.
+    /// Parses a history. Returns nil if `json` is nil or invalid.
     package init?(json: String?) {
         guard let json, let found = try? JSONDecoder().decode(Self.self, from: Data(json.utf8)), found.isValid else {
             return nil
@@ -41,7 +41,7 @@ package struct TrainingHistory: Codable, Sendable, Equatable {
     /// Whether all files of `other` are in this history.
     package func contains(_ other: TrainingHistory) -> Bool { other.files.allSatisfy(files.contains) }
 
-    /// The history of a model that had the `earlier` one, and was then trained on these files.
+    /// Returns the history of a model that had the `earlier` history and was then trained on this history's files.
     package func following(_ earlier: TrainingHistory?) -> TrainingHistory {
         guard var all = earlier else {
             var own = self

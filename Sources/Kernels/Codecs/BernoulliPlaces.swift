@@ -6,8 +6,8 @@ public import Platform
     internal import KernelsAVX512
 #endif
 
-/// Random places in a vector: each place is chosen with probability p, independently of the others. Only the distances
-/// between chosen places are drawn, so the time is proportional to their number.
+/// Random indices into a vector: each index is chosen with probability p, independently of the others. Only the gaps
+/// between chosen indices are drawn, so the time is proportional to their number.
 @_documentation(visibility: internal)
 public struct BernoulliPlaces: Sendable {
     public let count: Int
@@ -18,7 +18,7 @@ public struct BernoulliPlaces: Sendable {
     /// The number of distances drawn at a time.
     private static let batch = 64
 
-    /// - `probability`: 1e-9 ... 1.
+    /// `probability` must be in 1e-9 ... 1.
     public init(count: Int, probability: Double, bits: DrawBits, instructions: InstructionSet = .best) {
         precondition(probability >= 1e-9 && probability <= 1, "probability \(probability)")
         self.count = count
@@ -44,7 +44,8 @@ public struct BernoulliPlaces: Sendable {
         return doublings * 2 * f * sum
     }
 
-    /// Calls `body` with 0, 1, 2, ... and the corresponding place until it returns false. Returns the number of calls.
+    /// Calls `body` for each chosen position, with a running number from 0, until it returns false. Returns the number
+    /// of calls.
     @inline(__always) func forEach(_ body: (_ index: Int, _ place: Int) -> Bool) -> Int {
         unsafe withUnsafeTemporaryAllocation(of: UInt64.self, capacity: Self.batch + 4) { space in
             let (skips, state) = unsafe (space.baseAddress!, space.baseAddress! + Self.batch)
@@ -78,7 +79,8 @@ public struct BernoulliPlaces: Sendable {
             perLogarithm: perLogarithm, rows: Self.batch / 8, draw: state, block: block, into: skips)
     }
 
-    /// values[j] = x[place j]. Returns the number of places. `values` has room for `count` elements.
+    /// Copies the chosen elements of x to `values`, and returns their number. `values` must have room for `count`
+    /// elements.
     public func gather(_ x: UnsafePointer<Float>, into values: UnsafeMutablePointer<Float>) -> Int {
         forEach {
             unsafe values[$0] = x[$1]
@@ -86,7 +88,8 @@ public struct BernoulliPlaces: Sendable {
         }
     }
 
-    /// y[place j] = factor * values[j]. Returns whether there are `kept` places and all products are finite.
+    /// Sets the j-th chosen element of y to factor * values[j]. Returns whether exactly `kept` elements are chosen and
+    /// all products are finite.
     public func scatter(
         _ values: UnsafeRawPointer, kept: Int, factor: Float, into y: UnsafeMutablePointer<Float>
     ) -> Bool {
@@ -101,7 +104,8 @@ public struct BernoulliPlaces: Sendable {
         return found == kept && check == 0
     }
 
-    /// y[place j] += scale * (factor * values[j]). Returns whether there are `kept` places and all products with `factor` are finite.
+    /// Adds scale * (factor * values[j]) to the j-th chosen element of y. Returns whether exactly `kept` elements are
+    /// chosen and all products with `factor` are finite.
     public func scatter(
         _ values: UnsafeRawPointer, kept: Int, factor: Float, adding scale: Float, to y: UnsafeMutablePointer<Float>
     ) -> Bool {

@@ -1,11 +1,12 @@
-// Converts between codes that have a byte each and the string of their bits, 32 codes at a time. Any thread may use it
-// on its own memory.
+// Converts between one byte per code and densely packed bits, 32 codes at a time. Any thread may use it on its own
+// memory.
 
 internal import CPlatformShims
 
 /// Packs codes of 1 ... 8 bits one after the other, the lowest bit of a byte first, as `BitStringWriter` does.
 ///
-/// Eight codes are a 64-bit lane. Three steps join neighbours to pairs, fours and eights, which fill `bits` bytes.
+/// Each 64-bit lane holds eight codes. Three steps join neighbouring codes into groups of two, four and eight. A group
+/// of eight fills `bits` bytes.
 enum ByteCodes {
     /// `unpack` reads words of 8 bytes, so it may read this many bytes after the string.
     static let slack = 8

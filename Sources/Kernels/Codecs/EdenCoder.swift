@@ -17,7 +17,7 @@ package import Platform
 ///
 /// A block is encoded as s, a float32, and then m codes of `bits` bits (see `wideRoundToLevels` and `ByteCodes`).
 @safe package struct EdenCoder: ~Copyable {
-    /// The number of floats, at most as many as the coder was made for.
+    /// The length of the vector. It must not exceed the length that the coder was created with.
     package var count: Int {
         didSet { precondition(min(bucket, count) <= capacity, "\(count) floats for a workspace of \(capacity)") }
     }
@@ -27,7 +27,7 @@ package import Platform
 
     private let instructions: InstructionSet
     private let tables: NormalLevels
-    /// The largest block.
+    /// The number of floats in the largest block.
     private let capacity: Int
     /// Workspace for one block: its floats, its codes with a byte each, and its packed codes.
     private let floats: UnsafeMutablePointer<Float>
@@ -101,7 +101,7 @@ package import Platform
         var power = 1.0
         var squares = unsafe rotate(used == size ? x : copy(x, used: used, size: size, times: 1), size, signs)
         if !(squares >= 0x1p-80 && squares <= 0x1p80) {
-            // The squares may have overflowed or vanished. Scales the largest float to about 1, and tries again.
+            // The sum of squares may have overflowed or underflowed. Scale the largest float to about 1, and try again.
             let largest = unsafe largestMagnitude(x, count: used)
             guard largest.isFinite else { return nil }
             guard largest > 0 else {
@@ -146,10 +146,10 @@ package import Platform
 
     // MARK: Decoding
 
-    /// Decodes `count` floats into y, or adds them times `scale`. Returns the offset of the first scale that is negative
-    /// or not finite, if any.
+    /// Decodes `count` floats into y, or adds them times `scale`. Returns the offset of the first scale that is
+    /// negative or not finite, if any.
     ///
-    /// Reads `encodedBytes` bytes with any content. Stores large vectors past the caches.
+    /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
     package func decode(
         _ bytes: UnsafeRawPointer, seed: UInt64, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {

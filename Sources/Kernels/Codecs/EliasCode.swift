@@ -1,9 +1,9 @@
 // Writes and reads positive integers in Elias's recursive (omega) code, as a stream of bits from the highest bit of
 // each byte on. Only one thread at a time uses a writer or reader.
 
-/// The omega code of n >= 1. It is built from its end: first a zero bit, before it the binary digits of n, before these
-/// the binary digits of m - 1, where m is the number of digits just written, and so on. It is complete when the next
-/// number to write would be 1. Examples: 1 is `0`, 2 `100`, 3 `110`, 4 `101000`, 16 `10100100000`.
+/// Elias's omega code for integers n >= 1. To build it, start with a single zero bit. While n > 1, prepend the binary
+/// digits of n, and replace n by the number of these digits minus 1. Examples: 1 is `0`, 2 `100`, 3 `110`, 4 `101000`,
+/// 16 `10100100000`.
 @_documentation(visibility: internal)
 public enum EliasCode {
     /// The largest number that can be encoded and decoded. Its code has 46 bits.
@@ -69,7 +69,7 @@ public enum EliasCode {
     }
 }
 
-/// Reads codes from memory with any content. Never reads beyond its end.
+/// Reads codes from memory, which may hold invalid data. It never reads beyond the end.
 @_documentation(visibility: internal)
 @unsafe public struct BitReader {
     @usableFromInline let start: UnsafeRawPointer
@@ -88,7 +88,8 @@ public enum EliasCode {
     /// Skips bits that were read from `window`.
     @inline(__always) mutating func skip(_ bits: Int) { unsafe position &+= bits }
 
-    /// The next bits, at least 57, from the highest bit of the result on. Beyond the end of the message they are zeros.
+    /// At least the next 57 bits of the message, starting at the highest bit of the result. Bits beyond the end are
+    /// zeros.
     @inline(__always) var window: UInt64 {
         let byte = unsafe position &>> 3
         if unsafe byte &+ 8 <= bitCount &>> 3 {
@@ -119,7 +120,8 @@ public enum EliasCode {
                 unsafe position &+= 1
                 return n <= limit ? n : nil
             }
-            // The next n + 1 digits are the number itself or the count for the next group: at most 34 digits, which fit in `window`.
+            // The next n + 1 bits are either the number itself or the length of the next group. At most 34 are valid,
+            // so they fit in `window`.
             guard n < 34 else { return nil }
             let digits = Int(truncatingIfNeeded: n) &+ 1
             guard unsafe digits <= bitCount &- position else { return nil }

@@ -4,7 +4,7 @@ internal import CPlatformShims
 
 /// The levels of a bucket as a string of bits. Each nonzero level is encoded as its distance from the previous nonzero
 /// level, a sign bit (1 if negative) and its magnitude. At the end comes the distance from the last nonzero level to
-/// the place after the bucket.
+/// the position after the bucket.
 @_documentation(visibility: internal)
 public enum EliasLevels {
     /// Appends `count` levels, integers below 2^24 in magnitude.
@@ -14,8 +14,8 @@ public enum EliasLevels {
         _ levels: UnsafePointer<Float>, count: Int, distance: inout UInt64, tables: borrowing EliasTables,
         to writer: inout BitWriter
     ) {
-        // The distance from the last written level to the first of the current 64 levels. It wraps below zero if the
-        // written level is one of the 64.
+        // The distance from the last written level to the start of the current group of 64. It wraps below zero once a
+        // level of this group has been written.
         var next = distance
         var i = 0
         while i < count {
@@ -67,7 +67,7 @@ public enum EliasLevels {
         _ reader: inout BitReader, count: Int, limit: Int, step: Float, tables: borrowing EliasTables,
         adding scale: Float?, into target: UnsafeMutablePointer<Float>
     ) -> Bool {
-        // The place of the last decoded level, counted from 1.
+        // The position of the last decoded level, counted from 1.
         var place = 0
         while true {
             let sign: UInt64
@@ -113,7 +113,8 @@ public enum EliasLevels {
     /// costs at least (l - 1)^2. Codes get longer only at powers of two, so the worst case uses the powers of two that
     /// add the most bits per unit of cost.
     public static func maximumBits(count: Int, levels: Int) -> Int {
-        // Positions on the scale of levels are rounded to float32, which may add up to 2 * levels * 2^-24 steps to every float.
+        // The encoder rounds to float32, which may add up to 2 * levels * 2^-24 steps to every float. Allow for that in
+        // the norm.
         let norm = Double(levels) * (1 + Double(count).squareRoot() * 0x1p-22)
         var budget = norm * norm
         var bits = 3.0 * Double(count) + 1

@@ -41,7 +41,7 @@ package enum Float8Format: String, Sendable, CaseIterable {
 
     /// Which floats share a scale.
     package enum Scaling: Sendable, Equatable {
-        /// This many floats, a multiple of `group`.
+        /// Buckets of this many floats, which must be a multiple of `group`.
         case bucket(Int)
         case whole
         /// There is no scale.
@@ -72,8 +72,8 @@ package enum Float8Format: String, Sendable, CaseIterable {
         unsafe bytes.deallocate()
     }
 
-    /// The number of floats in a full bucket. Without scales, the vector is cut into pieces that stay in the cache
-    /// between the two passes of `encode`.
+    /// The number of floats in a full bucket. Without scales, it is the size of a piece that stays in the cache between
+    /// the two passes of `encode`.
     package var bucket: Int {
         switch scaling {
         case .bucket(let size): size
@@ -89,7 +89,7 @@ package enum Float8Format: String, Sendable, CaseIterable {
 
     /// Encodes `count` floats into `encodedBytes` bytes. Returns false if a float is not finite.
     ///
-    /// - `draws`: the bits to round at random; nil to round to nearest.
+    /// - `draws`: random bits for stochastic rounding; nil to round to nearest.
     package func encode(_ x: UnsafePointer<Float>, draws: DrawBits?, into out: UnsafeMutableRawPointer) -> Bool {
         unsafe draws?.store(to: draw)
         let state = unsafe draws == nil ? nil : UnsafePointer(draw)
@@ -144,15 +144,16 @@ package enum Float8Format: String, Sendable, CaseIterable {
 
     // MARK: Decoding
 
-    /// Bytes that no encoder writes, with their offset.
+    /// An invalid part of a message, with its byte offset.
     package enum Damage: Sendable {
         case scale(at: Int)
         case notFinite(at: Int)
     }
 
-    /// Decodes `count` floats into y, or adds them times `scale`. Returns the first damage, if any.
+    /// Decodes `count` floats into y, or adds them times `scale`. Returns the first invalid part of the message, if
+    /// any.
     ///
-    /// Reads `encodedBytes` bytes with any content. Stores large vectors past the caches.
+    /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
     package func decode(_ from: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>)
         -> Damage?
     {

@@ -25,7 +25,8 @@ public func addFinite(
     }
 }
 
-/// Passes the floats to `eight` and, at the end, to `one`, each time with the offset in bytes. Returns whether all are finite.
+/// Calls `eight` for each group of eight floats and `one` for each remaining float, with the offset in bytes. Returns
+/// whether all are finite.
 @inline(__always)
 private func passFinite(
     _ source: UnsafeRawPointer, count: Int, eight: (Int, SIMD8<Float>) -> Void, one: (Int, Float) -> Void

@@ -73,7 +73,7 @@ public enum HalfFormat: Sendable {
     ) -> Bool {
         let power = Float(sign: .plus, exponent: exponent, significand: 1)
         let largest = format.largest * power
-        // When rounding to nearest, numbers up to half a step above the largest are still rounded to it.
+        // With nearest rounding, numbers up to half a step above the format's largest number still round down to it.
         let ulp: Float = format == .fp16 ? 32 : 0x1p120
         let limit = unsafe draw == nil ? (largest + ulp / 2 * power).nextDown : largest
         let whole = clamped ? 0 : count / 32 * 32
@@ -102,8 +102,8 @@ public enum HalfFormat: Sendable {
         return fits
     }
 
-    /// y = x, or y += scale * x, where x are the encoded numbers times 2^exponent. Returns the index of the first one that is not finite, if
-    /// any.
+    /// Decodes the numbers, multiplies them by 2^exponent, and writes them to y or adds them times `scale`. Returns the
+    /// index of the first one that is not finite, if any.
     public func decode(
         _ bytes: UnsafeRawPointer, exponent: Int, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {

@@ -10,7 +10,7 @@ internal import CPlatformShims
 /// bit of a byte first, padded with zeros.
 @_documentation(visibility: internal)
 public struct HighBits: Sendable {
-    /// The number of bits that are sent of each float, 1 ... 32.
+    /// The number of bits sent per float, 1 ... 32.
     public let width: Int
     public var count: Int
 
@@ -52,8 +52,8 @@ public struct HighBits: Sendable {
         return isFinite
     }
 
-    /// y = x, or y += scale * x. Returns the index of the first float that is not finite, or `count` if the padding is not zero; nil if all is
-    /// well.
+    /// Unpacks the floats, and writes them to y or adds them times `scale`. Returns nil on success. Otherwise returns
+    /// the index of the first non-finite float, or `count` if the padding is not zero.
     public func unpack(
         _ bytes: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {

@@ -233,7 +233,8 @@ public func orthonormalize(_ vectors: UnsafeMutablePointer<Float>, rank: Int, le
             }
         }
         let after = unsafe dot(vector, vector, length)
-        // A dependent vector leaves only rounding errors, with a squared norm of about 2^-46 * length * before.
+        // If the vector depends on earlier ones, only rounding errors remain. Their squared norm is about 2^-46 *
+        // length * before.
         let isDependent = after <= before * 0x1p-36
         unsafe multiply(vector, by: isDependent ? 0 : 1 / after.squareRoot(), length)
     }

@@ -54,10 +54,11 @@ public import Platform
         var ties: Int
     }
 
-    /// Chooses the `k` largest floats, 1 <= k <= `largest`. Of equal ones, the first are chosen. Infinities and NaNs count as largest.
+    /// Chooses the `k` largest floats, 1 <= k <= `largest`. Ties go to the lowest index. Infinities and NaNs count as
+    /// largest.
     ///
-    /// - `memory`: the state of error feedback, `feedbackCount` floats that represent the residual r, or nil. With it, elements are chosen from
-    ///   v = x + factor * r, and the rest of v becomes the new residual.
+    /// - `memory`: the state of error feedback, `feedbackCount` floats that represent the residual r, or nil. With it,
+    ///   elements are chosen from v = x + factor * r, and the rest of v becomes the new residual.
     public mutating func chooseLargest(
         _ k: Int, of x: UnsafePointer<Float>, feedback memory: UnsafeMutablePointer<Float>?, factor: Float
     ) {
@@ -75,7 +76,7 @@ public import Platform
         let values = unsafe feedback.map { unsafe UnsafePointer($0.u) } ?? x
         if count > Self.tile {
             let size = unsafe takeSample(x, feedback)
-            // Four standard errors above the expected rank, so that the pass rarely finds fewer than k.
+            // Aim four standard errors beyond the expected rank, so that the pass rarely collects fewer than k floats.
             let expected = Double(size) * Double(k) / Double(count)
             let rank = Int(expected + 4 * expected.squareRoot()) + 2
             let guess = max(1, roughMagnitude(atRank: rank, size))
@@ -105,8 +106,8 @@ public import Platform
     /// The number of floats in the state of error feedback.
     public var feedbackCount: Int { selection.count + 3 }
 
-    /// Turns the state of error feedback into the plain residual: the first `count` floats, followed by zeros, which say that no element was
-    /// chosen.
+    /// Converts the state of error feedback to the residual itself. The residual is in the first `count` floats, and
+    /// the rest is set to zero, which means that no element is marked as chosen.
     public func settle(_ memory: UnsafeMutablePointer<Float>) {
         let feedback = unsafe Feedback(u: memory, count: selection.count, factor: 1)
         for run in unsafe feedback.runs(of: 0..<selection.count) {
@@ -115,9 +116,9 @@ public import Platform
         unsafe feedback.storeNothingChosen()
     }
 
-    /// The state of error feedback: the last vector v in `u`, followed by the threshold from which its elements were
-    /// chosen. The chosen elements do not belong to the residual and count as zero. Storing these zeros at once would
-    /// take another pass over memory.
+    /// The state of error feedback: the last vector v (stored in `u`), followed by the threshold that selected its
+    /// largest elements. The residual is v with these elements set to zero. The zeros are not stored, because that
+    /// would take another pass over memory.
     @unsafe private struct Feedback {
         let u: UnsafeMutablePointer<Float>
         let factor: Float
@@ -126,7 +127,8 @@ public import Platform
         private let boundary: Int
         private let tail: UnsafeMutableRawPointer
 
-        /// The largest magnitude. The state stores the difference from it, so that zeroed memory means that nothing was chosen.
+        /// The bit pattern of the largest magnitude. Thresholds are stored as their difference from it, so that zeroed
+        /// memory means that nothing was chosen.
         private static let largest = UInt32.max >> 1
 
         init(u: UnsafeMutablePointer<Float>, count: Int, factor: Float) {
@@ -143,7 +145,7 @@ public import Platform
 
         func storeNothingChosen() { unsafe store(magnitude: Self.largest, boundary: 0) }
 
-        /// The smallest magnitude that was chosen in the run that begins at `start`.
+        /// The magnitude from which elements count as chosen, in the run of floats that begins at `start`.
         func chosen(from start: Int) -> UInt32 { unsafe start < boundary ? magnitude : magnitude + 1 }
 
         /// Splits a range into runs of at most `tile` floats that do not cross the boundary.
@@ -180,7 +182,7 @@ public import Platform
         let size = min(Self.largestSample, selection.count / 32)
         let step = selection.count / size
         for i in 0..<size {
-            // With jitter: a regular sample could coincide with a pattern in the vector.
+            // Jitter the sample's positions, because evenly spaced ones could coincide with a pattern in the vector.
             let jitter = (i &* 0x9E37_79B9 & 0xFFFF_FFFF) &* step &>> 32
             let place = i &* step &+ jitter
             unsafe sample[i] = x[place]
@@ -192,7 +194,7 @@ public import Platform
         return size
     }
 
-    /// A magnitude that about `rank` floats of the sample reach, accurate to about a percent.
+    /// Estimates the `rank`-th largest magnitude of the sample, to about one percent.
     private func roughMagnitude(atRank rank: Int, _ size: Int) -> UInt32 {
         var (low, high) = (UInt32(0), Self.infinity)
         for _ in 0..<5 where high - low >= 8 { _ = unsafe narrow(&low, &high, around: rank, sample, size) }
@@ -217,8 +219,8 @@ public import Platform
         return Cut(magnitude: low, ties: k - above)
     }
 
-    /// Narrows the range low ..< high to an eighth. Before and after, at least k magnitudes reach `low`, and fewer than
-    /// k reach `high`. Returns how many reach the new `high`, or 0 if `high` stays.
+    /// Narrows the search range low ..< high for the threshold to an eighth. Invariant: at least k magnitudes reach
+    /// `low`, and fewer than k reach `high`. Returns how many reach the new `high`, or 0 if `high` is unchanged.
     private func narrow(
         _ low: inout UInt32, _ high: inout UInt32, around k: Int, _ x: UnsafePointer<Float>, _ count: Int
     ) -> Int {
@@ -272,7 +274,7 @@ public import Platform
         return fits ? selection.kept : -1
     }
 
-    /// Chooses all elements above the cut, and the first ones that equal it.
+    /// Chooses all elements above the threshold, and the first `cut.ties` elements that equal it.
     private mutating func choose(_ cut: Cut, of x: UnsafePointer<Float>) -> Cut {
         selection.kept = 0
         var ties = cut.ties

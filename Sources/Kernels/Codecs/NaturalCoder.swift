@@ -10,14 +10,14 @@ public import Platform
 
 /// Rounds floats at random to powers of two, without bias, and packs sign and exponent into 9 bits.
 ///
-/// First come blocks of 512 floats, 576 bytes each: 512 exponents and then 512 signs. In each group of 64 floats, the
-/// exponent of float i is byte i / 16 of the 32-bit word i % 16. The sign of float i of the block is bit i / 16 of the
-/// 32-bit word i % 16. The remaining floats follow with one byte for each exponent, and then their signs, eight per
-/// byte, the first one lowest, padded with zeros. In total, n floats take n + ceil(n / 8) bytes.
+/// The message begins with blocks of 512 floats, 576 bytes each: 512 exponents and then 512 signs. In each group of 64
+/// floats, the exponent of float i is byte i / 16 of the 32-bit word i % 16. The sign of float i of the block is bit i
+/// / 16 of the 32-bit word i % 16. The remaining floats follow with one byte for each exponent, and then their signs,
+/// eight per byte, the first one lowest, padded with zeros. In total, n floats take n + ceil(n / 8) bytes.
 ///
 /// Exponent 0 means zero, and e in 1 ... 254 means 2^(e - 127). Exponent 255 would be too large for a float, and means
 /// the largest float. Powers of two below 2^-126 cannot be represented. A vector that contains such small floats, and
-/// none above 2^104, is therefore encoded times 2^23.
+/// none above 2^104, is therefore multiplied by 2^23 before encoding.
 @_documentation(visibility: internal)
 @safe public struct NaturalCoder: ~Copyable {
     public var count: Int
@@ -50,7 +50,7 @@ public import Platform
 
     /// The result of an encoding.
     public enum Outcome: Sendable {
-        /// The floats were encoded as they are, or times 2^23.
+        /// The floats were encoded unchanged (`plain`), or multiplied by 2^23 first (`scaled`).
         case plain, scaled
         case notFinite
     }
@@ -112,9 +112,10 @@ public import Platform
 
     // MARK: Decoding
 
-    /// Decodes `count` floats into y, or adds them times `scale`. Returns false if the padding of the last byte is not zero.
+    /// Decodes `count` floats into y, or adds them times `scale`. Returns false if the padding of the last byte is not
+    /// zero.
     ///
-    /// Reads `encodedBytes` bytes with any content. Stores large vectors past the caches.
+    /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
     public func decode(
         _ bytes: UnsafeRawPointer, isScaled: Bool, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Bool {

@@ -8,7 +8,7 @@
 ///
 /// `@unchecked Sendable`: the tables are written only by the initialiser, and are never freed.
 @safe package struct NormalLevels: @unchecked Sendable {
-    /// The integer that stands for 1.
+    /// The levels are stored in fixed point, where this integer means 1.
     package static let one: Float = 8_192
 
     /// The positive levels for 1 ... 8 bits, times `one`, rounded to integers.
@@ -51,8 +51,9 @@
 
     /// The bit patterns of the levels as floats. Zeros follow if there are fewer than eight.
     let levels: UnsafePointer<UInt32>
-    /// For each cell of `edenCellWidth` integers, the level nearest to its middle: its bit pattern, with its index in the
-    /// lowest byte. That byte is free because a level has at most 16 significant bits.
+    /// A lookup table for rounding, with one entry per cell of `edenCellWidth` integers. An entry is the bit pattern of
+    /// the level nearest to the cell's middle, with the level's index in the lowest byte. That byte is free because a
+    /// level has at most 16 significant bits.
     let cells: UnsafePointer<UInt32>
     /// The index of the cell that contains the largest level.
     let lastCell: UInt32

@@ -39,7 +39,7 @@ public import Platform
         var large = unsafe sumSmaller(x, than: .infinity)
         guard unsafe large == 0 && sum.pointee < .infinity else { return .nan }
         // The scale is clamped to the range of a float. If the upper limit applies, more elements are kept than
-        // expected, but the mean stays the same.
+        // expected, but the result is still unbiased.
         var scale = unsafe min(max(Float(sum.pointee / expected), .leastNonzeroMagnitude), .greatestFiniteMagnitude)
         while true {
             let before = large

@@ -8,26 +8,28 @@ public import Platform
     internal import KernelsAVX512
 #endif
 
-/// Quantizes vectors of one length to 1 ... 16 bits per float: to evenly spaced values between the smallest and the largest float of each
-/// bucket, called knobs (eq. 3.1), or to levels of a norm (see `Scaling`).
+/// Quantizes vectors of one length to 1 ... 16 bits per float. The codes stand for one of two kinds of values (see
+/// `Scaling`). "Knobs" are evenly spaced between the smallest and the largest float of a bucket (eq. 3.1). "Levels" are
+/// multiples of a step that follows from the bucket's norm.
 ///
-/// With knobs, a bucket of n floats takes 8 + ceil(bits * n / 8) bytes: `low` and `step` as float32, then the codes. Code c means fma(c, step,
-/// low). With one bit, the two knobs themselves replace `low` and `step`. With levels, a bucket takes 4 bytes less, because `low` is -levels *
-/// step.
+/// With knobs, a bucket of n floats takes 8 + ceil(bits * n / 8) bytes: `low` and `step` as float32, then the codes.
+/// Code c means fma(c, step, low). With one bit, the two knobs themselves replace `low` and `step`. With levels, a
+/// bucket takes 4 bytes less, because `low` is -levels * step.
 ///
-/// Codes come in units of 512 / gcd(bits, 32) floats. Float i of a unit belongs to lane i % 16. Each lane packs its codes into 32-bit words from
-/// the lowest bit on, and the words of the 16 lanes are interleaved. The codes after the last whole unit follow as one string of bits, the
-/// lowest bit of a byte first, padded with zeros.
+/// Codes come in units of 512 / gcd(bits, 32) floats. Float i of a unit belongs to lane i % 16. Each lane packs its
+/// codes into 32-bit words from the lowest bit on, and the words of the 16 lanes are interleaved. The codes after the
+/// last whole unit follow as one string of bits, the lowest bit of a byte first, padded with zeros.
 ///
-/// Random rounding uses 16 bits per float (15 for codes of 16 bits), so the probability of the upper knob is accurate to 2^-17.
+/// Random rounding uses 16 bits per float (15 for codes of 16 bits), so the probability of the upper knob is accurate
+/// to 2^-17.
 @_documentation(visibility: internal)
 @safe public struct Quantizer: ~Copyable {
     public let bits: Int
     public let scaling: Scaling
-    /// The number of floats in the vector and in a bucket, which has at least one.
+    /// The number of floats in the vector, and in a bucket. A bucket has at least one.
     public private(set) var count, bucket: Int
     private let stepBits: Int
-    /// log2 of the number of floats in a unit.
+    /// log2 of `floatsPerUnit`. A unit is the smallest group of floats that the SIMD kernels encode.
     private let unitShift: Int
     private let instructions: InstructionSet
     /// The constants of the current bucket, indexed by `BucketConstant`.
@@ -35,12 +37,12 @@ public import Platform
     /// The base and the key of the current `DrawBits`, in the form that the wide kernels read.
     private let randomState: UnsafeMutablePointer<UInt64>
 
-    /// A quantizer to 2^bits knobs.
+    /// A quantizer to 2^bits evenly spaced values between the minimum and the maximum of each bucket.
     public init(bits: Int, count: Int, bucket: Int, instructions: InstructionSet = .best) {
         self.init(.range, bits: bits, count: count, bucket: bucket, instructions: instructions)
     }
 
-    /// A quantizer to levels, with the fewest bits that can hold 2 * levels + 1 codes.
+    /// A quantizer to signed levels. It uses the fewest bits that can hold 2 * levels + 1 codes.
     public init(levels scaling: Scaling, count: Int, bucket: Int, instructions: InstructionSet = .best) {
         let bits = Int.bitWidth - (2 * scaling.levels).leadingZeroBitCount
         self.init(scaling, bits: bits, count: count, bucket: bucket, instructions: instructions)
@@ -83,7 +85,7 @@ public import Platform
 
     /// The largest code.
     private var lastCode: Int { scaling == .range ? 1 << bits - 1 : 2 * scaling.levels }
-    /// The number of fraction bits below a code in fixed point.
+    /// The encoder computes each code as a fixed-point number with this many fraction bits.
     private var fractionBits: Int { bits == 16 ? 15 : 16 }
     private var floatsPerUnit: Int { 1 << unitShift }
 
@@ -103,9 +105,9 @@ public import Platform
         let blocksPerBucket = UInt64((bucket + 31) / 32 * 4)
         let values = unsafe residual.map { unsafe UnsafePointer($0) } ?? x
         var out = unsafe out
-        // The range of the next bucket is found before this one is encoded, which gives the processor work while it
-        // computes the divisions for this one. Large vectors wait for memory instead, and are a tenth faster if each
-        // bucket is finished before the next.
+        // For small vectors, find the range of the next bucket before encoding this one. The processor then has work
+        // while it waits for this bucket's divisions. Large vectors are limited by memory instead, and are 10% faster
+        // without it.
         let findsRangeEarly = count < StreamingStore.leastCount
         // Encodes all whole buckets in one call: for buckets of 512 floats, separate calls and their checks would take a fifth of the time.
         let isPacked = scaling == .range && bits <= 8 && 8 % bits == 0 && bucket % floatsPerUnit == 0
@@ -180,13 +182,13 @@ public import Platform
             found = unsafe range(x + start, size)
         }
         if scaling.isNorm { return unsafe (0, 0, sumOfSquares(values, count: size).squareRoot()) }
-        // Adding 0 turns -0.0 into 0.0: which of the two is found depends on the order of the comparisons.
+        // Adding 0 turns -0.0 into 0.0. Otherwise the sign of a zero would depend on the order of the comparisons.
         let (low, high) = (found.low + 0, found.high + 0)
         return (low, high, scaling == .range ? 0 : Double(max(abs(low), abs(high))))
     }
 
-    /// The index of a NaN that did not show in the range of its bucket. Infinities are skipped: the floats before the NaN may already be
-    /// residuals.
+    /// Returns the index of a NaN that the search for the bucket's range missed. It ignores infinities, because the
+    /// floats before the NaN may already have been replaced by residuals.
     private func firstNaN(_ values: UnsafePointer<Float>, from start: Int) -> Int {
         var i = start
         while unsafe i < count &- 1 && !values[i].isNaN { i &+= 1 }
@@ -209,7 +211,7 @@ public import Platform
                 range = high * scale - low * scale
                 factor = fixedPointLimit / range
                 step = range / levels / scale
-                // If rounding has increased `step`, the last knob may exceed the largest float.
+                // If `step` was rounded up, the value of the last code may overflow.
                 while bits > 1 && !low.addingProduct(levels, step).isFinite { step = step.nextDown }
             } else {
                 // A tiny step may be denormal, with few significant bits. It is rounded up if necessary, and the encoder divides by the rounded
@@ -229,7 +231,8 @@ public import Platform
         unsafe constants[BucketConstant.factor] = factor
     }
 
-    /// Encodes the floats of a bucket from `from` on as one string of bits. Returns its end, or nil if a float is not finite.
+    /// Encodes the tail of a bucket, which does not fill a unit, as one string of bits. The tail begins at index
+    /// `from`. Returns the end of the output, or nil if a float is not finite.
     private func encodeTail(
         _ values: UnsafePointer<Float>, _ from: Int, _ size: Int, _ draws: DrawBits?, _ block: UInt64,
         _ residual: UnsafeMutablePointer<Float>?, _ out: UnsafeMutableRawPointer
@@ -260,9 +263,10 @@ public import Platform
 
     // MARK: Decoding
 
-    /// Writes Q(x) to `count` floats, or adds scale * Q(x) to them. Returns the offset of the first invalid byte, if any.
+    /// Writes Q(x) to `count` floats, or adds scale * Q(x) to them. Returns the offset of the first invalid byte, if
+    /// any.
     ///
-    /// Reads `encodedBytes` bytes with any content. Stores large vectors past the caches.
+    /// The `encodedBytes` input bytes may have any content. Large vectors are written with non-temporal stores.
     public func decode(
         _ bytes: UnsafeRawPointer, adding: Bool, scale: Float, into y: UnsafeMutablePointer<Float>
     ) -> Int? {

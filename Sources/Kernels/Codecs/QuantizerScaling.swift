@@ -1,5 +1,5 @@
-// Defines which values the codes of a quantized bucket stand for, and computes the constants for codes that are levels.
-// The thread that uses the quantizer runs it.
+// Defines the values that the codes of a quantized bucket represent, and computes the constants for signed levels (QSGD
+// and TernGrad). The thread that uses the quantizer runs it.
 
 internal import CPlatformShims
 
@@ -30,8 +30,8 @@ extension Quantizer {
         /// Sets the constants of a bucket whose codes are levels (see `BucketConstant`). No float of the bucket exceeds
         /// `limit` in magnitude.
         ///
-        /// The step is limit / s, rounded up to so few bits that every level times the step is exact and zero decodes
-        /// to zero. If the last level would then exceed the largest float, the step is rounded down instead.
+        /// The step is limit / s, rounded up to `stepBits` significant bits. Every level times the step is then exact,
+        /// so zero decodes to zero. If the last level would overflow, the step is rounded down instead.
         func setConstants(_ constants: UnsafeMutablePointer<Float>, limit: Double, bits: Int, stepBits: Int) {
             let s = Float(levels)
             let fixedPointOne = Float(1 << (bits == 16 ? 15 : 16))
@@ -44,12 +44,13 @@ extension Quantizer {
                 step = .greatestFiniteMagnitude / s
                 if !(s * step).isFinite { step = step.nextDown }
             }
-            // Avoids sums and quotients that are infinite or denormal.
+            // Rescale extreme values, so that no sum or quotient is infinite or denormal.
             let scale: Float = s * step > 0x1p119 ? 0x1p-8 : step < 0x1p-100 ? 0x1p64 : 1
             let largest = Float(min(limit, Double(Float.greatestFiniteMagnitude)))
-            // If the step was rounded down, the most negative float must still not fall below the first code.
+            // Even if the step was rounded down, the most negative float must map to a code of at least 0.
             let offset = max(s * (step * scale), largest * scale)
-            // Rounded products are monotone, so no float can exceed the last code.
+            // Reduce the factor until the largest float maps to a valid code. Rounding is monotone, so all smaller
+            // floats do too.
             var factor = fixedPointOne / (step * scale)
             while offset.addingProduct(largest, scale) * factor > 2 * s * fixedPointOne { factor = factor.nextDown }
             unsafe constants[BucketConstant.low] = -s * step
@@ -59,7 +60,8 @@ extension Quantizer {
             unsafe constants[BucketConstant.factor] = factor
         }
 
-        /// The number of significant bits of a step for which every level is exact: levels * (2^bits - 1) is at most 2^24.
+        /// The most significant bits that a step can have so that its product with any level is exact in float32. That
+        /// requires levels * (2^bits - 1) <= 2^24.
         var stepBits: Int { self == .range ? 24 : 63 - (1 << 24 / levels + 1).leadingZeroBitCount }
 
         /// Rounds a positive number up to a float with at most `bits` significant bits; infinity on overflow.

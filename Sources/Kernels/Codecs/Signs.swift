@@ -11,15 +11,15 @@ public import Platform
 /// Encodes floats as their signs, one bit each, with a scale for each bucket.
 @_documentation(visibility: internal)
 public enum Signs {
-    /// Encodes a vector in buckets of `bucket` floats, a multiple of 8. Each bucket consists of its scale as a float32 and one bit per float,
-    /// set if x < 0.
+    /// Encodes a vector in buckets of `bucket` floats, a multiple of 8. Each bucket consists of its scale as a float32
+    /// and one bit per float, set if x < 0.
     ///
     /// Returns the start of the first bucket with a float that is not finite, if any.
     ///
     /// - `l2`: whether the scale is the l2 norm rather than the mean of |x|.
-    /// - `feedback`: the state of error feedback, or nil: as many floats u as x has, then a scale for each bucket. They represent the residual
-    ///   r = u - scale * sign(u). v = x + factor * r is encoded, and then v and its scales become the new state, up to the first bucket that
-    ///   is not finite.
+    /// - `feedback`: the state of error feedback, or nil. It is a vector u of the length of x, followed by a scale for
+    ///   each bucket, and represents the residual r = u - scale * sign(u). The function encodes v = x + factor * r. It
+    ///   then stores v and its scales as the new state, up to the first bucket that is not finite.
     public static func encode(
         _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
         factor: Float, into out: UnsafeMutableRawPointer, instructions: InstructionSet
@@ -37,7 +37,7 @@ public enum Signs {
         return bad < 0 ? nil : bad
     }
 
-    /// Turns the state of error feedback into the plain residual: `count` floats, followed by scales of zero.
+    /// Converts the state of error feedback to the residual itself: `count` floats, followed by scales of zero.
     public static func settle(
         _ feedback: UnsafeMutablePointer<Float>, count: Int, bucket: Int, instructions: InstructionSet
     ) {
@@ -49,9 +49,10 @@ public enum Signs {
         unsafe wideSettleSigns(feedback, count: count, bucket: bucket)
     }
 
-    /// Writes Q(x) to `count` floats, or adds scale * Q(x) to them. Returns the offset of the first invalid byte, if any.
+    /// Writes Q(x) to `count` floats, or adds scale * Q(x) to them. Returns the offset of the first invalid byte, if
+    /// any.
     ///
-    /// Stores large vectors past the caches.
+    /// Large vectors are written with non-temporal stores.
     public static func decode(
         _ bytes: UnsafeRawPointer, count: Int, bucket: Int, adding: Bool, scale: Float,
         into y: UnsafeMutablePointer<Float>, instructions: InstructionSet

@@ -106,7 +106,7 @@ private func medianOfRows(_ space: UnsafeMutableRawPointer, rows: Int) -> SIMD8<
     let upper = unsafe load8(space, rows / 2 &* sketchBlock)
     guard rows % 2 == 0 else { return upper }
     let lower = unsafe load8(space, (rows / 2 &- 1) &* sketchBlock)
-    // Halves first, because the sum of two finite floats may be infinite.
+    // Halve before adding, because the sum of two finite floats may overflow.
     return lower * 0.5 + upper * 0.5
 }
 

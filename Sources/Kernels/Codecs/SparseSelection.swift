@@ -5,7 +5,7 @@ public import Platform
 
 /// Chosen elements of a vector of `count` floats: their values and places, in order.
 ///
-/// A place is a 16-bit index within a block of 65,536 elements, so it takes two bytes in vectors of any length.
+/// A "place" is a 16-bit index within a block of 65,536 elements, so it takes two bytes however long the vector is.
 @_documentation(visibility: internal)
 @safe public struct SparseSelection: ~Copyable {
     /// The number of elements in a block.
@@ -42,10 +42,11 @@ public import Platform
     /// The elements of a block.
     func range(ofBlock index: Int) -> Range<Int> { index * Self.block..<min(count, (index + 1) * Self.block) }
 
-    /// The number of bytes for the places: a UInt32 for each block with the number of its chosen elements, then a UInt16 for each element.
+    /// The bytes that encode the indices: a UInt32 per block for its number of chosen elements, then a UInt16 per
+    /// element.
     public static func placeBytes(count: Int, kept: Int) -> Int { 4 * blockCount(of: count) + 2 * kept }
 
-    /// Writes the places in `placeBytes` bytes.
+    /// Writes the indices of the chosen elements, which take `placeBytes` bytes.
     public func writePlaces(to bytes: UnsafeMutableRawPointer) {
         let head = 4 * keptOfBlock.count
         unsafe bytes.copyMemory(from: keptOfBlock.pointer, byteCount: head)
@@ -54,8 +55,8 @@ public import Platform
 
     // MARK: Received places
 
-    /// The number of elements that received places claim to have. Returns nil if there are too few bytes for the counts of all blocks, or if a
-    /// block claims more elements than it has.
+    /// Returns the number of elements that a received list of indices claims to have. Returns nil if there are too few
+    /// bytes for the counts of all blocks, or if a count exceeds the size of its block.
     public static func kept(inPlaces bytes: UnsafeRawPointer, byteCount: Int, count: Int) -> Int? {
         guard byteCount >= 4 * blockCount(of: count) else { return nil }
         var sum = 0
@@ -67,8 +68,8 @@ public import Platform
         return sum
     }
 
-    /// The offset of the first block of places that is invalid, because a place does not exceed its predecessor or lies beyond the vector; nil
-    /// if there is none. `bytes` must hold as many places as its counts claim.
+    /// Checks a received list of indices, which must ascend and lie within the vector. Returns the offset of the first
+    /// invalid block, or nil if all are valid. `bytes` must hold as many indices as its counts claim.
     public static func firstBadPlace(in bytes: UnsafeRawPointer, count: Int) -> Int? {
         var at = 4 * blockCount(of: count)
         for block in 0..<blockCount(of: count) {
@@ -91,7 +92,8 @@ public import Platform
         unsafe places.loadUnaligned(fromByteOffset: 2 &* i, as: UInt16.self)
     }
 
-    /// y[place] = value or, if `adding`, y[place] += scale * value, for places that `firstBadPlace` has checked.
+    /// Sets y[i] = value or, if `adding`, y[i] += scale * value, for each received index i. `firstBadPlace` must have
+    /// checked the indices.
     ///
     /// Returns whether all values are finite.
     public static func scatter(

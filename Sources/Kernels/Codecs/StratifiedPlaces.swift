@@ -1,11 +1,11 @@
 // Chooses the elements that random-k keeps. Any thread may use it.
 
-/// Exactly k of d places, each with probability k/d. The vector is treated as a circle, rotated at random and cut into
-/// k strata of floor(d/k) or floor(d/k) + 1 elements. One element of each stratum is drawn.
+/// Chooses exactly k of d indices, each with probability k/d. The vector is treated as a circle, rotated at random and
+/// cut into k strata of floor(d/k) or floor(d/k) + 1 elements. One element of each stratum is drawn.
 ///
-/// The rotation puts every element into a longer stratum with the same probability, so that all are kept equally often. Two elements of one
-/// stratum are never kept together, which only lowers the variance of sums. The places are in order around the circle, so that memory is read
-/// forwards.
+/// The rotation puts every element into a longer stratum with the same probability, so that all are kept equally often.
+/// Two elements of one stratum are never kept together, which only lowers the variance of sums. The indices are in
+/// order around the circle, so that memory is read forwards.
 @_documentation(visibility: internal)
 public struct StratifiedPlaces: Sendable {
     public let count, kept: Int
@@ -18,7 +18,7 @@ public struct StratifiedPlaces: Sendable {
         self.bits = bits
     }
 
-    /// Calls `body` with each index in 0 ..< kept and its place.
+    /// Calls `body` for each chosen position, with its running number in 0 ..< kept.
     @inline(__always) func forEach(_ body: (_ index: Int, _ place: Int) -> Void) {
         guard kept > 0 else { return }
         let (length, longer) = (UInt64(count / kept), count % kept)
@@ -45,12 +45,12 @@ public struct StratifiedPlaces: Sendable {
         for lane in 0..<kept &- i { draw(four[lane]) }
     }
 
-    /// values[j] = x[place j].
+    /// Copies the chosen elements of x to `values`.
     public func gather(_ x: UnsafePointer<Float>, into values: UnsafeMutablePointer<Float>) {
         forEach { unsafe values[$0] = x[$1] }
     }
 
-    /// y[place j] = factor * values[j]. Returns whether all products are finite.
+    /// Sets the j-th chosen element of y to factor * values[j]. Returns whether all products are finite.
     public func scatter(_ values: UnsafeRawPointer, factor: Float, into y: UnsafeMutablePointer<Float>) -> Bool {
         var check: Float = 0
         forEach {
@@ -61,7 +61,8 @@ public struct StratifiedPlaces: Sendable {
         return check == 0
     }
 
-    /// y[place j] += scale * (factor * values[j]). Returns whether all products with `factor` are finite.
+    /// Adds scale * (factor * values[j]) to the j-th chosen element of y. Returns whether all products with `factor`
+    /// are finite.
     public func scatter(
         _ values: UnsafeRawPointer, factor: Float, adding scale: Float, to y: UnsafeMutablePointer<Float>
     ) -> Bool {

@@ -1,12 +1,13 @@
-// Lets racing merges take turns. All workers use it at the same time.
+// Keeps workers from merging into the same part of the shared model at once. All workers use it at the same time.
 
 internal import CPlatformShims
 internal import Synchronization
 
-/// A flag for each chunk of a common copy, which is set while a worker merges that chunk.
+/// Best-effort spin locks, one for each chunk of the shared copy of a model. A worker holds one while it merges that
+/// chunk.
 ///
-/// The flags only prevent lost changes: a worker that has waited for some microseconds merges anyway. So a wait does
-/// not grow with N, and an interrupted worker stops no other.
+/// The locks only make lost updates rare: a worker that has waited for some microseconds merges anyway. So the wait
+/// does not grow with N, and a preempted worker blocks no other.
 @safe package struct MergeTurns {
     static let chunkFloats = 256
     /// Flags are 128 bytes apart.
@@ -15,19 +16,21 @@ internal import Synchronization
 
     private let flags: UnsafeMutablePointer<Atomic<UInt32>>
 
-    /// The words of `memory` for a copy of `floats` floats.
+    /// The number of 32-bit words of `memory` needed for a model of `floats` floats.
     package static func wordCount(floats: Int) -> Int { (floats / chunkFloats + 1) * spacing }
 
-    /// The turns in `memory`, which is 0 at first.
+    /// Keeps the locks in `memory`, which must initially be zero.
     package init(_ memory: UnsafeMutablePointer<UInt32>) {
         unsafe flags = UnsafeMutableRawPointer(memory).assumingMemoryBound(to: Atomic<UInt32>.self)
     }
 
-    /// Waits for the chunk that begins at float `first`. Returns whether the caller has got it, and must call `leave`.
+    /// Tries to lock the chunk that begins at float `first`. Returns true if it succeeded, and the caller must then
+    /// call `leave`.
     func enter(_ first: Int) -> Bool {
         let flag = unsafe flags + first / Self.chunkFloats * Self.spacing
         var pauses = 0
-        // The acquire pairs with the release in `leave`. The relaxed loads only wait.
+        // The acquire pairs with the release in `leave`. The loads can be relaxed, because they only spin until the
+        // next attempt.
         while unsafe flag.pointee.exchange(1, ordering: .acquiring) != 0 {
             repeat {
                 pauses += 1

@@ -2,16 +2,20 @@
 
 internal import CPlatformShims
 
-/// A merge into a common copy that other threads merge into at the same time. If two threads merge the same cache line
-/// at once, the changes of one are lost, as in a shared model. `MergeTurns` make that rare.
+/// Merges a worker's changes into a common copy while other threads do the same. If two threads merge the same cache
+/// line at once, the changes of one are lost, as in a shared model. `MergeTurns` make that rare.
 ///
-/// An error that all rows share, such as too high a click rate, moves the copy along the mean row. If each coordinate
-/// had its own share of this move, the rarer features would take over the work of the intercept, and stay wrong. So the
-/// move along the mean row gets one share s. With the unit vector u of that row, Q = 1 - u u^T, and the coordinates'
-/// shares S, the merge adds (s u u^T + Q S Q) times the change. This matrix is symmetric and positive.
+/// The merge damps each coordinate's change by its own share (see `MergeShares`), except in the direction of the mean
+/// row. An error common to all rows, such as too high a click rate, moves the model in that direction. If this move
+/// were damped per coordinate, rare features would take over the work of the intercept, and stay wrong. So the whole
+/// move gets one share s.
+///
+/// Let u be the unit vector of the mean row, Q = 1 - u u^T, and S the coordinates' shares. The merge adds (s u u^T + Q
+/// S Q) times the change. This matrix is symmetric and positive.
 @safe package struct RacingMerge {
-    /// The features' curvatures are bounds, and mostly far too high. So their damping begins only where a round of merges
-    /// could go all the way to the optimum. A round then goes about 1.25 times that way at most, which is still stable.
+    /// The value of y (see `MergeShares`) at which damping begins. The features' curvatures are upper bounds, and
+    /// mostly far too high. So changes are damped only if a round of merges could reach the optimum. A round then
+    /// overshoots by at most about 25%, which is still stable.
     private static let slack: Float = 0.5
 
     private let own: UnsafeMutablePointer<Float>
@@ -19,16 +23,17 @@ internal import CPlatformShims
     private let direction: UnsafePointer<Float>
     private let curvature: Float
     private let (count, width): (Int, Int)
-    /// Eight features make a stripe of whole vectors. Lane i of a stripe belongs to output i % `width`.
+    /// The floats in a stripe. A stripe holds eight features, so it fills whole SIMD vectors. Its lane i belongs to
+    /// output i % `width`.
     private let stripe: Int
-    /// For each lane of a stripe: the change along u, and how far the damping by S moves along u.
+    /// For each lane of a stripe, the component along u of the change (`along`) and of its damping by S (`leaked`).
     private let along: UnsafeMutablePointer<Float>
     private let leaked: UnsafeMutablePointer<Float>
 
-    /// The floats of `scratch` for features with `width` parameters.
+    /// The number of floats that `scratch` needs if each feature has `width` parameters.
     package static func scratchCount(width: Int) -> Int { 16 * width }
 
-    /// The merge of `count` floats, a multiple of 16, in which each feature has `width` adjacent ones.
+    /// Prepares to merge `count` floats, a multiple of 16. Each feature has `width` adjacent floats.
     ///
     /// - `direction`: for each float, the entry of u for its feature.
     /// - `curvature`: the assumed curvature along u.
@@ -46,7 +51,7 @@ internal import CPlatformShims
         unsafe (along, leaked) = (scratch, scratch + 8 * width)
     }
 
-    /// Adds the damped changes to `total`. The copy and its base then have the values of `total`.
+    /// Adds the damped changes to `total`, and then sets the worker's copy and its base to the new values of `total`.
     package func merge(into total: ParameterPointer, shares: MergeShares, turns: MergeTurns? = nil) {
         let own = unsafe own
         let base = unsafe base
@@ -54,7 +59,8 @@ internal import CPlatformShims
         let along = unsafe along
         let (count, stripe) = (count, stripe)
         unsafe project(into: along) { i, _ in unsafe eight(own, i) - eight(base, i) }
-        // Computes what the damping removes, so that a change without damping is added exactly.
+        // Compute the damping as a correction to the change, so that an undamped change is added without rounding
+        // errors.
         unsafe project(into: leaked) { i, lane in
             let change = unsafe eight(own, i) - eight(base, i)
             let across = unsafe change - eight(along, lane) * eight(direction, i)
@@ -78,7 +84,8 @@ internal import CPlatformShims
                 unsafe prefetchForWriting(total + i)
             }
             for i in stride(from: first, to: end, by: lineFloats) {
-                // A line that arrives ready for writing is hardly ever taken away between its load and its store.
+                // Prefetch for writing. Another core then hardly ever takes the cache line between our load and our
+                // store.
                 if i &+ ahead < end { unsafe prefetchForWriting(total + i + ahead) }
                 let j = i &+ 8
                 var (low, high) = (change(i), change(j))
@@ -95,7 +102,7 @@ internal import CPlatformShims
         }
     }
 
-    /// Writes the product of u with `vector`, for each output, to all lanes of that output.
+    /// Computes the dot product of u and `vector` for each output, and writes it to all lanes of that output.
     @inline(__always)
     private func project(into lanes: UnsafeMutablePointer<Float>, _ vector: (_ i: Int, _ lane: Int) -> SIMD8<Float>) {
         let direction = unsafe direction

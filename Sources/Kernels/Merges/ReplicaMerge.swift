@@ -25,7 +25,8 @@ public let lineFloats = 16
     private let least: Float
     private let rest: Float
     private let pace: Float
-    /// The part of h that a penalty can explain, and the pace that this part has in addition.
+    /// The curvature of the penalty. Up to this much of h is not scaled by the measured ratio: `penaltyPace` undoes
+    /// that scaling.
     private let penalty: Float
     private let penaltyPace: Float
 
@@ -39,7 +40,7 @@ public let lineFloats = 16
         unsafe self.init(curvatures: curvatures, replicas: replicas, steps: steps, measured: MeasuredCurvature())
     }
 
-    /// The shares if the loss has had another curvature than `curvatures` assume.
+    /// Like the initialiser above, but corrects `curvatures` by the curvature that was measured during the run.
     package init(curvatures: UnsafePointer<UInt16>, replicas: Int, steps: Float, measured: MeasuredCurvature) {
         unsafe self.curvatures = unsafe curvatures
         least = 1 / Float(max(1, replicas))
@@ -49,7 +50,7 @@ public let lineFloats = 16
         (penalty, penaltyPace) = (measured.penalty, (1 - measured.ratio) * assumed)
     }
 
-    /// A curvature in the format of `curvatures`.
+    /// Converts a curvature to the 16-bit format of `curvatures`.
     package static func stored(curvature: Float) -> UInt16 { UInt16(curvature.bitPattern >> 16) }
 
     /// The shares of the coordinates from `first` on.
@@ -65,7 +66,7 @@ public let lineFloats = 16
         return excess > 0 ? least + rest / Float(1).addingProduct(Float(1).addingProduct(excess, 0.5), excess) : 1
     }
 
-    /// The shares of eight coordinates. Damping begins at y = `slack`.
+    /// The shares of the eight coordinates from `index` on. A share stays 1 until y exceeds `slack`.
     @inline(__always) func eight(_ index: Int, slack: Float = smallest) -> SIMD8<Float> {
         let curvature = unsafe relaxed_float_of_halves8(curvatures + index)
         // Uses only vectors: if scalars are mixed in, the compiler rearranges the lanes at every step.
@@ -79,13 +80,14 @@ public let lineFloats = 16
             excess, SIMD8(repeating: 0), SIMD8(repeating: least) + SIMD8(repeating: rest) / divisor, one)
     }
 
-    /// x for one coordinate. If all of the change counts and no other replica has changed the coordinate, x is bit-identical to w.
+    /// The merged value x of one coordinate. If the share is 1 and no other replica has changed the coordinate, x is
+    /// exactly the replica's value.
     @inline(__always) func merged(_ total: Float, _ own: Float, _ base: Float, _ index: Int) -> Float {
         let share = unsafe share(curvature: Float(bitPattern: UInt32(curvatures[index]) &<< 16))
         return share == 1 && total == base ? own : total.addingProduct(share, own - base)
     }
 
-    /// x for eight coordinates.
+    /// The merged values x of eight coordinates.
     @inline(__always) func merged(
         _ total: SIMD8<Float>, _ own: SIMD8<Float>, _ base: SIMD8<Float>, _ index: Int
     ) -> SIMD8<Float> {
@@ -95,7 +97,7 @@ public let lineFloats = 16
     }
 }
 
-/// How the curvature of some rows differs from the one that was assumed before the run.
+/// How the curvature measured on some rows differs from the curvature that was assumed before the run.
 package struct MeasuredCurvature: Sendable {
     /// The measured curvature of the loss, divided by the assumed one.
     package var ratio: Float
@@ -116,8 +118,8 @@ public func mergeChanges(
     let b = UnsafeMutableRawPointer(base)
     var i = 0
     while i &+ 16 <= count {
-        // Another core has written the common copy last. Prefetching it for writing saves a second transfer of each
-        // cache line.
+        // Another core was the last to write the common copy. Prefetching it for writing saves a second transfer of
+        // each cache line.
         unsafe relaxed_prefetch_for_writing(t + (4 &* i &+ 1_024))
         unsafe mergeEight(t, w, b, i, shares)
         unsafe mergeEight(t, w, b, i &+ 8, shares)
@@ -216,8 +218,8 @@ public func markLines(_ marks: LineMarks, _ indices: UnsafePointer<UInt32>, _ co
         self.shares = shares
     }
 
-    /// Merges those of `lines` that are marked or that have changed in the common copy after version `seen`. Returns
-    /// the number of merged lines.
+    /// Merges each cache line in `lines` that is marked, or that has changed in the common copy since version `seen`.
+    /// Returns the number of merged lines.
     ///
     /// The ends of `lines` are multiples of 8. Marked lines are stamped with `version`.
     public func merge(_ lines: Range<Int>, seen: UInt32, version: UInt32) -> Int {

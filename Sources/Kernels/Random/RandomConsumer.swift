@@ -6,7 +6,7 @@ public enum RandomConsumer: UInt64, CaseIterable, Sendable {
     case rowOrder = 1
     /// The duration of a modelled computation.
     case straggler
-    /// The seed of each place in a run that compresses messages.
+    /// The seed of each site in a run at which messages are compressed.
     case codecSite
     /// A codec's random choices: rounding directions, kept elements and projections.
     case codec

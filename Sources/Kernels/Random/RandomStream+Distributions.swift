@@ -4,7 +4,7 @@
 internal import Glibc
 
 extension RandomStream {
-    /// A stream for synthetic data in benchmarks and tests. It shares no numbers with those that a run draws.
+    /// A stream for synthetic data in benchmarks and tests. It is independent of the streams that a run uses.
     @inlinable public init(seed: UInt64, rank: UInt32 = 0, step: UInt64 = 0) {
         self.init(seed: seed, for: .madeUpData, rank: rank, step: step)
     }

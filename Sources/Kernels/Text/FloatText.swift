@@ -1,13 +1,15 @@
 // Writes floats as decimal text: the innermost loop of saving a model. Any thread may use it.
 //
-// A power of ten scales the float so that the gap to its neighbours is between 1 and 10. The numbers that read back as
-// the float then include an integer, and at most one multiple of 10. That multiple, or else the nearest integer, has
-// the fewest digits (Giulietti 2020, "The Schubfach way to render doubles"). The scaled value is below 2^28, so Double
-// arithmetic is right to 10^-7. The few cases that are closer than that are left to the standard library.
+// The float is multiplied by a power of ten, so that the gap to its neighbours is between 1 and 10. The interval of
+// numbers that round to this float then includes an integer, and at most one multiple of 10. That multiple, or else the
+// nearest integer, has the fewest digits (Giulietti 2020, "The Schubfach way to render doubles"). The scaled value is
+// below 2^28, so Double arithmetic is accurate to 10^-7. The few cases that need more accuracy are left to the standard
+// library.
 
-/// The shortest text that reads back as a number. It equals the number's `description`, except that NaN has no sign.
+/// Formats a number as the shortest text that parses back to it. The text equals the number's `description`, except
+/// that NaN has no sign.
 package enum FloatText {
-    /// The most bytes of a Float's text, and of a Double's.
+    /// The maximum length in bytes of a Float's text, and of a Double's.
     package static let mostBytes = 15
     package static let mostDoubleBytes = 24
     /// How many bytes after the end of the text may be overwritten.
@@ -15,7 +17,7 @@ package enum FloatText {
 
     /// Up to nine digits, padded to nine with zeros at their end.
     private struct Digits {
-        /// Digits 2 to 5 and 6 to 9, each with the earliest in the lowest byte.
+        /// Digits 2 to 5 (`middle`) and 6 to 9 (`last`), one per byte, with the leftmost digit in the lowest byte.
         let middle: UInt32
         let last: UInt32
         let first: UInt32
@@ -23,8 +25,8 @@ package enum FloatText {
         let padding: UInt32
     }
 
-    /// Each step is done for this many values before the next one. The compiler can then use vectors, and the
-    /// processor need not wait for one long chain of instructions.
+    /// Values are formatted in batches of this size, one stage at a time. The compiler can then vectorise each stage,
+    /// and the processor need not wait for one long chain of instructions.
     private static let batchLength = 64
     /// The bit that marks a value which the standard library must format.
     private static var rare: UInt32 { 1 << 31 }
@@ -36,11 +38,12 @@ package enum FloatText {
         return unsafe UnsafePointer(table)
     }()
 
-    /// The decimals that make the gap 2^(field - 150) at least 1. 1233 / 4096 is log10(2), rounded down.
+    /// The power of ten that scales the gap between floats, 2^(field - 150), to at least 1. 1233 / 4096 is log10(2),
+    /// rounded down.
     @inline(__always) private static func decimals(field: Int) -> Int { ((150 &- field) &* 1_233 &+ 4_095) &>> 12 }
 
-    /// Writes lines of `columns` values each to `text`, and moves it to their end. A blank follows each value if
-    /// `hasLastBlank`, and otherwise stands only between two.
+    /// Writes lines of `columns` values each, and advances `text` past them. Values are separated by spaces. With
+    /// `hasLastBlank`, the last value of a line is followed by a space too.
     package static func writeLines(
         _ values: UnsafeBufferPointer<Float>, columns: Int, hasLastBlank: Bool,
         to text: inout UnsafeMutablePointer<UInt8>
@@ -87,7 +90,7 @@ package enum FloatText {
         unsafe text = p
     }
 
-    /// Writes one value to `text`, and moves it to the end.
+    /// Writes one value, and advances `text` past it.
     package static func write(_ value: Float, to text: inout UnsafeMutablePointer<UInt8>) {
         let number = unsafe shortest(value, scale: powers[Int(value.exponentBitPattern)])
         unsafe write(value, number: number, digits(of: number), to: &text)
@@ -97,8 +100,10 @@ package enum FloatText {
         unsafe text = copy(value.isNaN ? "nan" : value.description, to: text)
     }
 
-    /// The integer with the most zeros at its end that stands for the magnitude times `scale`: 0, or 7 to 9 digits. It
-    /// may have the bit `rare`. Uses arithmetic instead of conditions, which the compiler would turn into branches.
+    /// Returns the shortest digits of a value, as an integer near |value| * `scale` with as many trailing zeros as
+    /// possible. It is 0 or has 7 to 9 digits. The bit `rare` is set if the standard library must format the value.
+    ///
+    /// Uses arithmetic instead of conditions, which the compiler would turn into branches.
     @inline(__always) private static func shortest(_ value: Float, scale: Double) -> UInt32 {
         let bits = value.bitPattern & 0x7FFF_FFFF
         let scaled = Double(Float(bitPattern: bits)) * scale
@@ -107,13 +112,14 @@ package enum FloatText {
         let multiple = (scaled * 0.1).rounded(.toNearestOrEven) * 10
         let excess = abs(scaled - multiple) - halfGap
         let chosen = nearest + (multiple - nearest) * (0.5 - Double(signOf: excess, magnitudeOf: 0.5))
-        // Each of these is negative in its rare case. Below a power of two, the gap is smaller.
+        // Each of the following values has its sign bit set in one of the rare cases. Powers of two are such a case,
+        // because the gap below them is smaller.
         let margins = (abs(excess) - 1e-6).bitPattern | (0.5 - 1e-6 - abs(scaled - nearest)).bitPattern
         let subnormal = bits &- (1 << 23)
         let large = (150 << 23) &- 1 &- bits
         let powerOfTwo = (bits & 0x7F_FFFF) &- 1
         let isRare = (UInt32(truncatingIfNeeded: margins &>> 32) | subnormal | large | powerOfTwo) & (0 &- bits) & rare
-        // The low bits of 2^52 + n are n.
+        // After adding 2^52, the low bits of the Double hold the integer.
         return UInt32(truncatingIfNeeded: (chosen + 0x1p52).bitPattern) | isRare
     }
 
@@ -134,7 +140,7 @@ package enum FloatText {
         return tens | (pairs &- tens &* 10) &<< 8
     }
 
-    /// Writes a value with these digits, without the zeros at their end.
+    /// Writes a value with these digits, without their trailing zeros.
     @inline(__always)
     private static func write(_ value: Float, number: UInt32, _ digits: Digits, to p: inout UnsafeMutablePointer<UInt8>)
     {
@@ -144,7 +150,7 @@ package enum FloatText {
         }
         unsafe p.pointee = UInt8(ascii: "-")
         unsafe p += Int(value.bitPattern &>> 31)
-        // The exponent is at most 6. For 0 it becomes -1, which gives the text 0.0 without a branch of its own.
+        // The exponent is at most 6. For the value 0 it becomes -1, which produces the text 0.0 without a special case.
         let field = Int(value.exponentBitPattern)
         let exponent = (8 &- Int(digits.padding) &- decimals(field: field)) | (field &- 1) &>> 63
         let rest = UInt64(digits.middle) | UInt64(digits.last) &<< 32

@@ -39,8 +39,8 @@ private struct DotSums {
     }
 }
 
-/// Adds to up to 3 rows and 4 columns of C. Callers pass a constant for `rows`. The last register of a row overlaps the
-/// one before it, and `fresh` selects its new lanes.
+/// Adds the dot products for a tile of C with up to 3 rows and 4 columns. Callers pass a constant for `rows`. The last
+/// register of a row overlaps the one before it, and `fresh` selects its new lanes.
 @inline(__always) private func dotTile(
     rows: Int, _ a: UnsafePointer<Float>, _ aStride: Int, _ b: UnsafePointer<Float>, columns: Int, k: Int,
     fresh: SIMD8<UInt32>, into c: UnsafeMutablePointer<Float>, stride: Int
@@ -164,7 +164,7 @@ public func wideDotProducts(
 ) {
     var fresh = SIMD8<UInt32>()
     for lane in 0..<lanes { fresh[lane] = lane >= lanes &- k % lanes ? 0xFFFF_FFFF : 0 }
-    // These rows of A, about 128 KB, stay in the second-level cache while all columns of B pass.
+    // A block of rows of A (about 128 KB) stays in the second-level cache while it is multiplied by all columns of B.
     let tileRows = inPairs ? 8 : 3
     let blockRows = tileRows &* (1 &+ 30_000 / tileRows / k)
     var first = 0

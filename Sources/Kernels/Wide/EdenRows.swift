@@ -1,19 +1,20 @@
-// Rounds a rotated block to the nearest of a few levels, and looks the levels up again. Each thread runs it on its own
-// memory.
+// Rounds a rotated block to the nearest of a few levels, and converts codes back to levels. Each thread runs it on its
+// own memory.
 //
 // A code has the index of a positive level in its low bits, and the sign in its highest bit. Here each code has a byte
 // of its own. Up to 4 bits, the levels fit into a register. More levels are looked up in memory, which is slower.
 
 internal import CPlatformShims
 
-/// The width of a cell of the table that `wideRoundToLevels` uses from 5 bits on, in the unit of the levels.
+/// The width of a cell in the lookup table that `wideRoundToLevels` uses for 5 bits or more, in the fixed-point unit of
+/// the levels.
 var edenCellWidth: Int { @inline(__always) get { 8 } }
 
 /// Writes the code of the level q_i nearest to each y_i * `factor`, and returns the sum of y_i q_i. `count` is a
 /// multiple of 32.
 ///
 /// - `levels`, `cells`, `lastCell`: the tables of a `NormalLevels`.
-/// - `ahead`: `count` floats to prefetch. They need not exist.
+/// - `ahead`: `count` floats to prefetch. The memory need not be valid.
 package func wideRoundToLevels(
     bits: Int, _ y: UnsafePointer<Float>, count: Int, factor: Float, levels: UnsafePointer<UInt32>,
     cells: UnsafePointer<UInt32>, lastCell: UInt32, ahead: UnsafePointer<Float>, into codes: UnsafeMutableRawPointer
@@ -91,7 +92,7 @@ private struct FewLevels {
         middles = (v + SIMD8(v[1], v[2], v[3], v[4], v[5], v[6], v[7], v[7])) * 0.5
     }
 
-    /// The index of the nearest level, which is the number of middles below the magnitude.
+    /// The index of the nearest level, which equals the number of midpoints below the magnitude.
     @inline(__always) func nearest(to magnitude: Floats, bits: UInt32) -> Words {
         var index = Words()
         var k = 0

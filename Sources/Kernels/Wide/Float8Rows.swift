@@ -2,7 +2,7 @@
 
 internal import CPlatformShims
 
-/// The bit pattern of the largest magnitude of 32 * `pairs` floats. That of a NaN is larger than all others.
+/// Returns the largest magnitude of 32 * `pairs` floats, as a bit pattern. A NaN counts as larger than any number.
 @inline(never) package func wideLargestPattern(_ x: UnsafePointer<Float>, pairs: Int) -> UInt32 {
     var (first, second) = (Words(), Words())
     var i = 0
@@ -14,7 +14,8 @@ internal import CPlatformShims
     return relaxed_largest_word16(relaxed_max_words16(first, second))
 }
 
-/// Rounds 32 * `pairs` finite floats times `factor` to 8-bit floats. Magnitudes beyond the format become its largest.
+/// Rounds 32 * `pairs` finite floats times `factor` to 8-bit floats. Larger magnitudes are clipped to the format's
+/// maximum.
 ///
 /// - `e5m2`: whether the format is E5M2 rather than E4M3.
 /// - `draw`: base and key of a `DrawBits` to round at random; nil to round to nearest, ties to even. Of every two rows,
@@ -33,19 +34,19 @@ package func wideFloat8s(
 private struct Float8Limits {
     let fractionBits, leastNormal, largest: UInt32
 
-    /// 2^-6 and 448.
+    /// The smallest normal number is 2^-6, and the largest number is 448.
     static var e4m3: Self {
         @inline(__always) get { Self(fractionBits: 3, leastNormal: 0x3C80_0000, largest: 0x43E0_0000) }
     }
-    /// 2^-14 and 57344.
+    /// The smallest normal number is 2^-14, and the largest number is 57344.
     static var e5m2: Self {
         @inline(__always) get { Self(fractionBits: 2, leastNormal: 0x3880_0000, largest: 0x4760_0000) }
     }
 
-    /// The bytes of a row. `dither` has 16 random bits in each lane; nil to round to nearest.
+    /// Converts a row of 16 floats to 8-bit floats. `dither` has 16 random bits in each lane; nil to round to nearest.
     ///
-    /// Counts the steps of the format that make up the magnitude. The implicit leading bit and a carry from rounding
-    /// then add to the exponent, so subnormal numbers need no case of their own.
+    /// It expresses each magnitude as a number of steps of the format. The implicit leading bit and any carry from
+    /// rounding then flow into the exponent, so subnormal numbers need no special case.
     @inline(__always) func codes(_ row: Floats, dither: Words?) -> Words {
         let magnitude = relaxed_min_words16(bits(of: row) & 0x7FFF_FFFF, Words(repeating: largest))
         let power = relaxed_max_words16(magnitude & 0x7F80_0000, Words(repeating: leastNormal))
@@ -56,7 +57,7 @@ private struct Float8Limits {
             let inverse = floats(of: (254 &+ 16 &+ fractionBits) &<< 23 &- power)
             steps = relaxed_shift_right16(relaxed_round16(floats(of: magnitude) * inverse) &+ dither, 16)
         } else {
-            // The last bit of this float is one step, so the addition rounds.
+            // One ulp of this float equals one step of the format, so adding it rounds to whole steps.
             let large = power &+ dropped &<< 23
             steps = bits(of: floats(of: magnitude) + floats(of: large)) &- large
         }
@@ -73,7 +74,7 @@ private struct Float8Limits {
     let block: UInt64
     let out: UnsafeMutableRawPointer
 
-    // A separate loop for each case. The compiler would not inline a closure for the differences.
+    // Each case has its own loop, because the compiler would not inline a closure that distinguishes them.
     @inline(never) func writeE4M3() { unsafe write(.e4m3, stochastic: false) }
     @inline(never) func writeE4M3Stochastic() { unsafe write(.e4m3, stochastic: true) }
     @inline(never) func writeE5M2() { unsafe write(.e5m2, stochastic: false) }
@@ -98,7 +99,7 @@ private struct Float8Limits {
 /// Converts 32 * `pairs` 8-bit floats to float32, times `unit`. Returns whether all are finite.
 ///
 /// - `unit`: a float whose product with the largest number of the format is finite.
-/// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call
+/// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
 ///   `relaxed_store_fence` at the end.
 /// - `adding`: whether to compute y += scale * x instead of y = x.
 package func wideFloatsOfFloat8s(
@@ -127,8 +128,8 @@ package func wideFloatsOfFloat8s(
         }
     }
 
-    /// Converts by way of float16. E5M2 is its upper byte. E4M3 with a zero before its exponent is a float16 that is 256
-    /// times too small.
+    /// Converts through float16. An E5M2 number is the upper byte of a float16. An E4M3 number becomes a float16 by
+    /// inserting a zero before its exponent, but is then 256 times too small.
     @inline(__always) private func run(e5m2: Bool, _ sink: Sink) -> Bool {
         let (scales, units) = unsafe (Floats(repeating: scale), Floats(repeating: e5m2 ? unit : 256 * unit))
         var largest = SIMD16<UInt16>()

@@ -8,7 +8,7 @@ internal import CPlatformShims
 
 /// Computes y = H D x and returns |x|^2. `y` may be `x`.
 ///
-/// - `signs`: the state of a `SignWords` for D.
+/// - `signs`: the state of the `SignWords` generator that yields the random signs D.
 @inline(never) package func wideRotate(
     _ x: UnsafePointer<Float>, count: Int, signs: UInt64, into y: UnsafeMutablePointer<Float>
 ) -> Float {
@@ -29,10 +29,10 @@ internal import CPlatformShims
     return total(squares)
 }
 
-/// Computes v = (D H q) * `unit` * `factor`, limited to finite floats, and writes y = v or, if `adding`, y += scale * v.
-/// Overwrites `q`, which may be `y`.
+/// Computes v = (D H q) * `unit` * `factor`, limited to finite floats, and writes y = v or, if `adding`, y += scale *
+/// v. Overwrites `q`, which may be `y`.
 ///
-/// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call
+/// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
 ///   `relaxed_store_fence` at the end.
 @inline(never) package func wideRotateBack(
     _ q: UnsafeMutablePointer<Float>, count: Int, signs: UInt64, unit: Float, factor: Float, streaming: Bool,
@@ -47,14 +47,15 @@ internal import CPlatformShims
     }
 }
 
-/// The state from which the signs of float `start` and the later ones follow. `start` is a multiple of 64.
+/// The generator's state for the signs from float `start` on. `start` must be a multiple of 64.
 @inline(__always) func signState(seed: UInt64, start: Int) -> UInt64 {
     seed &+ UInt64(truncatingIfNeeded: start &>> 6) &* SignWords.increment
 }
 
 /// The SplitMix64 sequence (Steele et al. 2014). Each word has the signs of 64 floats, the first one lowest.
 ///
-/// It replaces `DrawBits` here because a decoder in another language must repeat it, and that takes three lines.
+/// We use it instead of `DrawBits` because a decoder in another language must reproduce the signs, and SplitMix64 takes
+/// only three lines.
 private struct SignWords {
     static var increment: UInt64 { @inline(__always) get { 0x9E37_79B9_7F4A_7C15 } }
     var state: UInt64
@@ -91,7 +92,7 @@ private struct FourRows {
             relaxed_negate16(all.3, UInt32(truncatingIfNeeded: signs &>> 48)))
     }
 
-    /// The six stages of H that stay within the group.
+    /// Applies the first six stages of the Hadamard transform, which combine floats within this group.
     var transformed: FourRows {
         @inline(__always) get {
             let (a, b) = (relaxed_hadamard16(all.0), relaxed_hadamard16(all.1))

@@ -29,7 +29,7 @@ public func wideHalves(
     let block: UInt64
     let out: UnsafeMutableRawPointer
 
-    // A separate loop for each case. The compiler would not inline a closure for the differences.
+    // Each case has its own loop, because the compiler would not inline a closure that distinguishes them.
     @inline(never) func writeBF16() -> Bool { unsafe write(bf16: true, stochastic: false) }
     @inline(never) func writeBF16Stochastic() -> Bool { unsafe write(bf16: true, stochastic: true) }
     @inline(never) func writeFP16() -> Bool { unsafe write(bf16: false, stochastic: false) }
@@ -81,7 +81,7 @@ public func wideHalves(
     let isSmall = relaxed_less16(magnitude, Words(repeating: 0x3880_0000))
     let steps = floats(of: magnitude & isSmall) * 0x1p24 + relaxed_float_of16(dither) * 0x1p-16
     let small = relaxed_truncate16(steps) | (word &>> 16 & 0x8000)
-    // Above that, float16 has 13 fraction bits fewer than float32. Once these are cleared, the conversion is exact.
+    // From 2^-14 on, float16 has 13 fraction bits fewer than float32. Once these are cleared, the conversion is exact.
     let large = relaxed_widen16(relaxed_fp16_of16(floats(of: (word &+ dither &>> 3) & 0xFFFF_E000)))
     return relaxed_narrow16(large ^ (large ^ small) & isSmall)
 }
@@ -89,8 +89,8 @@ public func wideHalves(
 /// Converts 16 * `rows` 16-bit floats to float32, times `unit`. Returns whether all are finite.
 ///
 /// - `unit`: a power of two. Ignored for bfloat16.
-/// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call `relaxed_store_fence` at the
-///   end.
+/// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
+///   `relaxed_store_fence` at the end.
 /// - `adding`: whether to compute y += scale * x instead of y = x.
 @_documentation(visibility: internal)
 public func wideFloats(

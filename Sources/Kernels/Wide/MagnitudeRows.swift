@@ -132,8 +132,8 @@ private func append(
     }
 }
 
-/// Appends each of `count` floats x with probability min(1, |x| / scale), and its place, counted from `first`. Returns how many were appended.
-/// Writes up to 64 elements beyond those that it counts.
+/// Samples each of `count` floats x with probability min(1, |x| / scale), and appends it along with its index counted
+/// from `first`. Returns how many were appended. Writes up to 64 elements beyond those that it counts.
 ///
 /// - `draw`: base and key of a `DrawBits`. Each float takes 32 bits.
 /// - `block`: the first block to draw from.
@@ -284,7 +284,7 @@ public func wideClearMagnitudes(_ u: UnsafeMutablePointer<Float>, count: Int, ch
     }
 }
 
-/// Computes x + factor * u, without the elements of u that were chosen.
+/// Computes x + factor * u, where the elements of u that were sent in the last message count as 0.
 private struct Adder {
     let factor: Float
     let chosen: UInt32

@@ -9,8 +9,8 @@ internal import CPlatformShims
 ///
 /// - `draw`: base and key of a `DrawBits`.
 /// - `block`: the first block to draw from. Each block serves 4 floats.
-/// - `extremes`: the bit patterns of the largest magnitude, and of the smallest nonzero magnitude, minus 1. Both are
-///   updated.
+/// - `extremes`: two values that the function updates: the bit pattern of the largest magnitude, and one less than that
+///   of the smallest nonzero magnitude.
 @_documentation(visibility: internal)
 public func wideNaturalEncode(
     _ x: UnsafePointer<Float>, blocks: Int, draw: UnsafePointer<UInt64>, block: UInt64,
@@ -60,8 +60,8 @@ public func wideNaturalEncode(
 
 /// Decodes `blocks` blocks and writes the floats times `factor` or, if `adding`, adds them times `factor` and `scale`.
 ///
-/// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call `relaxed_store_fence` at the
-///   end.
+/// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
+///   `relaxed_store_fence` at the end.
 @_documentation(visibility: internal)
 public func wideNaturalDecode(
     _ from: UnsafeRawPointer, blocks: Int, factor: Float, streaming: Bool, adding: Bool, scale: Float,

@@ -4,7 +4,7 @@
 
 internal import CPlatformShims
 
-/// The lanes of a register, and the columns of a panel of B, which fill two registers.
+/// The number of lanes in a register. A panel of B is two registers wide.
 private var lanes: Int { @inline(__always) get { Lanes.scalarCount } }
 private var panel: Int { @inline(__always) get { 2 &* Lanes.scalarCount } }
 
@@ -69,7 +69,8 @@ private struct PanelSums {
     if rows > 5 { unsafe s5.write(to: c + 5 &* stride, adding: adding) }
 }
 
-/// Computes `columns` columns of `rows` rows of C. A last tile that is not full passes through `edge`.
+/// Computes `rows` x `columns` elements of C, tile by tile. If the last tile is incomplete, it is computed in the
+/// buffer `edge`.
 @inline(__always) private func tiles(
     rows: Int, _ a: UnsafePointer<Float>, _ steps: (row: Int, column: Int), _ packed: UnsafePointer<Float>, depth: Int,
     into c: UnsafeMutablePointer<Float>, stride: Int, columns: Int, adding: Bool, edge: UnsafeMutablePointer<Float>
@@ -126,10 +127,10 @@ private struct PanelSums {
     }
 }
 
-/// C = A B, or C += A B with `adding`. The steps are the distances between the rows and the columns of a matrix.
+/// C = A B, or C += A B with `adding`. The steps are a matrix's strides between rows and between columns.
 ///
-/// Works on blocks of B with at most `block.depth` rows and `block.columns` columns, a multiple of 32. `scratch` has room
-/// for `block.depth` x (`block.columns` + 16) + 192 floats. All extents are at least 1.
+/// Works on blocks of B with at most `block.depth` rows and `block.columns` columns, a multiple of 32. `scratch` has
+/// room for `block.depth` x (`block.columns` + 16) + 192 floats. All extents are at least 1.
 @_documentation(visibility: internal)
 public func wideProduct(
     _ a: UnsafePointer<Float>, _ aSteps: (row: Int, column: Int), _ b: UnsafePointer<Float>,
@@ -161,7 +162,8 @@ public func wideProduct(
                     into: c + (i &* n &+ j), stride: n, columns: columns, adding: adding, edge: scratch)
                 i &+= rows
             }
-            // Two tiles of 4 rows keep the processor busy, but one of 2 rows waits for its own sums.
+            // Split the last 8 rows as 4 + 4, not 6 + 2: a tile of 2 rows has too few independent sums to keep the
+            // processor busy.
             while i &+ 6 <= m && i &+ 8 != m { advance(by: 6) }
             while i &+ 4 <= m { advance(by: 4) }
             if i &+ 2 <= m { advance(by: 2) }

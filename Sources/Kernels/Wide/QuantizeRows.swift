@@ -9,10 +9,11 @@ internal import CPlatformShims
 
 /// The smallest and the largest of `count` >= 1 floats. If there is a NaN, it is either ignored or returned.
 ///
-/// Returns them in registers: writing two floats to memory and reading both with one load would wait for all earlier stores.
+/// The result is returned in registers. If it went through memory, loading both floats at once would wait for all
+/// earlier stores.
 ///
-/// Does not prefetch. `wideQuantize` prefetches for both functions, because it takes longer. This function would
-/// request the same memory in a fifth of the time, which is more than a core can have in flight.
+/// `wideQuantize` prefetches for this function. It runs five times as long, so it can spread the prefetches out. Here
+/// they would exceed the number that a core can have in flight.
 @_documentation(visibility: internal)
 @inline(never) public func wideRange(_ x: UnsafePointer<Float>, count: Int) -> (low: Float, high: Float) {
     guard count >= 16 else {
@@ -85,15 +86,16 @@ internal import CPlatformShims
     return (low, high)
 }
 
-/// The number of floats that a pass over a bucket prefetches ahead. These are two buckets of 512, because the pass in
-/// between does not prefetch and disturbs the processor's own prefetcher. Other loops that go through two vectors use
-/// the same distance.
+/// How many floats ahead the encoder prefetches. The distance is two buckets of 512, because the search for the next
+/// bucket's range does not prefetch, and disturbs the hardware prefetcher. Other loops over two vectors use the same
+/// distance.
 var prefetchDistance: Int { @inline(__always) get { 1024 } }
 
-/// Step and factor for the codes of a bucket whose floats span `range`; nil if the range is NaN, or too small or too large for simple
-/// arithmetic.
+/// Returns the step and the factor (see `BucketConstant`) of a bucket whose floats span `range`. Returns nil if the
+/// range is NaN, or so small or so large that it needs rescaling.
 ///
-/// The factor is rounded so that the largest float never exceeds the last code. This suffices because rounded products are monotone.
+/// The factor is rounded so that the largest float maps to a valid code. Rounding is monotone, so all smaller floats do
+/// too.
 @inline(__always) func ordinaryStepAndFactor(range: Float, levels: Float, fixedPointLimit: Float) -> (
     step: Float, factor: Float
 )? {
@@ -106,17 +108,19 @@ var prefetchDistance: Int { @inline(__always) get { 1024 } }
 }
 
 /// Encodes `buckets` buckets of `units` units each, and returns how many it encoded. Stops at a bucket with a
-/// non-finite float. Without `map`, also stops at a bucket whose range is too small or too large for `ordinaryStepAndFactor`.
+/// non-finite float. Without `map`, also stops at a bucket whose range is too small or too large for
+/// `ordinaryStepAndFactor`.
 ///
-/// A code is round((x * scale + offset) * factor) + dither without its low bits, which are the fraction.
+/// Each float becomes the fixed-point number round((x * scale + offset) * factor) + dither. Its integer part is the
+/// code.
 ///
 /// - `map`: the constants of a single bucket (see `BucketConstant`). If nil, the function computes the low and step of
 ///   each bucket and writes them in 8 bytes before its codes. That requires 1, 2, 4 or 8 bits.
 /// - `draw`: base and key of a `DrawBits`, or nil to round to nearest.
 /// - `block`: the first block to draw from. Each block serves 8 floats.
 /// - `residual`: where to store x - Q(x), or nil. May be x itself.
-/// - `gradient`: the vector to prefetch for the ranges of later buckets. That is x or, with a residual, the vector to which `wideFeedbackRange`
-///   adds the residual times `feedback`.
+/// - `gradient`: the vector to prefetch for the ranges of later buckets. That is x or, with a residual, the vector to
+///   which `wideFeedbackRange` adds the residual times `feedback`.
 /// - `isAhead`: whether to find the range of a bucket before the codes of the previous one are written.
 @_documentation(visibility: internal)
 public func wideQuantize(
@@ -136,7 +140,7 @@ public func wideQuantize(
     }
 }
 
-// Constants that the compiler must know when it compiles a loop.
+// These types turn the width of a code, and a flag, into compile-time constants, so that each gets a specialised loop.
 private protocol CodeWidth { static var bits: UInt32 { get } }
 private enum Eight: CodeWidth { static var bits: UInt32 { @inline(__always) get { 8 } } }
 private enum Four: CodeWidth { static var bits: UInt32 { @inline(__always) get { 4 } } }
@@ -225,7 +229,8 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         let coder = PackedCoder<Width, Feedback>(low: low, step: step, factor: factor)
         let rowsPerUnit = Int(32 / Width.bits)
         var usedBits = LaneWords()
-        // Alternates between the parts of a row: separate loops would be too short.
+        // With AVX2, a row fills two registers. One loop alternates between them, because separate loops would be too
+        // short.
         var first = unsafe PackedPart(self, start, out, part: 0)
         var second = unsafe PackedPart(self, start, out, part: partCount &- 1)
         var ahead = unsafe gradient + start
@@ -256,12 +261,12 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
             } else {
                 unsafe wideRange(gradient + start, count: count)
             }
-        // Adding 0 turns -0.0 into 0.0: which of the two is found depends on the order of the comparisons.
+        // Adding 0 turns -0.0 into 0.0. Otherwise the sign of a zero would depend on the order of the comparisons.
         return (found.low + 0, found.high + 0)
     }
 
     /// The step and the factor of a bucket. With one bit, `step` is the upper of the two quantization values. Both are
-    /// NaN if the bucket's range is too small or too large for simple arithmetic.
+    /// NaN if the bucket's range is too small or too large for `ordinaryStepAndFactor`.
     @inline(never) private func stepAndFactor(_ low: Float, _ high: Float, _ bits: UInt32) -> (
         step: Float, factor: Float
     ) {
@@ -327,7 +332,7 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
     }
 }
 
-/// The state of `writePacked` for one part of the rows.
+/// The state of `writePacked` for one register's worth of each row: half a row with AVX2, a whole row with AVX-512.
 @unsafe private struct PackedPart {
     private var random: RandomRows
     private var from: UnsafePointer<Float>
@@ -345,7 +350,8 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         unsafe to = out + 4 &* part &* LaneWords.scalarCount
     }
 
-    /// Packs the codes of four rows. Returns the bitwise "or" of their fixed-point values, which shows a code that is too large.
+    /// Packs the codes of four rows. Returns the bitwise OR of their fixed-point values, from which the caller detects
+    /// a code that is too large.
     @inline(__always) mutating func packFour<Width: CodeWidth, Feedback: StaticFlag, R: Rounds>(
         _ coder: PackedCoder<Width, Feedback>, _: R.Type
     ) -> LaneWords {
@@ -358,7 +364,7 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         let d = unsafe coder.fixedPoint(from + 48, second & 0xFFFF, error + 48)
         let codes = (right(a, 16), right(b, 16), right(c, 16), right(d, 16))
         #if KERNELS_AVX512
-            // The compiler turns each line into one instruction, which shifts two words as one.
+            // The compiler turns each line into one funnel shift.
             unsafe word = right(word, bits) | left(codes.0, 32 &- bits)
             unsafe word = right(word, bits) | left(codes.1, 32 &- bits)
             unsafe word = right(word, bits) | left(codes.2, 32 &- bits)
@@ -377,7 +383,8 @@ private enum Off: StaticFlag { static var isOn: Bool { @inline(__always) get { f
         #endif
         unsafe from += 64
         unsafe error += 64
-        // Feedback needs the separate codes, and has no registers left to keep the fractions.
+        // With feedback, rebuild the result from the codes, because no registers are left to keep the fixed-point
+        // values.
         return Feedback.isOn ? left(codes.0 | codes.1 | (codes.2 | codes.3), 16) : a | b | (c | d)
     }
 
@@ -397,8 +404,8 @@ private struct PackedCoder<Width: CodeWidth, Feedback: StaticFlag> {
         self.factor = Lanes(repeating: factor)
     }
 
-    /// The codes of one part of a row, with 16 fraction bits. With feedback, stores x - Q(x) in `error`. A NaN becomes 2^31, and so a code of
-    /// more than `bits` bits.
+    /// Returns the codes of one register of floats, in fixed point with 16 fraction bits. With feedback, stores x -
+    /// Q(x) in `error`. A NaN becomes 2^31, which the caller detects as a code that is too large.
     @inline(__always) func fixedPoint(
         _ x: UnsafePointer<Float>, _ dither: LaneWords, _ error: UnsafeMutablePointer<Float>
     ) -> LaneWords {
@@ -437,7 +444,7 @@ private struct AnyWidthCoder {
     let feedback: Bool
     /// The number of fraction bits below a code in fixed point. A 16-bit code leaves room for only 15.
     var fractionBits: UInt32 { @inline(__always) get { bits == 16 ? 15 : 16 } }
-    /// Half a step, in both halves of each word: added instead of random bits, it rounds to nearest.
+    /// The dither for nearest rounding: half a step, in both halves of each word. It is added instead of random bits.
     var half: LaneWords { @inline(__always) get { LaneWords(repeating: 0x8000_0000 | 1 &<< (fractionBits &- 1)) } }
 
     @inline(__always) init(_ constants: UnsafePointer<Float>, bits: UInt32, feedback: Bool) {
@@ -450,7 +457,8 @@ private struct AnyWidthCoder {
         self.feedback = feedback
     }
 
-    /// The codes of one part of a row. With feedback, stores x - Q(x) in `error`. A NaN becomes 2^31, and so a code of more than `bits` bits.
+    /// Returns the codes of one register of floats. With feedback, stores x - Q(x) in `error`. A NaN becomes 2^31,
+    /// which the caller detects as a code that is too large.
     @inline(__always) func code(
         _ x: UnsafePointer<Float>, _ dither: LaneWords, _ error: UnsafeMutablePointer<Float>
     ) -> LaneWords {
@@ -461,12 +469,12 @@ private struct AnyWidthCoder {
     }
 }
 
-/// Decodes `buckets` buckets of `units` units each: y = Q(x) or, if `adding`, y += scale * Q(x). Returns how many were decoded before the first
-/// one with an invalid low or step.
+/// Decodes `buckets` buckets of `units` units each: y = Q(x) or, if `adding`, y += scale * Q(x). Returns how many were
+/// decoded before the first one with an invalid low or step.
 ///
 /// - `map`: low and step of a single bucket, or nil if each has its own in the 8 bytes before its codes.
-/// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call `relaxed_store_fence` at the
-///   end.
+/// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
+///   `relaxed_store_fence` at the end.
 @_documentation(visibility: internal)
 public func wideDequantize(
     bits: Int, _ from: UnsafeRawPointer, buckets: Int, units: Int, map constants: UnsafePointer<Float>?,
@@ -485,7 +493,7 @@ public func wideDequantize(
     }
 }
 
-/// The knobs of a bucket, with the constants in every lane.
+/// The quantization values (knobs) of a bucket, as `low` and `step` in every lane.
 private struct Knobs {
     let low, step: Floats
     let bits: UInt32

@@ -5,15 +5,15 @@
 
 internal import CPlatformShims
 
-/// Encodes a vector in buckets of `bucket` floats, a multiple of 8. Each bucket consists of its scale as a float32 and one bit per float, set if
-/// x < 0.
+/// Encodes a vector in buckets of `bucket` floats, a multiple of 8. Each bucket consists of its scale as a float32 and
+/// one bit per float, set if x < 0.
 ///
 /// Returns the start of the first bucket with a float that is not finite, or -1.
 ///
 /// - `l2`: whether the scale is the l2 norm rather than the mean of |x|.
-/// - `feedback`: the state of error feedback, or nil: as many floats u as x has, then a scale for each bucket. They
-///   represent the residual r = u - scale * sign(u). Storing r itself would take another pass once the scale is known.
-///   v = x + factor * r is encoded, and then v and its scales become the new state.
+/// - `feedback`: the state of error feedback, or nil. It is a vector u of the length of x, followed by a scale for each
+///   bucket, and represents the residual r = u - scale * sign(u). Storing r itself would take another pass once the
+///   scale is known. The function encodes v = x + factor * r, and stores v and its scales as the new state.
 @_documentation(visibility: internal)
 public func wideEncodeSigns(
     _ x: UnsafePointer<Float>, count: Int, bucket: Int, l2: Bool, feedback: UnsafeMutablePointer<Float>?,
@@ -27,10 +27,10 @@ public func wideEncodeSigns(
         : encodeBuckets(x, count, bucket, l2, feedback, .scaledResidual, factor, out)
 }
 
-/// What error feedback adds to x. `residual` is the case factor = 1.
+/// The term that error feedback adds to x: none, the residual itself (factor 1), or the residual times a factor.
 private enum Added { case nothing, residual, scaledResidual }
 
-/// Turns the state of error feedback into the plain residual: `count` floats, followed by scales of zero.
+/// Converts the state of error feedback to the residual itself: `count` floats, followed by scales of zero.
 @_documentation(visibility: internal)
 public func wideSettleSigns(_ feedback: UnsafeMutablePointer<Float>, count: Int, bucket: Int) {
     var scale = unsafe feedback + count
@@ -87,7 +87,7 @@ private func encodeBucket(
         if l2 {
             total += unsafe squares(v, count: size)
         } else {
-            // The sum of finite floats may be infinite.
+            // The float32 sum may overflow although all floats are finite. It is then recomputed in double precision.
             total += sum < .infinity ? Double(sum) : unsafe magnitudes(v, size)
         }
         start &+= size
@@ -206,8 +206,8 @@ private func packSigns(
 ///
 /// Returns the offset in `from` of the first invalid byte, or -1.
 ///
-/// - `streaming`: whether to store past the caches. `y` must then be aligned to 16 bytes, and the caller must call `relaxed_store_fence`
-///   at the end.
+/// - `streaming`: whether to use non-temporal stores. `y` must then be aligned to 16 bytes, and the caller must call
+///   `relaxed_store_fence` at the end.
 @_documentation(visibility: internal)
 public func wideDecodeSigns(
     _ from: UnsafeRawPointer, count: Int, bucket: Int, streaming: Bool, adding: Bool, scale: Float,

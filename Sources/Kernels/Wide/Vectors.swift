@@ -1,12 +1,12 @@
-// Defines the vectors of the wide kernels. They have sixteen lanes, in two registers of AVX2 or one of AVX-512. Any
-// thread may use them.
+// Defines the vector types of the "wide" (SIMD) kernels in this folder. They have sixteen lanes, in two registers of
+// AVX2 or one of AVX-512. Any thread may use them.
 //
 // This folder is compiled twice, into Kernels and into KernelsAVX512, and must not depend on other Swift code: it uses
 // only pointers and lanes, and everything is inlined. A generic function of the standard library that is not inlined
 // would be compiled for AVX-512 under a name that both modules share, and might then run on processors without AVX-512.
 //
-// So do not use `replacing(with:where:)`, `min()`, `addingProduct`, compound assignments such as `|=`, or shifts by a variable here. They work
-// lane by lane, and the optimiser does not always combine the lanes again.
+// So do not use `replacing(with:where:)`, `min()`, `addingProduct`, compound assignments such as `|=`, or shifts by a
+// variable here. They work lane by lane, and the optimiser does not always combine the lanes again.
 
 internal import CPlatformShims
 
@@ -24,7 +24,7 @@ typealias Words = SIMD16<UInt32>
     unsafe UnsafeMutableRawPointer(target).storeBytes(of: values, as: Floats.self)
 }
 
-/// Stores past the caches. `target` must be aligned to 16 bytes.
+/// Writes with non-temporal stores, which bypass the caches. `target` must be aligned to 16 bytes.
 @inline(__always) func streamFloats(_ values: Floats, to target: UnsafeMutablePointer<Float>) {
     unsafe relaxed_stream4(target, values.lowHalf.lowHalf)
     unsafe relaxed_stream4(target + 4, values.lowHalf.highHalf)
@@ -45,9 +45,9 @@ typealias Words = SIMD16<UInt32>
     return (four.x + four.z) + (four.y + four.w)
 }
 
-/// What happens to decoded floats.
+/// How a decoder writes its floats to the target.
 enum Sink {
-    /// They are stored normally, stored past the caches (only to addresses aligned to 16 bytes), or added to the target.
+    /// A normal store, a non-temporal store (only to addresses aligned to 16 bytes), or an addition to the target.
     case store, stream, add
 
     @inline(__always) init(streaming: Bool, adding: Bool) { self = adding ? .add : streaming ? .stream : .store }
@@ -150,8 +150,8 @@ struct RandomRows {
     }
 }
 
-/// A way to compute two blocks of a `DrawBits`. Each way is a type and not a value, so that the compiler generates a
-/// separate loop for each. One loop with all of them would be too large to be inlined.
+/// A way to compute two random blocks of a `DrawBits`. Each way is a type and not a value, so that the compiler
+/// generates a separate loop for each. One loop with all of them would be too large to be inlined.
 protocol Rounds {
     /// Whether nothing is drawn. Both 16-bit halves of each word are then 0x8000, which stands for 1/2, so that values
     /// are rounded to the nearest.
@@ -179,7 +179,8 @@ enum SingleRounds: Rounds {
     }
 }
 
-/// Computes a round of both blocks with one instruction (VAES). Zen 3 has it, but not AVX-512.
+/// Computes an AES round of both blocks with one VAES instruction, for processors such as Zen 3 that have VAES but no
+/// AVX-512.
 enum PairedRounds: Rounds {
     static var isAvailable: Bool { partCount == 2 && relaxed_has_aes_round2() != 0 }
     static var drawsNothing: Bool { @inline(__always) get { false } }
@@ -235,7 +236,7 @@ struct RandomWords {
     }
 }
 
-/// Reads what a `LanePacker` has packed, all lanes at once.
+/// Unpacks the codes that a `LanePacker` has written, all lanes at once.
 @unsafe struct LaneReader {
     private var from: UnsafeRawPointer
     private var word = Words()
