@@ -12,7 +12,7 @@ public import CPlatformShims
     @usableFromInline package var isByRow = false
     /// Otherwise the step prefetches this many nonzeros ahead, in rows that end before the nonzero `end`.
     @usableFromInline package var distance = 0
-    @usableFromInline package var end = Int.min
+    @usableFromInline package var end = 0
 
     @inlinable package init() {}
 

@@ -45,8 +45,6 @@ protocol RowStep {
     var prefetchesByRow: Bool { get }
     /// Prefetches the parameters that a row reads. This is no read of the model, so it does not count for tau.
     func prefetchWeights(of row: Int)
-    /// For a step that prefetches no weights: a copy in which the compiler can see that. Default: nil.
-    var withoutPrefetchTests: Self? { get }
 }
 
 extension RowStep {
@@ -54,7 +52,6 @@ extension RowStep {
     @inline(__always) var isSingleRowOnly: Bool { Self.isSingleRowOnly }
     @inline(__always) var prefetchesByRow: Bool { false }
     @inline(__always) func prefetchWeights(of row: Int) {}
-    @inline(__always) var withoutPrefetchTests: Self? { nil }
 
     /// Reads the parameters for a row and writes the derivatives of its loss; returns false if one is not finite.
     @inline(__always) func read(_ row: Int, into derivatives: UnsafeMutablePointer<Float>) -> Bool {

@@ -222,13 +222,6 @@ extension LinearStep: @unsafe RowStep {
         unsafe prefetchWeights(nonzeros: start, count: rows.rowOffsets[row &+ 1] &- start)
     }
 
-    @inline(__always) var withoutPrefetchTests: LinearStep? {
-        if unsafe weightPrefetch.isByRow || weightPrefetch.end > 0 { return nil }
-        var step = unsafe self
-        unsafe step.weightPrefetch = WeightPrefetch()
-        return unsafe step
-    }
-
     /// This step with the prefetching that suits the size of the model and the row order of `worker`.
     fileprivate func prefetching(for worker: SharedWorker) -> LinearStep {
         var step = unsafe self

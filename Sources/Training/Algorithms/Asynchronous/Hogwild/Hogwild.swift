@@ -6,19 +6,8 @@ internal import Kernels
 internal import Measurement
 public import Platform
 
-/// Compiles the loop a second time for small models, on which the tests for prefetching would cost 3 percent.
-@inline(never) private func runHogwild(
-    _ worker: SharedWorker, _ step: some RowStep, _ rows: RowCursor, _ stepSize: EpochStepSize
-) {
-    if let step = step.withoutPrefetchTests {
-        hogwildLoop(worker, step, rows, stepSize)
-    } else {
-        hogwildLoop(worker, step, rows, stepSize)
-    }
-}
-
 /// The loop of the paper. Every worker runs it on the same model, and none takes a lock.
-@inline(__always) private func hogwildLoop(
+@inline(never) private func hogwildLoop(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: RowCursor, _ stepSize: EpochStepSize
 ) {
     var rows = rows
@@ -97,7 +86,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
         } else if let probe = worker.probe {
             runMeasuringStaleness(worker, step, &rows, stepSize, probe)
         } else if worker.batchSize == 1 {
-            runHogwild(worker, step, rows, stepSize)
+            hogwildLoop(worker, step, rows, stepSize)
         } else {
             _ = updateInPlace(worker, step, &rows, stepSize, atMost: .max)
         }
