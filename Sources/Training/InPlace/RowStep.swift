@@ -29,7 +29,7 @@ protocol RowStep {
     func watchableCount(_ row: Int) -> Int
     /// As `apply`, with the same result, but also checks one coordinate for lost updates. Returns the sum of other workers' updates that were
     /// overwritten, or nil if there were none.
-    func applyWatching(
+    func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
     ) -> Float?
     /// Marks the cache lines that `apply` changes.

@@ -11,24 +11,24 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     // Sendable: constants, values with their own synchronisation, and workers, each touched only by its own thread.
 
     /// Rows between two checks of the clock and the stop request.
-    private static let rowsPerLook = 2_048
+    private static let rowsPerClockCheck = 2_048
 
     let run: InPlaceSetup
     let workers: [SharedWorker]
     let batchSize: Int
     /// The algorithm, and what makes a worker's step on some parameters. Both are nil in a subclass that overrides `work`.
     private let algorithm: (any InPlaceAlgorithm)?
-    private let step: StepMaker!
-    private let counters: WorkerCounters
+    private let makeStep: StepMaker!
+    private let updateCounts: WorkerCounters
     let recording: StalenessRecording
     /// How updates are observed to measure staleness; nil if they are not.
-    var observation: Observation?
+    var sampler: StalenessSampler?
     /// The copies that workers update instead of the model; nil if they update the model itself.
     private(set) var copies: (any ModelCopies)?
     var ownStep: ResolvedStepSize?
     private(set) var settlingSeconds = 0.0
     private var overTime = StalenessOverTime()
-    /// Rows visited by each worker; `counters` has their updates.
+    /// Rows visited by each worker; `updateCounts` has their updates.
     private let rowsVisited: WorkerCounters
     /// Where the workers meet before each call of `work`, which all of them must make; nil if they need not meet.
     let startLine: StartLine?
@@ -65,13 +65,13 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         }
         if run.team.placement.oversubscription > 1 { options.countsStalenessTogether = false }
         self.workers = workers
-        observation = try Observation(of: problem, workers: workers, options)
+        sampler = try StalenessSampler(of: problem, workers: workers, options)
         rowsVisited = WorkerCounters(workers: count)
-        counters = WorkerCounters(workers: count)
+        updateCounts = WorkerCounters(workers: count)
         startLine = StartLine(workers: count, on: run.team.placement)
         activities = TeamActivities(workers, run.plan)
-        step = if let algorithm { try problem.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
-        if let step { for worker in workers { worker.step = step(worker, run.model(of: worker.rank)) } }
+        makeStep = if let algorithm { try problem.makeSteps(spreadsPenalty: algorithm.spreadsPenalty) } else { nil }
+        if let makeStep { for worker in workers { worker.step = makeStep(worker, run.model(of: worker.rank)) } }
     }
 
     /// Assigns each worker's rows to that worker's memory node.
@@ -88,7 +88,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     }
 
     /// Updates by all workers so far; while they run, as of each worker's last check of the clock.
-    var updates: UInt64 { counters.total() }
+    var updates: UInt64 { updateCounts.total() }
 
     /// Rows visited by all workers so far; while they run, as of each worker's last check of the clock.
     var rowsDone: UInt64 { rowsVisited.total() }
@@ -100,7 +100,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
 
     /// Prepares the row order of an epoch on all workers; returns the seconds it took.
     func prepare(epoch: Int, stepSize: EpochStepSize) throws(InputError) -> Double {
-        together(.computing) {
+        runTogether(.computing) {
             run.team.run { rank in
                 if rank < self.workers.count { self.workers[rank].schedule.prepare(epoch: epoch) }
             }
@@ -108,7 +108,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     }
 
     /// Runs a part of the training in which all workers have one activity.
-    private func together(_ activity: Activity, _ body: () -> Double) -> Double {
+    private func runTogether(_ activity: Activity, _ body: () -> Double) -> Double {
         activities?.together(activity, body) ?? body()
     }
 
@@ -116,11 +116,11 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
     func use(_ copies: any ModelCopies) throws(InputError) -> Double {
         self.copies = copies
         // The delay of copies is computed from counts of merged updates.
-        observation = nil
+        sampler = nil
         let rows = run.problem.capabilities.linearRows
         for worker in workers { (worker.probe, worker.meter) = (nil, try CurvatureMeter(rows)) }
         defer { activities?.logMerges(of: workers) }
-        return together(.transfer) { copies.join(workers, team: run.team, usual: step) }
+        return runTogether(.transfer) { copies.join(workers, team: run.team, usual: makeStep) }
     }
 
     /// Runs a segment of the prepared epoch; returns its seconds and whether all derivatives were finite.
@@ -131,12 +131,13 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         _ segment: Segment, whileWaiting: () -> Void
     ) throws(InputError) -> (seconds: Double, isFinite: Bool) {
         let team = run.team
-        let stretches = observation?.stretchCount(segments: segment.count) ?? 1
+        let stretches = sampler?.stretchCount(segments: segment.count) ?? 1
         var seconds = 0.0
         for stretch in 0..<stretches where stretch == 0 || !segment.isOver {
-            let (windows, before) = (observation?.nextWindows(), updates)
+            let windows = sampler?.nextWindows()
+            let updatesBefore = updates
             activities?.resume(segment)
-            var taken = team.run(
+            var stretchSeconds = team.run(
                 { rank in
                     guard rank < self.workers.count else { return }
                     let worker = self.workers[rank]
@@ -145,38 +146,38 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
                     let blocks = first + count * stretch / stretches..<first + count * (stretch + 1) / stretches
                     self.work(worker, segment, blocks, windows) { rows in
                         self.rowsVisited.add(UInt64(rows), rank: rank)
-                        self.counters.publish(worker.updates, rank: rank)
+                        self.updateCounts.publish(worker.updates, rank: rank)
                     }
                     worker.log?.enter(.waiting)
                 },
                 whileWaiting: whileWaiting, every: 0.1)
-            taken = startLine?.seconds ?? taken
+            stretchSeconds = startLine?.seconds ?? stretchSeconds
             activities?.pause()
-            if let copies { settlingSeconds = together(.transfer) { copies.settle(team: team) } }
-            taken += settlingSeconds
-            seconds += taken
-            observation?.merge(workers, team: team, updates: updates - before, seconds: taken)
+            if let copies { settlingSeconds = runTogether(.transfer) { copies.settle(team: team) } }
+            stretchSeconds += settlingSeconds
+            seconds += stretchSeconds
+            sampler?.mergeLogs(workers, team: team, updates: updates - updatesBefore, seconds: stretchSeconds)
         }
-        if let parts = observation?.parts(workers) {
+        if let parts = sampler?.parts(workers) {
             let sum = UInt64((parts.total.meanUpdates * Double(updates)).rounded())
             overTime.note(updates: updates, count: updates, sum: sum)
         }
         return (seconds, !workers.contains { $0.sawNonFinite })
     }
 
-    /// Trains a worker on the blocks `range` of its order, in pieces. After each piece it passes the number of rows to `note`, and checks the clock
+    /// Trains a worker on the blocks `range` of its order, in pieces. After each piece it passes the number of rows to `reportRows`, and checks the clock
     /// and the stop request.
     func work(
         _ worker: SharedWorker, _ segment: Segment, _ range: Range<Int>, _ windows: ProbeWindows?,
-        note: (_ rows: Int) -> Void
+        reportRows: (_ rows: Int) -> Void
     ) {
         let schedule = worker.schedule
-        let blocksPerPiece = max(1, Self.rowsPerLook / schedule.blockLength)
+        let blocksPerPiece = max(1, Self.rowsPerClockCheck / schedule.blockLength)
         let clock = StampClock.best
         startLine?.begin(rank: worker.rank)
         worker.log?.enter(.computing)
         if let windows { worker.probe?.begin(windows, at: clock.now(), completed: worker.updates) }
-        worker.copy?.begin(stepSize: worker.rowStep(segment.stepSize))
+        worker.copy?.begin(stepSize: worker.stepSizePerRow(segment.stepSize))
         defer {
             worker.probe?.finish(at: clock.now(), completed: worker.updates)
             worker.copy?.finish(updates: worker.updates)
@@ -186,10 +187,10 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         while block < range.upperBound {
             let piece = block..<min(range.upperBound, block + blocksPerPiece)
             block = piece.upperBound
-            worker.isAtEnd = block == schedule.blockCount
-            let waiting = worker.waitingRows
+            worker.isAtEpochEnd = block == schedule.blockCount
+            let pendingBefore = worker.pendingRows
             train(worker, blocks: piece, stepSize: segment.stepSize)
-            note(schedule.rowCount(inBlocks: piece) + waiting - worker.waitingRows)
+            reportRows(schedule.rowCount(inBlocks: piece) + pendingBefore - worker.pendingRows)
             if worker.sawNonFinite { segment.halt.request() }
             if segment.isOver { return }
         }
@@ -206,7 +207,7 @@ class RowStepTrainer: SharedTrainer, @unchecked Sendable {
         // A minibatch ends with the rows of its worker.
         result.batchSize = min(batchSize, workers.reduce(1) { max($0, $1.schedule.partition.rowCount) })
         activities?.complete(&result)
-        observation?.finish(workers, team: run.team)
+        sampler?.finish(workers, team: run.team)
         result.staleness = stalenessSummary
         if copies == nil, status != .diverged && status != .interrupted && seconds > 0 {
             result.staleness.measurementCost = try recordingCost(
@@ -230,7 +231,7 @@ extension RowStepTrainer {
         if workers.count == 1 { return .serial(updates: updates) }
         let recorders = workers.map { $0.copy?.staleness ?? $0.staleness }
         if recording == .off { return StalenessSummary(method: .off, every: 0, recorders: recorders) }
-        guard let observation else {
+        guard let sampler else {
             var summary = StalenessSummary(
                 copies == nil ? .staleness : .mergeDelay, method: .exact, every: 1, recorders: recorders)
             if copies != nil {
@@ -244,26 +245,26 @@ extension RowStepTrainer {
 
         let readSpans = workers.map(\.readSpan)
         var summary: StalenessSummary
-        if observation.every == 1 {
+        if sampler.period == 1 {
             summary = StalenessSummary(method: .exact, every: 1, recorders: recorders, readSpans: readSpans)
-            summary.delayedBy = workers.map(\.merged.delayedBy)
-            summary.parts = observation.parts(workers)
-            summary.estimatedParts = observation.comparison?.means
+            summary.delayedBy = workers.map(\.logResult.delayedBy)
+            summary.parts = sampler.parts(workers)
+            summary.estimatedParts = sampler.comparison?.means
         } else {
             summary = StalenessSummary(
-                every: observation.every, observation.estimate, workers.map(\.merged), stamped: recorders,
-                readSpans: readSpans, logPeriod: observation.thresholds.logPeriod)
+                every: sampler.period, sampler.estimate, workers.map(\.logResult), stamped: recorders,
+                readSpans: readSpans, logPeriod: sampler.thresholds.logPeriod)
         }
         summary.overTime = overTime.summary
-        if observation.countsTogether { summary.whileAllWork = true }
+        if sampler.countsOnlyOverlap { summary.whileAllWork = true }
         summary.clock = StampClock.best.source.rawValue
-        let updateTicks = workers.reduce(0) { $0 + $1.merged.updateTicks }
+        let updateTicks = workers.reduce(0) { $0 + $1.logResult.updateTicks }
         if updateTicks > 0 {
-            summary.shareReadToWrite = workers.reduce(0) { $0 + $1.merged.inFlightTicks } / updateTicks
+            summary.shareReadToWrite = workers.reduce(0) { $0 + $1.logResult.inFlightTicks } / updateTicks
         }
-        let workTicks = workers.reduce(0) { $0 + $1.merged.workTicks }
-        if workTicks > 0 { summary.shareTogether = workers.reduce(0) { $0 + $1.merged.togetherTicks } / workTicks }
-        let sampled = workers.reduce(0) { $0 + $1.sampledCoordinates }
+        let workTicks = workers.reduce(0) { $0 + $1.logResult.workTicks }
+        if workTicks > 0 { summary.shareTogether = workers.reduce(0) { $0 + $1.logResult.togetherTicks } / workTicks }
+        let sampled = workers.reduce(0) { $0 + $1.checkedCoordinates }
         let lost = workers.reduce(0) { $0 + $1.lostCoordinates }
         summary.lostUpdateSamples = sampled
         summary.lostUpdateRate = sampled > 0 ? Double(lost) / Double(sampled) : nil
@@ -274,8 +275,8 @@ extension RowStepTrainer {
 extension RowStepTrainer {
     // In shorter passes, reading the clock and waking up threads would dominate.
     private static var secondsPerPass: Double { 0.02 }
-    private static var fewestPairs: Int { 9 }
-    private static var mostSeconds: Double { 4 }
+    private static var minPairs: Int { 9 }
+    private static var maxSeconds: Double { 4 }
 
     /// Measures the cost of recording staleness after a run: compares training with and without recording, in pairs of passes that overwrite the
     /// model. This does not count as training time.
@@ -296,20 +297,20 @@ extension RowStepTrainer {
         switch options.recordingCost {
         case .never: return nil
         case .whereCheap: budget = seconds / 20
-        case .always: budget = Self.mostSeconds
+        case .always: budget = Self.maxSeconds
         }
-        guard budget >= 2 * Double(Self.fewestPairs + 1) * Self.secondsPerPass else { return nil }
+        guard budget >= 2 * Double(Self.minPairs + 1) * Self.secondsPerPass else { return nil }
         let rowsPerPass = max(1, rowsPerSecond * Self.secondsPerPass)
         let parts = max(1, Int(Double(rowCount) / rowsPerPass))
         let passes = max(1, Int((rowsPerPass / Double(rowCount)).rounded(.up)))
         let stepSize = run.stepSize.during(epoch: 0)
         let (on, off) = (try RowStepTrainer(algorithm, run), try RowStepTrainer(algorithm, run, recording: .off))
-        for engine in [on, off] { _ = try engine.prepare(epoch: 0, stepSize: stepSize) }
-        func pass(_ engine: RowStepTrainer) throws(InputError) -> Double {
+        for trainer in [on, off] { _ = try trainer.prepare(epoch: 0, stepSize: stepSize) }
+        func pass(_ trainer: RowStepTrainer) throws(InputError) -> Double {
             var seconds = 0.0
             for _ in 0..<passes {
                 let segment = Segment(index: 0, count: parts, stepSize: stepSize, deadline: nil, stop: stop)
-                seconds += try engine.train(segment) {}.seconds
+                seconds += try trainer.train(segment) {}.seconds
             }
             return seconds
         }
@@ -324,12 +325,12 @@ extension RowStepTrainer {
             guard !stop.isRequested && first > 0 && second > 0 else { break }
             with.append(isFirst ? first : second)
             without.append(isFirst ? second : first)
-            if with.count >= Self.fewestPairs {
+            if with.count >= Self.minPairs {
                 let cost = MeasurementCost(secondsWith: with, secondsWithout: without)
                 if cost.standardError <= 0.005 { return cost }
             }
         }
-        guard !stop.isRequested, with.count >= Self.fewestPairs else { return nil }
+        guard !stop.isRequested, with.count >= Self.minPairs else { return nil }
         let cost = MeasurementCost(secondsWith: with, secondsWithout: without)
         return cost.isTelling || options.recordingCost == .always ? cost : nil
     }

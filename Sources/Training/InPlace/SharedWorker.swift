@@ -30,7 +30,7 @@ final class SharedWorker: @unchecked Sendable {
     /// For each stamped update, how many updates other workers made while this worker read the model.
     let readSpan = StalenessRecorder()
     /// The other results from its log, such as which workers made the updates that its own updates missed.
-    var merged: UpdateMerge.Result
+    var logResult: UpdateMerge.Result
     /// Its log of stamped updates; nil if staleness is not observed.
     var probe: UpdateProbe?
     /// The bitwise AND of all readings of its `InterruptionMark` since its last check of the clock: 0 after an interruption.
@@ -45,14 +45,14 @@ final class SharedWorker: @unchecked Sendable {
     /// Its step on the model or on its copy. `RowStepTrainer` sets it.
     var step: ProblemStep!
     /// Coordinate updates that were checked for lost updates, how many of them overwrote another worker's, and the sum of the overwritten values.
-    var sampledCoordinates: UInt64 = 0
+    var checkedCoordinates: UInt64 = 0
     var lostCoordinates: UInt64 = 0
     var overwritten = 0.0
     /// If every update is stamped, one in this many is also checked for lost updates. Nil if the checks run in separate
     /// time windows.
-    var watchPeriod: Int? { didSet { updatesUntilWatched = watchPeriod ?? 0 } }
+    var lostWriteCheckPeriod: Int? { didSet { updatesUntilLostWriteCheck = lostWriteCheckPeriod ?? 0 } }
     /// Counts down the stamped updates. At 1, the next one is also checked for lost updates. 0 disables the check.
-    private(set) var updatesUntilWatched = 0
+    private(set) var updatesUntilLostWriteCheck = 0
     /// Whether a derivative was NaN or infinite.
     var sawNonFinite = false
     /// The rows of the current minibatch, and the floats that a step stores for each.
@@ -63,9 +63,9 @@ final class SharedWorker: @unchecked Sendable {
     /// Makes steps that leave out the penalty; nil unless the run measures the gradient error.
     let makeLossStep: StepMaker?
     /// Rows of a minibatch that is not complete yet. It continues after a check of the clock, and in the next segment.
-    var waitingRows = 0
+    var pendingRows = 0
     /// Whether the current blocks are the last of the epoch, whose last minibatch may be smaller.
-    var isAtEnd = false
+    var isAtEpochEnd = false
     /// The random state for rounding the penalty, one word.
     let dither: PageBuffer<UInt64>
 
@@ -83,7 +83,7 @@ final class SharedWorker: @unchecked Sendable {
         dither = try PageBuffer(count: 1)
         var stream = RandomStream(seed: seed, for: .rounding, rank: UInt32(rank))
         unsafe dither.pointer.pointee = stream.next()
-        merged = UpdateMerge.Result(workers: workers)
+        logResult = UpdateMerge.Result(workers: workers)
         batchRows = try PageBuffer(count: batchSize)
         batchDerivatives = try PageBuffer(count: batchSize * outputs)
         derivativesAtWrite = try PageBuffer(count: makeLossStep == nil ? 0 : batchSize * outputs)
@@ -109,14 +109,15 @@ final class SharedWorker: @unchecked Sendable {
     }
 
     /// The step size per row of its next update.
-    func rowStep(_ stepSize: EpochStepSize) -> Double {
+    func stepSizePerRow(_ stepSize: EpochStepSize) -> Double {
         Double(stepSize.value(updates &* UInt64(workers))) / Double(fullBatch)
     }
 
     /// Counts a stamped update.
-    @inline(__always) func countDownToWatched() {
-        guard let watchPeriod else { return }
-        updatesUntilWatched = updatesUntilWatched <= 1 ? watchPeriod : updatesUntilWatched - 1
+    @inline(__always) func countDownToLostWriteCheck() {
+        guard let lostWriteCheckPeriod else { return }
+        updatesUntilLostWriteCheck =
+            updatesUntilLostWriteCheck <= 1 ? lostWriteCheckPeriod : updatesUntilLostWriteCheck - 1
     }
 
     /// A cursor over the rows of some blocks.
@@ -128,56 +129,5 @@ final class SharedWorker: @unchecked Sendable {
     /// The floats that the step stores for row `place` of a minibatch.
     @inline(__always) func derivatives(_ place: Int, _ step: some RowStep) -> UnsafeMutablePointer<Float> {
         unsafe batchDerivatives.pointer + place &* step.outputCount
-    }
-}
-
-/// The rows of a range of blocks, in the order of an epoch.
-@safe struct RowCursor {
-    private let starts: UnsafePointer<UInt32>
-    private let blockLength: Int
-    private let rowEnd: Int
-    private let endBlock: Int
-    private var block: Int
-    private var row = 0
-    private var end = 0
-
-    /// A cursor over `blocks`. Block i has the `blockLength` rows from `starts[i]` on, or fewer if it reaches `rowEnd`.
-    @inline(__always) init(starts: UnsafePointer<UInt32>, blocks: Range<Int>, blockLength: Int, rowEnd: Int) {
-        unsafe self.starts = unsafe starts
-        self.blockLength = blockLength
-        self.rowEnd = rowEnd
-        block = blocks.lowerBound
-        endBlock = blocks.upperBound
-    }
-
-    /// The next row, or nil after the last one. Uses `step` to prefetch later rows.
-    @inline(__always) mutating func next(_ step: some RowStep) -> Int? {
-        if row == end {
-            if block == endBlock { return nil }
-            row = unsafe Int(starts[block])
-            end = min(row &+ blockLength, rowEnd)
-            block &+= 1
-            prefetch(step)
-        }
-        let current = row
-        row &+= 1
-        if step.prefetchesByRow, let following { step.prefetchWeights(of: following) }
-        return current
-    }
-
-    /// The row that `next` will return.
-    @inline(__always) private var following: Int? {
-        if row < end { return row }
-        return block < endBlock ? unsafe Int(starts[block]) : nil
-    }
-
-    /// Prefetches what the hardware cannot predict: the first rows of later blocks. From there on the hardware prefetcher follows.
-    @inline(__always) private func prefetch(_ step: some RowStep) {
-        if block &+ 8 < endBlock { unsafe step.prefetchPlace(of: Int(starts[block &+ 8])) }
-        let ahead = blockLength == 1 ? block &+ 3 : block
-        if ahead < endBlock {
-            let later = unsafe Int(starts[ahead])
-            step.prefetch(later..<min(later &+ min(blockLength, 4), rowEnd))
-        }
     }
 }

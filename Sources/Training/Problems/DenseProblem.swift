@@ -227,7 +227,7 @@ extension DenseProblem: InPlaceProblem {
 
     func watchableCount(_ row: Int) -> Int { inputs &* outputs }
 
-    func applyWatching(
+    func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
     ) -> Float? {
         shrinkWhereDue(stepSize)

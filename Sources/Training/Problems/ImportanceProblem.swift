@@ -132,8 +132,10 @@ private final class WeightedGradients: MinibatchGradients {
         unsafe step.apply(row, derivatives, stepSize: stepSize * weights[row])
     }
 
-    func applyWatching(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int) -> Float? {
-        unsafe step.applyWatching(row, derivatives, stepSize: stepSize * weights[row], coordinate: coordinate)
+    func applyCheckingLostWrite(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int)
+        -> Float?
+    {
+        unsafe step.applyCheckingLostWrite(row, derivatives, stepSize: stepSize * weights[row], coordinate: coordinate)
     }
 
     var outputCount: Int { step.outputCount }

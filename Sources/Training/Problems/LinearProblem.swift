@@ -203,7 +203,7 @@ extension LinearStep: @unsafe RowStep {
 
     func watchableCount(_ row: Int) -> Int { unsafe rows.rowOffsets[row &+ 1] &- rows.rowOffsets[row] }
 
-    func applyWatching(
+    func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
     ) -> Float? {
         unsafe applyWatching(row, derivative: derivatives.pointee, stepSize: stepSize, nonzero: coordinate)

@@ -294,7 +294,7 @@ extension RatingsProblem: InPlaceProblem {
     /// All factors of the user and the item.
     func watchableCount(_ row: Int) -> Int { 2 &* shape.factors }
 
-    func applyWatching(
+    func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
     ) -> Float? {
         let (factors, count) = (factors(row), shape.factors)

@@ -242,7 +242,7 @@ func meanClassCurvature(classes: Int) -> Float { (1 - 1 / Float(classes)) / Floa
 
     func watchableCount(_ row: Int) -> Int { nonzeros(row).count &* classes }
 
-    func applyWatching(
+    func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
     ) -> Float? {
         let (start, count) = nonzeros(row)

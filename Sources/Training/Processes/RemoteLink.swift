@@ -17,7 +17,7 @@ final class RemoteLink: ServerLink {
 
     override func push(below bound: UInt64) throws {
         var receipt: Window.Receipt?
-        server.send(worker.gradient, read: read, below: bound) { receipt = $0 }
+        server.send(worker.gradient, read: readVersion, below: bound) { receipt = $0 }
         try communicator.awaitPosted(atMost: 0)
         guard let receipt else { throw FabricError.windowClosed }
         record(part: receipt.part, of: receipt.t, receipt.isUpdate, below: bound)

@@ -33,7 +33,7 @@ final class ReplayLink: ServerLink {
 
     override func pull(beforePorts: Bool) throws {
         // The recorded run has checked the condition.
-        mayRead = nil
+        readCondition = nil
         guard computed < places.count else { throw FabricError.windowClosed }
         try wait(until: nextReadSecond)
         let minibatch = updates[places[computed]].minibatch
@@ -70,12 +70,12 @@ final class ReplayLink: ServerLink {
     }
 
     private var nextReadSecond: Int {
-        2 * group * (places[computed] / group - Int(updates[places[computed]].tau))
+        2 * gradientsPerUpdate * (places[computed] / gradientsPerUpdate - Int(updates[places[computed]].tau))
     }
 
     private func apply(at place: Int) throws {
         try wait(until: 2 * place + 1)
-        let (update, part) = (updates[place], place % group)
+        let (update, part) = (updates[place], place % gradientsPerUpdate)
         let tau = UInt64(update.tau)
         let (t, isUpdate) = try server.post(byteCount: 0) { x, _ in
             if let steps = gradients.steps {
@@ -84,7 +84,7 @@ final class ReplayLink: ServerLink {
                 let gradient = pipelined > 1 ? gradients.inFlight[applied % pipelined] : worker.gradient
                 descend(x, along: gradient, update.stepSize, tau: tau)
             }
-            return part == group - 1
+            return part == gradientsPerUpdate - 1
         }
         worker.recorder.recordUpdate(read: t - tau, t: t)
         worker.recorder.recordTimes(

@@ -52,7 +52,7 @@ import Testing
         for coordinate in 0..<18 {
             let watched = step {
                 #expect($0.watchableCount(5) == 18)
-                #expect($0.applyWatching(5, $1, stepSize: 0.5, coordinate: coordinate) == nil)
+                #expect($0.applyCheckingLostWrite(5, $1, stepSize: 0.5, coordinate: coordinate) == nil)
             }
             #expect(watched == moved)
         }

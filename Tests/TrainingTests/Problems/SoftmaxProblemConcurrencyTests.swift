@@ -55,7 +55,7 @@ import Testing
                 var watched = start
                 let overwritten = watched.withUnsafeMutableBufferPointer { memory in
                     step(atomics(memory.baseAddress!))
-                        .applyWatching(5, outputs, stepSize: 0.5, coordinate: coordinate)
+                        .applyCheckingLostWrite(5, outputs, stepSize: 0.5, coordinate: coordinate)
                 }
                 #expect(watched == model && overwritten == nil)
             }

@@ -82,7 +82,9 @@ import Testing
         func predict(_ row: Int, into outputs: UnsafeMutablePointer<Float>) { step.predict(row, into: outputs) }
         func apply(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float) { model[model.count - 1] = 0 }
         func watchableCount(_ row: Int) -> Int { 0 }
-        func applyWatching(_ row: Int, _: UnsafePointer<Float>, stepSize: Float, coordinate: Int) -> Float? { nil }
+        func applyCheckingLostWrite(_ row: Int, _: UnsafePointer<Float>, stepSize: Float, coordinate: Int) -> Float? {
+            nil
+        }
         func mark(_ row: Int, in marks: LineMarks) {}
         func shrink(by share: Float) {}
         func prefetchPlace(of row: Int) {}

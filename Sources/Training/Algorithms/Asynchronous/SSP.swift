@@ -43,7 +43,7 @@ public struct SSP: GradientServerAlgorithm, StatefulAlgorithm {
     {
         let server = try connect(worker, gradients, over: communicator)
         var clock: UInt64 = 0  // c
-        server.mayRead = { [bound] state in
+        server.readCondition = { [bound] state in
             clock <= bound || state.fewestUpdates(by: 0..<worker.workers) >= clock - bound
         }
         while try worker.nextStep() != nil {

@@ -34,7 +34,7 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomatic
         var cursor = worker.cursor(blocks)
         var t = worker.updates
         while true {
-            let count = takeBatch(worker, step, &cursor)
+            let count = readBatch(worker, step, &cursor)
             if count == 0 { break }
             let gamma = stepSize.value(t)
             // The gradient of the penalty, l2 w, changes every weight. A change that a float cannot represent to within 1 percent accumulates until
@@ -66,24 +66,24 @@ public struct MinibatchSGD: InPlaceAlgorithm, MessageAlgorithm, AdjustsAutomatic
 
 /// Reads the model for the next B rows, or for the rest of an epoch, and stores the derivatives. Returns the number of rows; 0 if the minibatch is
 /// not complete yet.
-@inline(__always) func takeBatch(_ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor) -> Int {
+@inline(__always) func readBatch(_ worker: SharedWorker, _ step: some RowStep, _ cursor: inout RowCursor) -> Int {
     let rows = unsafe worker.batchRows.pointer
     let size = worker.batchSize
-    var count = worker.waitingRows
+    var count = worker.pendingRows
     while count < size, let row = cursor.next(step) {
         let derivatives = unsafe worker.derivatives(count, step)
         if unsafe !step.read(row, into: derivatives) { worker.sawNonFinite = true }
         unsafe rows[count] = row
         count &+= 1
     }
-    let isWhole = count == size || worker.isAtEnd
-    worker.waitingRows = isWhole ? 0 : count
-    return isWhole ? count : 0
+    let isComplete = count == size || worker.isAtEpochEnd
+    worker.pendingRows = isComplete ? 0 : count
+    return isComplete ? count : 0
 }
 
 /// Applies x -= (stepSize / B) * the sum of the batch's gradients, row by row.
 @inline(__always) func applyBatch(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
     let rows = unsafe worker.batchRows.pointer
-    let share = stepSize / worker.fullBatch
-    for i in 0..<count { unsafe step.apply(rows[i], worker.derivatives(i, step), stepSize: share) }
+    let rowStepSize = stepSize / worker.fullBatch
+    for i in 0..<count { unsafe step.apply(rows[i], worker.derivatives(i, step), stepSize: rowStepSize) }
 }

@@ -35,9 +35,11 @@ internal import Objectives
     private var floats: Int { 2 &* shape.factors &+ 2 }
 
     override func pull(beforePorts: Bool) throws {
-        if hasRead { return }
-        read = try server.pull(floats: floats, when: mayRead) { unsafe readNext(from: $0.floats.baseAddress!) }
-        notePull()
+        if hasReadModel { return }
+        readVersion = try server.pull(floats: floats, when: readCondition) {
+            unsafe readNext(from: $0.floats.baseAddress!)
+        }
+        finishPull()
     }
 
     override func computeGradient() throws {
@@ -50,19 +52,21 @@ internal import Objectives
     }
 
     override func push(below bound: UInt64) throws {
-        let (read, hasCondition) = (read, mayRead != nil)
+        let (readVersion, hasCondition) = (readVersion, readCondition != nil)
         var readsNow = true
-        let wait = worker.beginWait(for: server)
+        let waitStamp = worker.beginWait(for: server)
         let (t, isUpdate) = try server.post(byteCount: 4 &* floats) { vector, t in
-            worker.endWait(wait)
-            let (x, isTaken) = unsafe (vector.floats.baseAddress!, t - read < bound)
-            if isTaken && error.isFinite { unsafe step(x, delayed.size(worker.stepSize(ofUpdate: t), tau: t - read)) }
+            worker.endWait(waitStamp)
+            let (x, isAccepted) = unsafe (vector.floats.baseAddress!, t - readVersion < bound)
+            if isAccepted && error.isFinite {
+                unsafe step(x, delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion))
+            }
             if hasCondition { readsNow = pushMayRead }
             if readsNow { unsafe readNext(from: x) }
-            return isTaken
+            return isAccepted
         }
-        record(read: read, t, isUpdate)
-        (self.read, hasRead) = (isUpdate ? t + 1 : t, readsNow)
+        record(read: readVersion, t, isUpdate)
+        (self.readVersion, hasReadModel) = (isUpdate ? t + 1 : t, readsNow)
     }
 
     @inline(__always) private func readNext(from x: UnsafeMutablePointer<Float>) {

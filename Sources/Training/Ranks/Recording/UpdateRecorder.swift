@@ -77,8 +77,8 @@ final class UpdateRecorder: @unchecked Sendable {
         if seesInterruptions { interrupted.begin() }
     }
 
-    /// See `RankWorker.readsBehindUpdates`.
-    func readsBehindUpdates(from read: UInt64) { trace?.firstRead = read }
+    /// See `RankWorker.readsFollowUpdates`.
+    func readsFollowUpdates(from read: UInt64) { trace?.firstRead = read }
 
     // MARK: Staleness
 

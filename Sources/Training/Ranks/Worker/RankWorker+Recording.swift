@@ -40,7 +40,7 @@ extension RankWorker {
 
     /// Declares that this worker computes each gradient at the version that its previous update made, and the first one
     /// at `read`. This makes it cheaper to find out which worker delayed which.
-    func readsBehindUpdates(from read: UInt64) { recorder.readsBehindUpdates(from: read) }
+    func readsFollowUpdates(from read: UInt64) { recorder.readsFollowUpdates(from: read) }
 
     /// Call this before requesting the lock of a window. Returns a time stamp for `endWait` if this wait is sampled, otherwise 0.
     @inline(__always) func beginWait(for window: @autoclosure () -> Window) -> UInt64 {

@@ -190,7 +190,7 @@ import Testing
             $0.staleness = .exact
             $0.epochs = 1
         }
-        for worker in training.engine.workers { worker.watchPeriod = 1 }
+        for worker in training.engine.workers { worker.lostWriteCheckPeriod = 1 }
         let result = try training.train()
         let overwritten = training.engine.workers.reduce(0) { $0 + $1.overwritten }
         #expect(result.record.staleness.lostUpdateSamples == UInt64(rows))
@@ -215,9 +215,9 @@ import Testing
                 $0.epochs = 1
                 $0.batchSize = batch
             }.record
-            engine.observation = try Observation(
-                of: training.problem, workers: engine.workers, training.options, mostBytes: 1)
-            #expect(engine.observation!.stretchCount(segments: 1) > 1)
+            engine.sampler = try StalenessSampler(
+                of: training.problem, workers: engine.workers, training.options, maxLogBytes: 1)
+            #expect(engine.sampler!.stretchCount(segments: 1) > 1)
             let record = try training.train().record
             #expect(record.staleness.all.count == whole.updates && record.updates == whole.updates)
         }

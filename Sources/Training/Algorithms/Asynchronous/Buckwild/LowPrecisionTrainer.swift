@@ -217,7 +217,7 @@ extension LowPrecisionStep: @unsafe RowStep {
 
     func watchableCount(_ row: Int) -> Int { 0 }
 
-    func applyWatching(
+    func applyCheckingLostWrite(
         _ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int
     ) -> Float? {
         preconditionFailure("low-precision coordinates cannot be watched")

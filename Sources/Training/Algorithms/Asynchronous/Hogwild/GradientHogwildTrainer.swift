@@ -21,7 +21,7 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
     /// A gradient can take seconds, so the worker checks the clock and the stop request after each update.
     override func work(
         _ worker: SharedWorker, _ segment: Segment, _ range: Range<Int>, _ windows: ProbeWindows?,
-        note: (_ rows: Int) -> Void
+        reportRows: (_ rows: Int) -> Void
     ) {
         let loop = loops[worker.rank]
         let clock = StampClock.best
@@ -30,14 +30,14 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
         startLine?.begin(rank: worker.rank)
         worker.log?.enter(.computing)
         defer { startLine?.end(rank: worker.rank) }
-        func next() -> GradientLoop.Update? {
+        func nextUpdate() -> GradientLoop.Update? {
             guard !segment.isOver, let update = loop.update(segment.stepSize, clock, interruption) else { return nil }
-            note(update.rows)
+            reportRows(update.rows)
             if worker.sawNonFinite { segment.halt.request() }
             return update
         }
         guard let probe = worker.probe, let windows else {
-            while next() != nil {}
+            while nextUpdate() != nil {}
             return
         }
         probe.begin(windows, at: clock.now(), completed: worker.updates)
@@ -45,13 +45,13 @@ final class GradientHogwildTrainer: RowStepTrainer, @unchecked Sendable {
         var hasRows = true
         while hasRows {
             guard probe.mode == .stamping else {
-                guard let update = next() else { return }
+                guard let update = nextUpdate() else { return }
                 probe.look(at: clock.now(), completed: worker.updates, interrupted: update.wasInterrupted)
                 continue
             }
             var (window, begin) = (probe.window(), clock.now())
             while window.isOpen(at: begin) {
-                guard let update = next() else {
+                guard let update = nextUpdate() else {
                     hasRows = false
                     break
                 }
@@ -111,7 +111,7 @@ private final class GradientLoop {
 
     /// Makes the next update; nil if the blocks have no more minibatch.
     func update(_ stepSize: EpochStepSize, _ clock: StampClock, _ interruption: InterruptionMark?) -> Update? {
-        let count = takeBatch()
+        let count = fillBatch()
         if count == 0 { return nil }
         interruption?.set()
         unsafe copyParameters(model.pointer, isShared: !worker.isAlone, into: x.pointer, count: x.count)
@@ -136,12 +136,12 @@ private final class GradientLoop {
 
     /// Fills `worker.batchRows`, and returns their number. A minibatch that is not complete waits for the next segment,
     /// unless the epoch ends.
-    private func takeBatch() -> Int {
+    private func fillBatch() -> Int {
         let schedule = worker.schedule
-        while worker.waitingRows < worker.batchSize {
+        while worker.pendingRows < worker.batchSize {
             if let row = rows.popFirst() {
-                unsafe worker.batchRows.pointer[worker.waitingRows] = row
-                worker.waitingRows += 1
+                unsafe worker.batchRows.pointer[worker.pendingRows] = row
+                worker.pendingRows += 1
             } else if let block = blocks.popFirst() {
                 let first = unsafe Int(schedule.starts[block])
                 rows = first..<min(first + schedule.blockLength, schedule.rowCount)
@@ -151,8 +151,8 @@ private final class GradientLoop {
                 return 0
             }
         }
-        defer { worker.waitingRows = 0 }
-        return worker.waitingRows
+        defer { worker.pendingRows = 0 }
+        return worker.pendingRows
     }
 
     private func computeGradient(rows count: Int) -> Bool {
@@ -176,15 +176,15 @@ private final class GradientLoop {
         guard worker.probe != nil else { return add(0..<model.count) }
         var random = RandomStream(
             seed: worker.seed, for: .stalenessSample, rank: UInt32(worker.rank), step: worker.updates)
-        let watched = Int(random.next(upperBound: UInt64(model.count)))
-        add(0..<watched)
-        if unsafe gradient.pointer[watched] != 0 {
-            worker.sampledCoordinates += 1
-            if let lost = unsafe addWatching(-gamma, gradient.pointer[watched], to: model.pointer + watched) {
+        let checked = Int(random.next(upperBound: UInt64(model.count)))
+        add(0..<checked)
+        if unsafe gradient.pointer[checked] != 0 {
+            worker.checkedCoordinates += 1
+            if let lost = unsafe addWatching(-gamma, gradient.pointer[checked], to: model.pointer + checked) {
                 worker.lostCoordinates += 1
                 worker.overwritten += Double(lost)
             }
         }
-        add(watched + 1..<model.count)
+        add(checked + 1..<model.count)
     }
 }

@@ -15,12 +15,12 @@ func runMeasuringStaleness(
     let interruption = InterruptionMark()
     var hasRows = true
     while hasRows {
-        let untilLook = probe.updatesUntilLook(completed: worker.updates)
+        let untilClockCheck = probe.updatesUntilLook(completed: worker.updates)
         switch probe.mode {
         case .watching where !step.isSingleRowOnly:
-            hasRows = updateCheckingLostWrites(worker, step, &cursor, stepSize, atMost: untilLook, interruption)
+            hasRows = updateCheckingLostWrites(worker, step, &cursor, stepSize, atMost: untilClockCheck, interruption)
         case .away, .watching:
-            hasRows = updateInPlace(worker, step, &cursor, stepSize, atMost: untilLook, interruption: interruption)
+            hasRows = runUpdates(worker, step, &cursor, stepSize, atMost: untilClockCheck, interruption: interruption)
         case .stamping:
             hasRows = updateWithTimestamps(worker, step, &cursor, stepSize, probe, clock, interruption)
             continue
@@ -32,18 +32,18 @@ func runMeasuringStaleness(
     }
 }
 
-/// As `updateInPlace`, but also checks each update for other workers' updates that it overwrites.
+/// As `runUpdates`, but also checks each update for other workers' updates that it overwrites.
 @inline(never) private func updateCheckingLostWrites(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
-    atMost most: Int, _ interruption: InterruptionMark?
+    atMost limit: Int, _ interruption: InterruptionMark?
 ) -> Bool {
-    for _ in 0..<most {
+    for _ in 0..<limit {
         interruption?.set()
-        let count = takeBatch(worker, step, &rows)
+        let count = readBatch(worker, step, &rows)
         if count == 0 { return false }
         if let interruption { worker.interruptionBits &= interruption.bits }
         let gamma = stepSize.value(worker.updates &* UInt64(worker.workers))
-        applyWatching(worker, step, count: count, stepSize: gamma)
+        applyBatchCheckingLostWrites(worker, step, count: count, stepSize: gamma)
         worker.updates &+= 1
     }
     return true
@@ -61,7 +61,7 @@ func runMeasuringStaleness(
     let isSingleRow = worker.batchSize == 1
     let outputs = unsafe worker.batchDerivatives.pointer
     var hasRows = true
-    var isFinite = true
+    var areAllFinite = true
     let absenceTicks = probe.absenceTicks
     // Marks are set and read before the clock is read, so that the marks and the times agree. An interrupt that arrives
     // while the processor waits for the clock is only taken after the clock has been read.
@@ -71,20 +71,20 @@ func runMeasuringStaleness(
         let gamma = stepSize.value(updates &* workers)
         let (readEnd, write): (UInt64, UInt64)
         var interruptionBits: UInt64?
-        if step.isSingleRowOnly || isSingleRow && worker.updatesUntilWatched != 1 {
+        if step.isSingleRowOnly || isSingleRow && worker.updatesUntilLostWriteCheck != 1 {
             guard let row = cursor.next(step) else {
                 hasRows = false
                 break
             }
             unsafe step.predict(row, into: outputs)
             readEnd = unsafe clock.now(after: outputs[0])
-            let isUsable = unsafe step.differentiate(row, outputs)
+            let isRowFinite = unsafe step.differentiate(row, outputs)
             interruptionBits = interruption?.bits
             write = unsafe clock.now(after: outputs[0])
             unsafe step.apply(row, outputs, stepSize: gamma)
-            isFinite = isFinite && isUsable
+            areAllFinite = areAllFinite && isRowFinite
         } else {
-            let count = takeBatch(worker, step, &cursor)
+            let count = readBatch(worker, step, &cursor)
             if count == 0 {
                 hasRows = false
                 break
@@ -93,13 +93,13 @@ func runMeasuringStaleness(
             interruptionBits = interruption?.bits
             readEnd = clock.now()
             write = readEnd
-            if worker.updatesUntilWatched == 1 {
-                applyWatching(worker, step, count: count, stepSize: gamma)
+            if worker.updatesUntilLostWriteCheck == 1 {
+                applyBatchCheckingLostWrites(worker, step, count: count, stepSize: gamma)
             } else {
                 applyBatch(worker, step, count: count, stepSize: gamma)
             }
         }
-        worker.countDownToWatched()
+        worker.countDownToLostWriteCheck()
         interruption?.set()
         let end = clock.now()
         window.record(begin: begin, readEnd: readEnd, write: write, completed: updates)
@@ -112,31 +112,32 @@ func runMeasuringStaleness(
     }
     rows = cursor
     worker.updates = updates
-    if !isFinite { worker.sawNonFinite = true }
+    if !areAllFinite { worker.sawNonFinite = true }
     probe.leave(window, at: begin, completed: updates)
     return hasRows
 }
 
 /// As `applyBatch`, but also checks one random coordinate of one random row for other workers' updates that it overwrites.
-private func applyWatching(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
+private func applyBatchCheckingLostWrites(_ worker: SharedWorker, _ step: some RowStep, count: Int, stepSize: Float) {
     var random = RandomStream(
-        seed: worker.seed, for: .stalenessSample, rank: UInt32(worker.rank), step: worker.sampledCoordinates)
-    let watched = Int(random.next(upperBound: UInt64(count)))
-    let share = stepSize / worker.fullBatch
+        seed: worker.seed, for: .stalenessSample, rank: UInt32(worker.rank), step: worker.checkedCoordinates)
+    let checkedRow = Int(random.next(upperBound: UInt64(count)))
+    let rowStepSize = stepSize / worker.fullBatch
     for i in 0..<count {
         let row = unsafe worker.batchRows.pointer[i]
         let derivatives = unsafe worker.derivatives(i, step)
-        let coordinates = i == watched ? step.watchableCount(row) : 0
+        let coordinates = i == checkedRow ? step.watchableCount(row) : 0
         if coordinates > 0 {
             let coordinate = Int(random.next(upperBound: UInt64(coordinates)))
-            let overwritten = unsafe step.applyWatching(row, derivatives, stepSize: share, coordinate: coordinate)
-            worker.sampledCoordinates &+= 1
+            let overwritten = unsafe step.applyCheckingLostWrite(
+                row, derivatives, stepSize: rowStepSize, coordinate: coordinate)
+            worker.checkedCoordinates &+= 1
             if let overwritten {
                 worker.lostCoordinates &+= 1
                 worker.overwritten += Double(overwritten)
             }
         } else {
-            unsafe step.apply(row, derivatives, stepSize: share)
+            unsafe step.apply(row, derivatives, stepSize: rowStepSize)
         }
     }
 }
@@ -151,8 +152,8 @@ private func applyWatching(_ worker: SharedWorker, _ step: some RowStep, count: 
 ) {
     let (rows, atWrite) = unsafe (worker.batchRows.pointer, worker.derivativesAtWrite.pointer)
     var untilSample: Int { probe.updatesUntilSample(after: worker.updates, rank: worker.rank) }
-    while updateInPlace(worker, step, &cursor, stepSize, atMost: untilSample) {
-        let count = takeBatch(worker, step, &cursor)
+    while runUpdates(worker, step, &cursor, stepSize, atMost: untilSample) {
+        let count = readBatch(worker, step, &cursor)
         if count == 0 { return }
         for i in 0..<count { _ = unsafe step.read(rows[i], into: atWrite + i * step.outputCount) }
         applyBatch(worker, step, count: count, stepSize: stepSize.value(worker.updates &* UInt64(worker.workers)))

@@ -46,8 +46,10 @@ private struct SlowStep<Step: RowStep>: RowStep {
         unsafe step.apply(row, derivatives, stepSize: stepSize)
     }
 
-    func applyWatching(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int) -> Float? {
-        unsafe step.applyWatching(row, derivatives, stepSize: stepSize, coordinate: coordinate)
+    func applyCheckingLostWrite(_ row: Int, _ derivatives: UnsafePointer<Float>, stepSize: Float, coordinate: Int)
+        -> Float?
+    {
+        unsafe step.applyCheckingLostWrite(row, derivatives, stepSize: stepSize, coordinate: coordinate)
     }
 
     func watchableCount(_ row: Int) -> Int { step.watchableCount(row) }

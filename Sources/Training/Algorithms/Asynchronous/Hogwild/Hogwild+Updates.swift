@@ -3,11 +3,11 @@
 internal import Kernels
 internal import Platform
 
-/// Makes up to `most` updates; returns false when no row is left. `marks`, if given, are set for the cache lines that change. `interruption`, if
+/// Makes up to `limit` updates; returns false when no row is left. `marks`, if given, are set for the cache lines that change. `interruption`, if
 /// given, detects whether the operating system took the worker off its core between a read and a write.
-@inline(never) func updateInPlace(
+@inline(never) func runUpdates(
     _ worker: SharedWorker, _ step: some RowStep, _ rows: inout RowCursor, _ stepSize: EpochStepSize,
-    atMost most: Int, marks: LineMarks? = nil, interruption: InterruptionMark? = nil
+    atMost limit: Int, marks: LineMarks? = nil, interruption: InterruptionMark? = nil
 ) -> Bool {
     // Local copies, which can stay in registers.
     var cursor = rows
@@ -22,22 +22,22 @@ internal import Platform
     let isSingleRow = step.isSingleRowOnly || worker.batchSize == 1
     let derivatives = unsafe worker.batchDerivatives.pointer
     let curvature = worker.meter?.sums
-    var isFinite = true
-    defer { if !isFinite { worker.sawNonFinite = true } }
-    for _ in 0..<most {
+    var areAllFinite = true
+    defer { if !areAllFinite { worker.sawNonFinite = true } }
+    for _ in 0..<limit {
         // t would need a shared counter. The worker's own count times the number of workers approximates it.
         let gamma = stepSize.value(updates &* workers)
         interruption?.set()
         if isSingleRow {
             guard let row = cursor.next(step) else { return false }
-            let isUsable = unsafe step.read(row, into: derivatives)
+            let isRowFinite = unsafe step.read(row, into: derivatives)
             if let interruption { interruptionBits &= interruption.bits }
             unsafe step.apply(row, derivatives, stepSize: gamma)
             if let marks = unsafe marks { unsafe step.mark(row, in: marks) }
             unsafe curvature?.add(derivatives, of: step)
-            isFinite = isFinite && isUsable
+            areAllFinite = areAllFinite && isRowFinite
         } else {
-            let count = takeBatch(worker, step, &cursor)
+            let count = readBatch(worker, step, &cursor)
             if count == 0 { return false }
             if let interruption { interruptionBits &= interruption.bits }
             applyBatch(worker, step, count: count, stepSize: gamma)
@@ -60,10 +60,10 @@ func runOnCopy(
     var hasRows = true
     while hasRows {
         let before = worker.updates
-        hasRows = unsafe updateInPlace(worker, step, &cursor, stepSize, atMost: copy.updatesUntilMerge, marks: marks)
+        hasRows = unsafe runUpdates(worker, step, &cursor, stepSize, atMost: copy.updatesUntilMerge, marks: marks)
         copy.count(Int(worker.updates &- before))
         if copy.updatesUntilMerge <= 0 {
-            copy.merge(updates: worker.updates, stepSize: worker.rowStep(stepSize))
+            copy.merge(updates: worker.updates, stepSize: worker.stepSizePerRow(stepSize))
         }
     }
 }

@@ -15,17 +15,17 @@ public import Platform
     // t would need a shared counter. The worker's own count times the number of workers approximates it.
     let workers = UInt64(worker.workers)
     var updates = worker.updates
-    var isFinite = true
+    var areAllFinite = true
     while let row = rows.next(step) {
         // g(x_read). Other workers change x meanwhile.
-        let isUsable = unsafe step.read(row, into: derivatives)
+        let isRowFinite = unsafe step.read(row, into: derivatives)
         // x -= gamma g, coordinate by coordinate.
         unsafe step.apply(row, derivatives, stepSize: stepSize.value(updates &* workers))
-        isFinite = isFinite && isUsable
+        areAllFinite = areAllFinite && isRowFinite
         updates &+= 1
     }
     worker.updates = updates
-    if !isFinite { worker.sawNonFinite = true }
+    if !areAllFinite { worker.sawNonFinite = true }
 }
 
 /// Asynchronous SGD on relaxed atomic coordinates, without locks.
@@ -88,7 +88,7 @@ public struct Hogwild: InPlaceAlgorithm, AdjustsAutomaticStep {
         } else if worker.batchSize == 1 {
             hogwildLoop(worker, step, rows, stepSize)
         } else {
-            _ = updateInPlace(worker, step, &rows, stepSize, atMost: .max)
+            _ = runUpdates(worker, step, &rows, stepSize, atMost: .max)
         }
     }
 }

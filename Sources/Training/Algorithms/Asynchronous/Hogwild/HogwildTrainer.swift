@@ -10,14 +10,14 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
     // Sendable: only the coordinator uses what this class adds.
 
     /// The merges of this many workers within one cache are too quick to collide.
-    private static let mostWithoutTurns = 8
+    private static let maxWorkersWithoutTurns = 8
 
     private let hogwild: Hogwild
     var choice: LayoutChoice
     /// The copies of the frequent features, which are laid out with the other buffers of the run.
     private var frequent: FrequentCopies?
     /// The layout of the run; nil before the first epoch is prepared.
-    private(set) var chosen: RunRecord.Layout?
+    private(set) var layoutRecord: RunRecord.Layout?
 
     init(_ algorithm: Hogwild, _ run: InPlaceSetup) throws(InputError) {
         hogwild = algorithm
@@ -26,7 +26,8 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
         case .replicas(_, let plan): try MemoryCount.add(plan.memoryBytes(parameters: run.model.count))
         case .frequent(let features):
             let isSkewed = run.problem.hasDominantClass
-            let mayCollide = run.team.count > min(Self.mostWithoutTurns, CoreDistances(run.team.placement).perCache)
+            let mayCollide =
+                run.team.count > min(Self.maxWorkersWithoutTurns, CoreDistances(run.team.placement).perCache)
             frequent = try FrequentCopies(
                 features, of: run.model, workers: run.team.count,
                 period: FrequentPeriod(
@@ -42,9 +43,9 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
 
     override func prepare(epoch: Int, stepSize: EpochStepSize) throws(InputError) -> Double {
         let seconds = try super.prepare(epoch: epoch, stepSize: stepSize)
-        if chosen != nil { return seconds }
+        if layoutRecord != nil { return seconds }
         var layout = RunRecord.Layout(name: HogwildLayout.shared.rawValue, reason: choice.reason)
-        defer { chosen = layout }
+        defer { layoutRecord = layout }
         switch choice.copies {
         case .replicas(let name, let plan):
             guard let replicas = try replicas(plan) else {
@@ -70,12 +71,12 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
 
     /// Makes the replicas, and sets the step size for them. Nil if `auto` should rather share the model.
     private func replicas(_ plan: ReplicaPlan) throws(InputError) -> Replicas? {
-        let fewestRows = workers.map(\.schedule.partition.rowCount).min()!
+        let minRows = workers.map(\.schedule.partition.rowCount).min()!
         let members = plan.copies.map(\.members.count).filter { $0 > 0 }
-        let period = try run.problem.mergePeriod(replicas: plan.replicas, rows: fewestRows * (members.min() ?? 1))
+        let period = try run.problem.mergePeriod(replicas: plan.replicas, rows: minRows * (members.min() ?? 1))
         // Only the workers of one replica make each other's gradients stale.
         let step = try run.plan.resolvedStepSize(staleness: hogwild.stepFacts(workers: members.max() ?? 1).staleness)
-        let rows = period.rows(stepSize: workers[0].rowStep(step.size.during(epoch: 0)), costlyRows: .infinity)
+        let rows = period.rows(stepSize: workers[0].stepSizePerRow(step.size.during(epoch: 0)), costlyRows: .infinity)
         if hogwild.layout == .auto && rows < LayoutChoice.fewestDenseRows { return nil }
         ownStep = step
         return try Replicas(
@@ -87,19 +88,19 @@ final class HogwildTrainer: RowStepTrainer, @unchecked Sendable {
         try super.complete(&result, seconds: seconds, status: status)
         let tallies = workers.compactMap { $0.copy?.tally }
         if !tallies.isEmpty {
-            chosen?.note(
+            layoutRecord?.note(
                 rowsBetweenMerges: tallies.map(\.rowsBetween), merges: tallies.map(\.merges),
                 ticks: tallies.map(\.ticks))
         }
-        if let chosen { result.figures.insert(chosen.figure, at: 0) }
+        if let layoutRecord { result.figures.insert(layoutRecord.figure, at: 0) }
         if tallies.isEmpty && workers.count > 1 && !run.plan.options.isTrial {
             result.figures += RunRecord.CacheLines(of: run.problem).figures
         }
-        let most = max(2, FrequentPeriod.mostWorkers(rows: run.problem.rowCount))
-        if !tallies.isEmpty && run.problem.hasSparseSteps && workers.count > most {
+        let usefulWorkers = max(2, FrequentPeriod.mostWorkers(rows: run.problem.rowCount))
+        if !tallies.isEmpty && run.problem.hasSparseSteps && workers.count > usefulWorkers {
             let text: FigureText =
-                "on so few rows, more than \(most) workers can learn less than one; try a lower \(Setting.workers.description)"
-            result.figures.append(AlgorithmFigure("mostUsefulWorkers", most, text: text, isRemark: true))
+                "on so few rows, more than \(usefulWorkers) workers can learn less than one; try a lower \(Setting.workers.description)"
+            result.figures.append(AlgorithmFigure("mostUsefulWorkers", usefulWorkers, text: text, isRemark: true))
         }
     }
 }

@@ -7,26 +7,27 @@ internal import Platform
 internal import Synchronization
 
 /// The workers' probes, and the results of their logs.
-final class Observation {
+final class StalenessSampler {
     /// The most memory for all workers' logs together, in bytes.
-    static let mostBytes = 64 << 20
-    /// All updates are stamped by default if an update takes longer than `longestSampled` seconds, or if a worker makes
-    /// fewer than `fewestSampled` updates. In the first case stamping costs little, and in the second a sample would be
+    static let maxLogBytes = 64 << 20
+    /// All updates are stamped by default if an update takes longer than `maxSampledUpdateSeconds` seconds, or if a worker makes
+    /// fewer than `minSampledUpdates` updates. In the first case stamping costs little, and in the second a sample would be
     /// too small.
-    private static let (longestSampled, fewestSampled) = (1e-6, 100_000)
+    private static let maxSampledUpdateSeconds = 1e-6
+    private static let minSampledUpdates = 100_000
     /// The length of a window in which updates are stamped, in seconds.
     private static let windowSeconds = 40e-6
     /// If all updates are stamped, one in this many is also checked for updates that it overwrites.
-    private static let watchPeriod = 32
+    private static let lostWriteCheckPeriod = 32
     /// Spare log entries: stretches end between blocks and batches, so the longest is slightly longer than the mean.
-    private static let spare = 256
+    private static let spareEntries = 256
 
     /// One update in this many is stamped.
-    let every: Int
+    let period: Int
     /// The estimates for the whole run, if only a sample of its updates is stamped.
     private(set) var estimate = StalenessEstimate()
     /// Whether only updates count that are made while all workers train.
-    private(set) var countsTogether: Bool
+    private(set) var countsOnlyOverlap: Bool
     let thresholds: UpdateProbe.Thresholds
     /// What the default method reports for the same updates, if all are stamped and the comparison is requested.
     let comparison: MethodComparison?
@@ -38,38 +39,38 @@ final class Observation {
     private let ticksPerSecond: Double
     /// The ticks of one update; an estimate until some have been timed.
     private var updateTicks: Double
-    private var stretches = 0
+    private var stretchesBegun = 0
 
     /// Returns nil if staleness is not recorded, or if there is only one worker, whose updates are never stale.
     init?(
         of problem: any InPlaceProblem, workers: [SharedWorker], _ options: TrainingOptions,
-        mostBytes: Int = Observation.mostBytes
+        maxLogBytes: Int = StalenessSampler.maxLogBytes
     ) throws(InputError) {
-        guard options.stampsUpdates && workers.count > 1
-        else { return nil }
+        guard options.stampsUpdates && workers.count > 1 else { return nil }
         let batch = workers[0].batchSize
         self.workers = workers.count
         let rows = workers.map { worker in worker.schedule.partition.rowCount }.max() ?? 0
         updatesPerEpoch = (rows + batch - 1) / batch
         rowsPerUpdate = batch
-        let mostBytes = options.comparesStalenessMethods ? 8 * mostBytes : mostBytes
+        let maxLogBytes = options.comparesStalenessMethods ? 8 * maxLogBytes : maxLogBytes
         let seconds = Double(batch) * (2e-8 + 3e-9 * problem.parametersPerRow)
         let share = min(1, Double(workers.count) / Double(options.mostComparedWorkers))
-        every = Self.every(options, updates: share * Double(updatesPerEpoch) * Double(options.epochs), seconds: seconds)
-        countsTogether = options.countsStalenessTogether
+        period = Self.samplingPeriod(
+            options, updates: share * Double(updatesPerEpoch) * Double(options.epochs), seconds: seconds)
+        countsOnlyOverlap = options.countsStalenessTogether
         capacity = Self.capacity(
-            every: every, updates: updatesPerEpoch, rowsPerUpdate: batch, mostBytes: mostBytes / workers.count)
+            every: period, updates: updatesPerEpoch, rowsPerUpdate: batch, maxLogBytes: maxLogBytes / workers.count)
         ticksPerSecond = StampClock.best.ticksPerSecond
         updateTicks = seconds * ticksPerSecond
         thresholds = UpdateProbe.Thresholds(ticksPerSecond: ticksPerSecond, updateTicks: updateTicks)
         comparison =
-            every == 1 && options.comparesStalenessMethods
+            period == 1 && options.comparesStalenessMethods
             ? try MethodComparison(workers: workers.count, capacity: capacity, thresholds) : nil
         for worker in workers {
             let probe = try UpdateProbe(capacity: capacity, thresholds: thresholds)
-            probe.notesAbsences = every > 1 || comparison != nil
+            probe.notesAbsences = period > 1 || comparison != nil
             worker.probe = probe
-            worker.watchPeriod = every == 1 ? Self.watchPeriod : nil
+            worker.lostWriteCheckPeriod = period == 1 ? Self.lostWriteCheckPeriod : nil
         }
     }
 
@@ -77,57 +78,58 @@ final class Observation {
     ///
     /// - `updates`: the updates of one worker in the whole run.
     /// - `seconds`: the approximate time of an update.
-    private static func every(_ options: TrainingOptions, updates: Double, seconds: Double) -> Int {
+    private static func samplingPeriod(_ options: TrainingOptions, updates: Double, seconds: Double) -> Int {
         switch options.staleness {
-        case .sampled(let every?): every
+        case .sampled(let period?): period
         case .sampled:
-            seconds > longestSampled || updates < Double(fewestSampled) ? 1 : StalenessRecording.defaultPeriod
+            seconds > maxSampledUpdateSeconds || updates < Double(minSampledUpdates)
+                ? 1 : StalenessRecording.defaultPeriod
         case .exact, .off: 1
         }
     }
 
-    /// The number of entries that a worker's log has room for: all that an epoch needs, or as many as fit into `mostBytes`.
-    private static func capacity(every: Int, updates: Int, rowsPerUpdate: Int, mostBytes: Int) -> Int {
-        let need = entries(every: every, updates: updates, rowsPerUpdate: rowsPerUpdate) + spare
-        return max(1_024, min(mostBytes / MemoryLayout<UpdateStamps>.size, need))
+    /// The number of entries that a worker's log has room for: all that an epoch needs, or as many as fit into `maxLogBytes`.
+    private static func capacity(every period: Int, updates: Int, rowsPerUpdate: Int, maxLogBytes: Int) -> Int {
+        let required = maxEntries(every: period, updates: updates, rowsPerUpdate: rowsPerUpdate) + spareEntries
+        return max(1_024, min(maxLogBytes / MemoryLayout<UpdateStamps>.size, required))
     }
 
     /// The largest number of log entries that `updates` updates of one worker need.
     ///
     /// If all updates are stamped, that is one entry for each update, and some for moments between updates. Otherwise
     /// it is one entry for each update in a window, with a reserve, and two for each check of the clock.
-    private static func entries(every: Int, updates: Int, rowsPerUpdate: Int) -> Int {
+    private static func maxEntries(every period: Int, updates: Int, rowsPerUpdate: Int) -> Int {
         let moments = 64 + 4 * (updates * min(rowsPerUpdate, 2_048) / 2_048 + 1)
-        return every == 1 ? updates + moments : 4 * updates / every + updates / 32 + moments
+        return period == 1 ? updates + moments : 4 * updates / period + updates / 32 + moments
     }
 
     /// The number of stretches into which to divide a segment, so that the log has room for each stretch. An epoch has
     /// `segments` segments.
     func stretchCount(segments: Int) -> Int {
         let updates = (updatesPerEpoch + segments - 1) / segments
-        let need = Self.entries(every: every, updates: updates, rowsPerUpdate: rowsPerUpdate)
-        return (need + capacity - Self.spare - 1) / (capacity - Self.spare)
+        let required = Self.maxEntries(every: period, updates: updates, rowsPerUpdate: rowsPerUpdate)
+        return (required + capacity - Self.spareEntries - 1) / (capacity - Self.spareEntries)
     }
 
     /// The stamping windows of the next stretch.
     func nextWindows() -> ProbeWindows {
-        stretches += 1
-        return windows(every: every, from: StampClock.best.now())
+        stretchesBegun += 1
+        return windows(every: period, from: StampClock.best.now())
     }
 
-    private func windows(every: Int, from now: UInt64) -> ProbeWindows {
+    private func windows(every period: Int, from now: UInt64) -> ProbeWindows {
         ProbeWindows(
-            every: every, now: now, updateTicks: updateTicks, segment: stretches,
+            every: period, now: now, updateTicks: updateTicks, segment: stretchesBegun,
             shortest: UInt64(Self.windowSeconds * ticksPerSecond))
     }
 
     /// Evaluates the logs of a stretch of `updates` updates, each worker's on its own thread.
-    func merge(_ workers: [SharedWorker], team: WorkerTeam, updates: UInt64, seconds: Double) {
+    func mergeLogs(_ workers: [SharedWorker], team: WorkerTeam, updates: UInt64, seconds: Double) {
         let probes = workers.compactMap(\.probe)
-        if !countsTogether {
-            count(workers, team: team, during: nil)
-        } else if let together = UpdateMerge.timeTogether(probes) {
-            count(workers, team: team, during: together)
+        if !countsOnlyOverlap {
+            countStaleness(workers, team: team, during: nil)
+        } else if let overlap = UpdateMerge.timeTogether(probes) {
+            countStaleness(workers, team: team, during: overlap)
         }
         if let comparison, let start = probes.compactMap(\.start).min() {
             comparison.merge(probes, in: windows(every: StalenessRecording.defaultPeriod, from: start), team: team)
@@ -140,28 +142,29 @@ final class Observation {
 
     /// Call this after the last stretch. If no update was stamped while all workers trained, all updates of that stretch count.
     func finish(_ workers: [SharedWorker], team: WorkerTeam) {
-        guard countsTogether, workers.allSatisfy({ $0.staleness.count == 0 }) else { return }
-        (countsTogether, estimate) = (false, StalenessEstimate())
-        for worker in workers { worker.merged = UpdateMerge.Result(workers: workers.count) }
-        count(workers, team: team, during: nil)
+        guard countsOnlyOverlap, workers.allSatisfy({ $0.staleness.count == 0 }) else { return }
+        countsOnlyOverlap = false
+        estimate = StalenessEstimate()
+        for worker in workers { worker.logResult = UpdateMerge.Result(workers: workers.count) }
+        countStaleness(workers, team: team, during: nil)
     }
 
-    private func count(_ workers: [SharedWorker], team: WorkerTeam, during time: ClosedRange<UInt64>?) {
+    private func countStaleness(_ workers: [SharedWorker], team: WorkerTeam, during time: ClosedRange<UInt64>?) {
         let probes = workers.compactMap(\.probe)
         team.run { rank in
             guard rank < workers.count else { return }
             let worker = workers[rank]
             UpdateMerge.merge(
                 rank: rank, of: probes, during: time, staleness: worker.staleness, readSpan: worker.readSpan,
-                into: &worker.merged)
+                into: &worker.logResult)
         }
-        if every > 1 { estimate.add(windowsOf: workers.map(\.merged)) }
+        if period > 1 { estimate.add(windowsOf: workers.map(\.logResult)) }
     }
 
     /// The mean staleness so far, and its parts; nil if nothing was recorded.
     func parts(_ workers: [SharedWorker]) -> StalenessParts? {
-        let results = workers.map(\.merged)
-        if every > 1 { return estimate.parts(results, logPeriod: thresholds.logPeriod) }
+        let results = workers.map(\.logResult)
+        if period > 1 { return estimate.parts(results, logPeriod: thresholds.logPeriod) }
         let total = workers.reduce((count: UInt64(0), sum: UInt64(0))) {
             let own = $1.staleness.total
             return ($0.count + own.count, $0.sum + own.sum)
@@ -171,54 +174,4 @@ final class Observation {
         }
         return StalenessParts(count: total.count, sum: total.sum, interrupted: interrupted)
     }
-}
-
-/// Computes what the default method, `sampled`, would report for a run in which every update has timestamps. It uses
-/// only the timestamps that sampling would have taken.
-final class MethodComparison {
-    private final class Part: @unchecked Sendable {
-        // Sendable: between stretches, one thread of the team writes it. Otherwise only the coordinator uses it.
-        // Starting and ending the team separates these accesses.
-
-        let probe: UpdateProbe
-        let stamped = StalenessRecorder()
-        var result: UpdateMerge.Result
-
-        init(_ probe: UpdateProbe, workers: Int) {
-            self.probe = probe
-            result = UpdateMerge.Result(workers: workers)
-        }
-    }
-
-    private let parts: [Part]
-    private var estimate = StalenessEstimate()
-    private let thresholds: UpdateProbe.Thresholds
-
-    init(workers: Int, capacity: Int, _ thresholds: UpdateProbe.Thresholds) throws(InputError) {
-        var parts: [Part] = []
-        for _ in 0..<workers {
-            parts.append(Part(try UpdateProbe(capacity: capacity, thresholds: thresholds), workers: workers))
-        }
-        self.parts = parts
-        self.thresholds = thresholds
-    }
-
-    /// Adds a stretch of training; `all` has the stamps of every update.
-    func merge(_ all: [UpdateProbe], in windows: ProbeWindows, team: WorkerTeam) {
-        let parts = parts
-        let probes = parts.map(\.probe)
-        team.run { rank in
-            if rank < all.count { probes[rank].replay(all[rank], in: windows) }
-        }
-        team.run { rank in
-            guard rank < all.count else { return }
-            let part = parts[rank]
-            UpdateMerge.merge(
-                rank: rank, of: probes, staleness: part.stamped, readSpan: StalenessRecorder(), into: &part.result)
-        }
-        estimate.add(windowsOf: parts.map(\.result))
-    }
-
-    /// The estimated mean staleness so far, and its parts.
-    var means: StalenessParts? { estimate.parts(parts.map(\.result), logPeriod: thresholds.logPeriod) }
 }

@@ -1,0 +1,52 @@
+// Walks through one worker's rows, and prefetches the next ones. That worker's thread uses it.
+
+/// The rows of a range of blocks, in the order of an epoch.
+@safe struct RowCursor {
+    private let starts: UnsafePointer<UInt32>
+    private let blockLength: Int
+    private let rowEnd: Int
+    private let endBlock: Int
+    private var block: Int
+    private var row = 0
+    private var end = 0
+
+    /// A cursor over `blocks`. Block i has the `blockLength` rows from `starts[i]` on, or fewer if it reaches `rowEnd`.
+    @inline(__always) init(starts: UnsafePointer<UInt32>, blocks: Range<Int>, blockLength: Int, rowEnd: Int) {
+        unsafe self.starts = unsafe starts
+        self.blockLength = blockLength
+        self.rowEnd = rowEnd
+        block = blocks.lowerBound
+        endBlock = blocks.upperBound
+    }
+
+    /// The next row, or nil after the last one. Uses `step` to prefetch later rows.
+    @inline(__always) mutating func next(_ step: some RowStep) -> Int? {
+        if row == end {
+            if block == endBlock { return nil }
+            row = unsafe Int(starts[block])
+            end = min(row &+ blockLength, rowEnd)
+            block &+= 1
+            prefetch(step)
+        }
+        let current = row
+        row &+= 1
+        if step.prefetchesByRow, let following { step.prefetchWeights(of: following) }
+        return current
+    }
+
+    /// The row that `next` will return.
+    @inline(__always) private var following: Int? {
+        if row < end { return row }
+        return block < endBlock ? unsafe Int(starts[block]) : nil
+    }
+
+    /// Prefetches what the hardware cannot predict: the first rows of later blocks. From there on the hardware prefetcher follows.
+    @inline(__always) private func prefetch(_ step: some RowStep) {
+        if block &+ 8 < endBlock { unsafe step.prefetchPlace(of: Int(starts[block &+ 8])) }
+        let ahead = blockLength == 1 ? block &+ 3 : block
+        if ahead < endBlock {
+            let later = unsafe Int(starts[ahead])
+            step.prefetch(later..<min(later &+ min(blockLength, 4), rowEnd))
+        }
+    }
+}

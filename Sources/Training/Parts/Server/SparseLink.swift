@@ -1,0 +1,114 @@
+// Connects a worker to a server in shared memory, for linear models on sparse rows. The worker's thread uses it.
+
+internal import Messaging
+
+/// The link of linear models on sparse rows in shared memory. Only the coordinates that a minibatch needs are sent.
+final class SparseLink: ServerLink {
+    private let steps: SparseSteps
+    private let sampler: RowSampler
+    private let windows: [Window]
+    private let pipelined: Int
+    private let isSingleWindow: Bool
+    /// The versions at which the next gradient is computed, by window.
+    private var readVersions: [UInt64]
+    /// The versions that the minibatches in flight have read: a ring buffer of `pipelined` lists.
+    private var versionsInFlight: [UInt64]
+    /// The number of gradients computed so far.
+    private var computed = 0
+
+    init(
+        _ algorithm: any GradientServerAlgorithm, _ worker: RankWorker, _ steps: SparseSteps,
+        over communicator: Communicator
+    ) {
+        self.steps = steps
+        sampler = worker.sampler
+        windows = worker.chunks.enumerated().map { index, chunk in
+            communicator.window(.parameters(chunk: index), on: worker.owner(of: chunk))
+        }
+        pipelined = algorithm.layout.pipelined
+        isSingleWindow = algorithm.layout.isSingleWindow
+        readVersions = Array(repeating: 0, count: windows.count)
+        versionsInFlight = Array(repeating: 0, count: windows.count * pipelined)
+        super.init(algorithm, worker, OutgoingGradients(), over: communicator)
+        steps.chooseNext(sampler)
+    }
+
+    override func pull(beforePorts: Bool) throws {
+        if !hasReadModel { try pullFromServer() }
+    }
+
+    @inline(never) private func pullFromServer() throws {
+        try readNext()
+        (readVersion, hasReadModel) = (readVersions[0], true)
+        finishPull()
+    }
+
+    private func readNext() throws {
+        // Taking a window from the list counts a reference to it, which all workers would write at the same time.
+        if windows.count == 1 { return try readNext(0, from: server) }
+        for chunk in windows.indices { try readNext(chunk, from: windows[chunk]) }
+        worker.recordRead(readVersions)
+    }
+
+    @inline(__always) private func readNext(_ chunk: Int, from window: Window) throws {
+        readVersions[chunk] = try window.pull(floats: steps.nextCount(chunk), when: readCondition) { x in
+            steps.bind(to: x, chunk: chunk)
+            steps.readNext(chunk)
+        }
+    }
+
+    override func computeGradient() throws {
+        if steps.isSingleRow { return worker.note(finite: steps.computeRowAndChooseNext(sampler)) }
+        worker.note(finite: steps.computeDerivatives())
+        steps.chooseNext(sampler)
+    }
+
+    override func push(below bound: UInt64) throws {
+        if !isSingleWindow { return try pushParts() }
+        let (readVersion, hasCondition) = (readVersion, readCondition != nil)
+        var readsNow = true
+        let waitStamp = worker.beginWait(for: server)
+        let (t, isUpdate) = try server.post(byteCount: 4 * steps.nextCount(0)) { x, t in
+            worker.endWait(waitStamp)
+            let isAccepted = t - readVersion < bound
+            if gradientProbe != nil && isAccepted { compareGradients(at: x, t: t) }
+            let size = delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion)
+            if hasCondition { readsNow = pushMayRead }
+            if steps.isSingleRow && isAccepted && readsNow {
+                steps.descendRowAndReadNext(size)
+            } else {
+                if isAccepted { steps.descend(size, 0) }
+                if readsNow { steps.readNext(0) }
+            }
+            return isAccepted
+        }
+        record(read: readVersion, t, isUpdate)
+        (self.readVersion, hasReadModel) = (isUpdate ? t + 1 : t, readsNow)
+    }
+
+    override func compareGradients(at x: Vector, t: UInt64) {
+        if let gradientProbe, gradientProbe.isSampled(t) { steps.compareGradients(at: x, gradientProbe) }
+    }
+
+    /// Pushes the oldest gradient in flight once the pipeline is full.
+    @inline(never) private func pushParts() throws {
+        let count = windows.count
+        for chunk in 0..<count { versionsInFlight[computed % pipelined * count + chunk] = readVersions[chunk] }
+        computed += 1
+        if computed < pipelined { return try readNext() }
+        for chunk in 0..<count {
+            let waitStamp = chunk == 0 ? worker.beginWait(for: server) : 0
+            let readVersion = versionsInFlight[computed % pipelined * count + chunk]
+            let t = try windows[chunk].push(byteCount: 4 * steps.nextCount(chunk)) { _, t in
+                worker.endWait(waitStamp)
+                steps.descend(delayed.size(worker.stepSize(ofUpdate: t), tau: t - readVersion), chunk)
+                steps.readNext(chunk)
+            }
+            worker.recordUpdate(
+                chunk: chunk, minibatch: UInt64(computed - pipelined), read: readVersion, readSeconds: 0, t: t,
+                seconds: 0)
+            readVersions[chunk] = t + 1
+        }
+        if count > 1 { worker.recordRead(readVersions) }
+    }
+}
