@@ -39,7 +39,7 @@ func mutableBuffer<Value>(
     unsafe UnsafeMutableBufferPointer(mutating: try buffer(UnsafePointer(pointer), count: count, name))
 }
 
-/// Throws unless `pointer` leads to UTF-8.
+/// Converts a C string. Throws if `pointer` is null or the text is not valid UTF-8.
 func text(_ pointer: UnsafePointer<CChar>?, _ name: String) throws(InputError) -> String {
     if let text = unsafe String(validatingCString: try checked(pointer, name)) { return text }
     throw InputError(at: name, "is not UTF-8")
@@ -51,7 +51,7 @@ func texts(_ pointers: UnsafePointer<UnsafePointer<CChar>?>?, count: Int, _ name
     return try (0..<count).map { index throws(InputError) in unsafe try text(pointers[index], "\(name)[\(index)]") }
 }
 
-/// Copies `text` as `snprintf` does, and stores its whole length.
+/// Copies `text` into the caller's buffer, truncating as `snprintf` does, and stores its full length.
 func copy(
     _ text: String, to target: UnsafeMutablePointer<CChar>?, capacity: Int, length: UnsafeMutablePointer<Int>?
 ) throws(InputError) {

@@ -6,7 +6,7 @@ import CRelaxed
 import Compression
 import Platform
 
-/// An error with its own result.
+/// An error that carries the result code to return to the C caller.
 struct CallError: Error {
     let result: relaxed_result
     let message: String
@@ -19,7 +19,7 @@ private let processorRefusal: InputError? = {
     return nil
 }()
 
-/// Runs the body of a function, and returns its result.
+/// Runs the body of a C function, and returns its result code. Thrown errors become result codes, too.
 func call(_ body: () throws -> relaxed_result) -> Int32 {
     guard relaxed_begin_work() else { return RELAXED_UNAVAILABLE.rawValue }
     defer { relaxed_end_work() }
@@ -34,7 +34,7 @@ func call(_ body: () throws -> relaxed_result) -> Int32 {
     }
 }
 
-/// The same for a body whose result is `RELAXED_OK` unless it throws.
+/// Like `call`, but returns `RELAXED_OK` unless `body` throws.
 func perform(_ body: () throws -> Void) -> Int32 {
     call {
         try body()

@@ -4,19 +4,20 @@ import CRelaxed
 import Platform
 import Synchronization
 
-/// No number is used twice, so a closed handle, or one of another kind, never finds an object.
+/// Handles are never reused, so a closed handle or a handle of another kind never finds an object.
 private let lastHandle = Atomic<UInt64>(0x5E1A_0000_0000)
 
 /// The open objects of one kind.
 final class Handles<Object: Sendable>: Sendable {
     private let kind: String
-    /// Objects of a parent process stay here. They must not be destroyed, because their threads do not exist.
+    /// After a fork, the parent's objects stay in this table. They must not be destroyed, because their threads do not
+    /// exist in the child.
     private let objects = Locked<[UInt64: (object: Object, forks: UInt64)]>([:])
 
     init(_ kind: String) { self.kind = kind }
 
     func add(_ object: Object) -> UInt64 {
-        // Relaxed: only the number matters.
+        // Relaxed ordering suffices, because the counter only has to give unique numbers.
         let handle = lastHandle.add(1, ordering: .relaxed).newValue
         objects.withLock { $0[handle] = (object, relaxed_fork_count()) }
         return handle

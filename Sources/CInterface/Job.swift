@@ -16,7 +16,7 @@ final class Job: Sendable {
     /// How the job has ended; nil until then.
     private let ending = Locked<(outcome: Host.Outcome, wasCancelled: Bool)?>(nil)
     private let ended = Doorbell()
-    /// Nil once it is joined.
+    /// The job's thread; nil after it has been joined.
     private let thread = Locked<pthread_t?>(nil)
 
     /// Starts the job.
@@ -30,15 +30,15 @@ final class Job: Sendable {
     }
 
     private func start() throws(CallError) {
-        // Threads inherit the signal mask. So the host's signals reach only its own threads, and a write to a closed
-        // pipe fails instead of ending the process. Faults must stay deliverable.
+        // The new thread inherits a mask that blocks signals. The host's signals then reach only the host's threads,
+        // and a write to a closed pipe fails instead of killing the process. Signals for faults must stay unblocked.
         var (blocked, before) = (sigset_t(), sigset_t())
         unsafe sigfillset(&blocked)
         for fault in [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGABRT] { unsafe sigdelset(&blocked, fault) }
         unsafe pthread_sigmask(SIG_BLOCK, &blocked, &before)
         defer { unsafe pthread_sigmask(SIG_SETMASK, &before, nil) }
 
-        // The job counts as work until its thread has freed everything.
+        // The library counts the job as active until its thread has freed everything.
         _ = relaxed_begin_work()
         var started = pthread_t()
         let job = unsafe Unmanaged.passRetained(self)
@@ -65,21 +65,21 @@ final class Job: Sendable {
         queue.cancel()
     }
 
-    /// Returns the number of requests that other threads than `thread` still have.
+    /// Cancels the job. Returns the number of requests that threads other than `thread` are still handling.
     @discardableResult
     func cancel(releasing thread: UInt? = nil) -> Int {
         host.stop.request()
         return queue.cancel(releasing: thread)
     }
 
-    /// Waits until the job has no thread any more. Returns false if `deadline` comes first.
+    /// Waits until the job's thread has ended. Returns false if `deadline` comes first.
     func join(deadline: UInt64) -> Bool {
         guard ended.wait(after: 0, deadline: deadline) else { return false }
         thread.withLock { if let thread = $0.take() { pthread_join(thread, nil) } }
         return true
     }
 
-    /// Throws unless the job, which must have ended, has done its work.
+    /// Throws if the job failed or was cancelled. The job must have ended.
     func checkOutcome() throws(CallError) {
         guard let (outcome, wasCancelled) = ending.withLock({ $0 }) else { return }
         if wasCancelled { throw CallError(RELAXED_CANCELLED, "the job was cancelled") }

@@ -48,7 +48,8 @@ public func replyWithText(_ handle: UInt64, _ id: UInt64, _ given: UnsafePointer
     perform { unsafe try Job.open[handle].queue.reply(to: id, with: .answer(HostAnswer(text: text(given, "text")))) }
 }
 
-/// Checks and copies a caller's additions. Those about rows and points go to `problem`.
+/// Validates and copies the caller's `relaxed_additions`. The fields about rows and evaluation points are stored in
+/// `problem`.
 func read(_ pointer: UnsafePointer<relaxed_additions>, into problem: inout HostedProblem.Facts?) throws(InputError)
     -> Job.Additions
 {
@@ -88,7 +89,8 @@ private func optionalText(_ pointer: UnsafePointer<CChar>?, _ name: String) thro
     unsafe pointer == nil ? nil : try text(pointer, name)
 }
 
-/// Reads shapes that each begin with their number of extents, and have `count` elements in all.
+/// Decodes tensor shapes. Each is stored as its number of dimensions, followed by their sizes. Together they must have
+/// `count` elements.
 private func shapes(_ numbers: [Int64], of count: Int) throws(InputError) -> [[Int]] {
     var (rest, shapes) = (numbers[...], [[Int]]())
     while let first = rest.popFirst() {

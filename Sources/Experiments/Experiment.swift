@@ -16,8 +16,8 @@ public import Training
 /// print(experiment.table())
 /// ```
 public final class Experiment {
-    /// The most runs in virtual time that are made side by side, if memory allows. Default: one for each core. Runs on
-    /// real clocks are made one after the other.
+    /// The maximum number of runs in virtual time that execute concurrently, if memory allows. Default: one per core.
+    /// Runs on real clocks always execute one at a time.
     public var mostAtOnce: Int
     private let scheduler: RunScheduler
 
@@ -32,7 +32,8 @@ public final class Experiment {
                     .physicalFirst, workers: machine.threads(evaluating: requests[0].problem), on: machine)))
     }
 
-    /// Each of `series` has the seeds of one request. `team` is reused by the runs that have its placement.
+    /// Each element of `series` holds the runs of one request, one per seed. Runs with the same placement as `team`
+    /// reuse its threads.
     package init(_ series: [[PreparedRun]], on machine: Topology, team: WorkerTeam) {
         (scheduler, mostAtOnce) = (RunScheduler(series, on: machine, team: team), machine.defaultWorkerCount)
     }
@@ -48,7 +49,7 @@ public final class Experiment {
     /// The summary of each series that has a run which was not interrupted.
     public var summaries: [RunSummary] { series.compactMap { RunSummary(of: $0.records) } }
 
-    /// The series that have records so far, each with its place among the requests.
+    /// The series that have records so far, each with the index of its request.
     package var series: [(index: Int, records: [RunRecord])] {
         scheduler.series.enumerated().map { ($0, scheduler.records[$1].compactMap(\.self)) }.filter { !$0.1.isEmpty }
     }
@@ -75,7 +76,8 @@ public final class Experiment {
         return found.count { $0 != nil }
     }
 
-    /// Takes a finished record or nil for each run. The runs at the places `skipping` will not be made.
+    /// Adopts earlier results: `finished` has a record or nil for each run. The runs whose indices are in `skipping`
+    /// will not be executed.
     package func take(_ finished: [RunRecord?], skipping: Set<Int>) throws(InputError) {
         try scheduler.take(finished)
         scheduler.skipped = skipping
@@ -103,7 +105,7 @@ public final class Experiment {
         try file?.save(series.map(\.records))
     }
 
-    /// Saves to `file` during the runs, and if one fails. The caller makes the last write.
+    /// Executes the runs. Saves to `file` periodically, and when a run fails. The caller must do the final save.
     package func run(savingTo file: RecordFile?, stop: StopRequest, _ observer: ExperimentObserver) throws {
         var (isSaved, missing) = (true, records.count { $0 == nil || $0?.status == .interrupted })
         func saveSoFar() {
@@ -119,7 +121,7 @@ public final class Experiment {
             saveSoFar()
             observer.finished(index, result, team)
         }
-        // One failed process ends all others at once, so a run across processes is saved after each evaluation.
+        // With MPI, one failed process kills all others at once, so the record is saved after each evaluation.
         let isAcrossProcesses = runs[0].options.clock.processes != nil
         var checkpoint: ((RunRecord) -> Void)?
         if isAcrossProcesses, let file {
@@ -140,7 +142,8 @@ public final class Experiment {
         table(swept: Set(runs.flatMap(\.swept.keys)).sorted())?.rendered(isDetailed: isDetailed) ?? "nothing was run\n"
     }
 
-    /// `swept` has the names of the axes in the order of their columns. Nil without records.
+    /// The table of results; nil if there are no records. `swept` names the swept options in the order of their
+    /// columns.
     package func table(swept: [String]) -> ExperimentTable? {
         let rows = series.map { index, records in
             let run = runs[scheduler.series[index].lowerBound]

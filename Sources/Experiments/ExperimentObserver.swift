@@ -4,9 +4,10 @@ package import Platform
 package import Training
 
 package struct ExperimentObserver {
-    /// Called from time to time, with the progress of a run if it is the only one that is being made.
+    /// Called periodically. If exactly one run is executing, the argument is its index and progress; otherwise it is
+    /// nil.
     package var progress: (_ alone: (index: Int, progress: TrainingProgress)?) -> Void = { _ in }
-    /// Called after each run. `team` has evaluated it; nil if it was made side by side with others.
+    /// Called after each run. `team` holds the threads that evaluated it; nil if it ran concurrently with other runs.
     package var finished: (_ index: Int, _ result: TrainingResult, _ team: WorkerTeam?) -> Void = { _, _, _ in }
 
     package init() {}

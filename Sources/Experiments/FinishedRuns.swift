@@ -6,9 +6,10 @@ internal import Platform
 internal import Training
 
 enum FinishedRuns {
-    /// For each of `identities`, its record among `stored`; nil if it is missing or was interrupted.
+    /// Returns the stored record for each of `identities`; nil if that run is missing or was interrupted.
     ///
-    /// Throws if a finished run of the file at `path` has none of them, because saving the record would lose it.
+    /// Throws if the file at `path` has a finished run that matches no identity, because saving the file again would
+    /// lose that run.
     static func match(_ stored: [RunRecord], to identities: [RunIdentity], path: String) throws(InputError)
         -> [RunRecord?]
     {
@@ -19,16 +20,17 @@ enum FinishedRuns {
             guard var identity = record.identity?.reparsed else {
                 throw InputError(at: place, found: "a run without the key \"identity\"", expected: "a newer record")
             }
-            // A search without a schedule in its record has kept that of the run, whether it was named or not.
+            // If a record of tuning names no schedule, the tuning kept the run's own schedule. Its identity may not say
+            // so.
             if open[identity] == nil, let tuning = record.tuning, tuning.schedule == nil, identity.isCanonical {
                 identity[RunIdentity.keepsSchedule] = ""
             }
-            // A sweep over two spellings of one value has made the same run twice.
+            // A sweep with two spellings of one value has stored the same run twice. Ignore the duplicate.
             if open[identity] == [] && record.varied != nil && record.deterministic { continue }
             guard let index = open[identity]?.popLast() else { throw refusal(identity, identities, at: place) }
             found[index] = record
         }
-        // An interrupted run is made again, but one of another command must not be overwritten.
+        // Interrupted runs are repeated, but a file from a different command must not be overwritten.
         if stored.allSatisfy({ $0.status == .interrupted }), let other = stored.first?.identity?.reparsed,
             open[other] == nil
         {
@@ -37,7 +39,7 @@ enum FinishedRuns {
         return found
     }
 
-    /// Names a difference between a stored run and the most similar run of the experiment.
+    /// An error that names a difference between a stored run and the most similar run of the experiment.
     private static func refusal(_ stored: RunIdentity, _ asked: [RunIdentity], at place: String) -> InputError {
         func differences(_ other: RunIdentity) -> [Setting] { RunIdentity.differences(among: [stored, other]) }
         let alike = asked.filter { $0[.algorithm] == stored[.algorithm] }

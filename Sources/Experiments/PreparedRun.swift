@@ -1,4 +1,4 @@
-// Checks one run of an experiment, and makes it. The main thread prepares it, and any one thread may make it.
+// Checks and executes one run of an experiment. The main thread prepares it, and any one thread may execute it.
 
 internal import Collectives
 internal import Datasets
@@ -12,18 +12,19 @@ public import Training
 
 /// A run that has passed all checks. It knows its identity, length, ranks and memory.
 public struct PreparedRun: Sendable {
-    /// What a front end knows about a run, for its record.
+    /// Information from the command that goes into the run's record.
     package struct Origin: Sendable {
-        /// The options as if the run had been typed alone.
+        /// The command-line options that would start this run alone.
         package var options: [String: String]?
         /// The path of the saved model that the run continues.
         package var modelIn: String?
         package var network: RunRecord.Network?
-        /// Replaces the name of the training rows.
+        /// If set, the record uses this name for the training data.
         package var dataName: String?
         package var defaults: ChosenDefaults?
         package var notes: [Note] = []
-        /// The defaults that a given step size would switch off. A user needs them to repeat the result of a pilot.
+        /// Defaults that apply only if the user gives no step size. To repeat a pilot's result, the user must give them
+        /// explicitly.
         package var defaultsOfPilot: [(setting: Setting, value: String)] = []
     }
 
@@ -47,13 +48,13 @@ public struct PreparedRun: Sendable {
     package private(set) var placement: Placement
     /// How the number of workers was chosen; nil unless a trial or an estimate has chosen it.
     package private(set) var workerChoice: RunRecord.WorkerChoice?
-    /// Whether that choice is a first estimate, which a trial may still replace.
+    /// Whether `workerChoice` is only an estimate, which a timing trial may still replace.
     private(set) var awaitsWorkers = false
     let trialTiming: WorkerCountTrial.Timing?
     package var origin = Origin()
-    /// Whether a `StalenessStudy` follows the run.
+    /// Whether a `StalenessStudy` follows the run, with extra passes that explain its speed and gradient error.
     package var needsControlRuns = false
-    /// What other processes find a run by. `number` counts the runs of the variant with N workers.
+    /// Identifies a run to the other MPI processes. `number` is its index among the variant's runs with N workers.
     package typealias Place = (variant: Int, workers: Int, number: Int)
     package var place: Place?
 
@@ -62,9 +63,9 @@ public struct PreparedRun: Sendable {
     private let rankPlacement: Placement?
     /// The theorem that determined the step size.
     private var theory: RunRecord.Theory?
-    /// The search for the step size, before its first trial; nil once the step size is known.
+    /// The pending search for the step size; nil once the step size is known.
     private(set) var tuner: StepSizeTuner?
-    /// The search that has found the step size.
+    /// The result of the search for the step size.
     private var tuning: StepSizeTuning?
 
     /// Whether a pilot has yet to find the step size.
@@ -110,7 +111,7 @@ public struct PreparedRun: Sendable {
         let identity = request.identity(hasChosenWorkers: choice != nil)
         var runs: [PreparedRun] = []
         for seed in request.seeds {
-            // To check thousands of runs takes seconds.
+            // Checking thousands of runs takes seconds, so it must be possible to cancel.
             if stop?.isRequested == true { throw CancellationError() }
             var run = try PreparedRun(request, seed: seed, workers: workers, choice, identity, team: team, place: place)
             run.awaitsPilot = request.hasPilot
@@ -173,7 +174,8 @@ public struct PreparedRun: Sendable {
         (own.start, annealed.stepSize) = (nil, StepSize(needs.stepSize, annealing: .cosine()))
         let other = try? RunNeeds(
             problem: problem, workers: workers, evaluators: placement.workers.count, options: annealed)
-        // Some algorithms leave shared memory to follow a schedule, and may then need threads that this run does not have.
+        // Some algorithms switch from shared memory to messages to follow a schedule. They may then need threads that
+        // this run does not have.
         let takesCosine = other.map { [needs.rankThreads, placement.workers.count].contains($0.rankThreads) } ?? false
         let falling = takesCosine ? StepSize(nil, annealing: .cosine()) : own
         var tuner = StepSizeTuner(
@@ -188,7 +190,7 @@ public struct PreparedRun: Sendable {
         return tuner
     }
 
-    /// The run as a trial of the search.
+    /// A copy of this run that tries `stepSize` for the tuner.
     func trial(with stepSize: StepSize) -> PreparedRun {
         var trial = self
         trial.problem = tuner?.heldOut ?? problem
@@ -205,7 +207,8 @@ public struct PreparedRun: Sendable {
         options.stepSize.start = tuning.stepSize
     }
 
-    /// The run with this first step size; nil for `auto`. `momentum` counts only if the pilot may choose it.
+    /// A copy of this run with the given initial step size; nil means `auto`. `momentum` is ignored unless the pilot
+    /// may choose it.
     package func starting(at stepSize: Double?, momentum: Double? = nil) -> PreparedRun {
         var run = self
         run.options.stepSize.start = stepSize
@@ -215,15 +218,15 @@ public struct PreparedRun: Sendable {
         return run
     }
 
-    /// The run that the pilot tries. A saved model may have seen the rows that a pilot holds out, so by default the
-    /// trials start from a new model.
+    /// The run on which the pilot tries step sizes. By default it starts from a new model, because a saved model may
+    /// have been trained on the rows that the pilot holds out.
     var forPilot: PreparedRun {
         var run = self
         if shareOfPilot != nil { run.options.startParameters = nil }
         return run
     }
 
-    /// The first step size if the pilot has found `piloted`. Nil stands for `auto`.
+    /// The initial step size of the run, given the pilot's result `piloted`. For both, nil means `auto`.
     private func firstStepSize(piloted: Double?) -> Double? {
         guard let shareOfPilot else { return piloted ?? safeStepSize }
         return StepSize.rounded(shareOfPilot * (piloted ?? needs.stepSize))
@@ -238,15 +241,16 @@ public struct PreparedRun: Sendable {
     /// Whether a pilot has changed the step size since the run was checked.
     var hasPilotedStepSize: Bool { pilot != nil && options.stepSize.start != safeStepSize }
 
-    /// The run with the step size `auto`, if `result` shows that the pilot's was too large. Other processes may have
-    /// freed their rows, so they cannot start again.
+    /// If `result` shows that the pilot's step size was too large, returns the same run with the default step size.
+    /// There is no retry with MPI, because other processes may have freed their rows.
     private func fallback(after result: TrainingResult, team: WorkerTeam) throws -> PreparedRun? {
         let record = result.record
         guard pilot?.stepSize != nil || pilot?.momentum != nil, pilot?.wasDiscarded == nil,
             options.clock.processes == nil
         else { return nil }
         if record.status != .diverged {
-            // A falling step size can freeze a model that has blown up. The test rows only raise that suspicion.
+            // With a decaying step size, a model can blow up and yet stay finite. A rising test loss suggests that, and
+            // the training loss must confirm it.
             guard record.status == .completed, record.points[record.keptPoint].loss > record.points[0].loss else {
                 return nil
             }
@@ -264,7 +268,7 @@ public struct PreparedRun: Sendable {
         return run
     }
 
-    /// Whether other runs on the machine change nothing in the results: the clock is virtual, and measures no times.
+    /// Whether the results are independent of the machine's load: the clock is virtual, and no real time is measured.
     var isIndependentOfLoad: Bool {
         let clock = options.clock
         return clock.kind.isVirtual && (clock.computeSeconds != nil || clock.straggler.isTrace)
@@ -281,7 +285,7 @@ public struct PreparedRun: Sendable {
         team: WorkerTeam, stop: StopRequest, checkpoint: ((RunRecord) -> Void)? = nil,
         progress: (TrainingProgress) -> Void = { _ in }
     ) throws -> TrainingResult {
-        // The other processes wait for this, and then call `follow`.
+        // The other MPI processes wait for this message, and then call `follow`.
         var message = ControlMessage(place)
         message.add(pilot == nil ? nil : options.stepSize.start)
         message.add(pilot?.momentum)
@@ -306,7 +310,7 @@ public struct PreparedRun: Sendable {
         return result
     }
 
-    /// `record` with what was decided before the run, and with its notes.
+    /// Returns `record` with the notes and with the choices that were made before the run.
     private func completed(_ record: RunRecord) -> RunRecord {
         var record = labelled(record)
         (record.theory, record.defaults) = (theory, origin.defaults)
@@ -340,12 +344,12 @@ public struct PreparedRun: Sendable {
         return notes
     }
 
-    /// Takes part in the run that process 0 makes. Only for the other processes.
+    /// Joins the run that process 0 executes. Only the other MPI processes call this.
     package func follow(team: WorkerTeam, stop: StopRequest) throws {
         try training(team: team, stop: stop).follow()
     }
 
-    /// `record` with the run's place in its experiment.
+    /// Returns `record` with the run's identity, swept values and origin.
     package func labelled(_ record: RunRecord) -> RunRecord {
         var record = record
         (record.identity, record.varied) = (identity, varied.isEmpty ? nil : varied)

@@ -11,10 +11,10 @@ package final class RecordFile {
     private let arrange: (_ series: [[RunRecord]]) -> RunRecords
     private let started = monotonicNanoseconds()
     private var savingNanoseconds: UInt64 = 0
-    /// Gets the first error of `saveIfCheap`. Later writes are still tried.
+    /// Called with the first error of `saveIfCheap`. Later writes are still attempted.
     package var onFailure: ((any Error) -> Void)?
 
-    /// `arrange` orders the series of seeds as the file has them.
+    /// `arrange` converts the records of all series into the content of the file.
     package init(_ path: String, _ environment: RunEnvironment, arrange: @escaping ([[RunRecord]]) -> RunRecords) {
         self.path = path
         self.environment = environment
@@ -23,8 +23,8 @@ package final class RecordFile {
 
     func save(_ series: [[RunRecord]]) throws { try arrange(series).write(environment, to: path) }
 
-    /// Each write has all records, so writing may take at most 0.5 s plus a tenth of the time. Beyond that, this does
-    /// nothing and returns false.
+    /// Saves all records, unless saving has already taken more than 0.5 s plus a tenth of the elapsed time. In that
+    /// case it does nothing and returns false.
     func saveIfCheap(_ series: @autoclosure () -> [[RunRecord]]) -> Bool {
         let now = monotonicNanoseconds()
         guard savingNanoseconds <= 500_000_000 + (now - started) / 10 else { return false }

@@ -12,16 +12,21 @@ public struct RunRequest {
     /// N, the number of workers.
     public var workers: Int
     public var options: TrainingOptions
-    /// Each seed replaces that of the options, of their faults and of their stragglers. At least one.
+    /// One run is made per seed, so there must be at least one. Each replaces the seeds in `options`, including those
+    /// of faults and stragglers.
     public var seeds: [UInt64]
-    /// Whether to search for the step size that reaches the target soonest, or without a target has the lowest training loss.
-    /// The search tries a constant and a cosine schedule, unless the options have another one than the default.
+    /// Whether to search for the step size that reaches the target soonest or, without a target, gives the lowest
+    /// training loss. The search tries a constant and a cosine schedule, unless `options` sets a schedule other than
+    /// the default.
     public var tunesStepSize = false
-    /// The number of trials of that search, all with the lowest seed. Default: about 28, some with each seed.
+    /// The number of trials for tuning the step size, all with the lowest seed. Default: about 28, spread over all
+    /// seeds.
     public var tuningTrials: Int?
-    /// Whether that search holds out a quarter of the training rows, and judges by their loss. Only for the library's problems.
+    /// Whether tuning holds out a quarter of the training rows and compares their loss. Only for the library's
+    /// problems.
     public var tunesByHeldOutRows = false
-    /// Whether a pilot on a sample of the training rows may change the step size. Only for the library's problems.
+    /// Whether short trials on a sample of the training rows (a pilot) choose the step size. Only for the library's
+    /// problems.
     public var pilotsStepSize = false
     /// The name of the series in tables. Default: the algorithm with its settings.
     public var label: String?
@@ -34,25 +39,26 @@ public struct RunRequest {
     package var namedPlacement: PlacementRule?
     /// Options that only this algorithm got, by name. Records list them with `swept`.
     package var ownOptions: [String: String] = [:]
-    /// What `problem` contributes to the identity, if that is known. To find it takes a pass over the rows.
+    /// The part of the run's identity that describes `problem`, if it is already known. Computing it takes a pass over
+    /// the rows.
     package var problemIdentity: RunIdentity?
     /// The threads that evaluate. Default: one for each worker, but in virtual time the size of the data decides.
     package var team: Placement?
-    /// Places this process's share of a number of ranks; nil if the process has all ranks.
+    /// With MPI: given the total number of ranks, places those that belong to this process. Nil without MPI.
     package var placeOwnRanks: ((Int) throws(InputError) -> Placement?)?
     /// The initial parameters, if they depend on the seed.
     package var startParameters: ((_ seed: UInt64) -> [Float])?
     /// The constants of the problem, if the step size is to come from the theorems.
     package var survey: ProblemSurvey?
-    /// Whether a search keeps the schedule of the options; nil to keep any but the algorithm's default.
+    /// Whether tuning must keep the schedule in `options`. If nil, it is kept unless it is the algorithm's default.
     package var namesSchedule: Bool?
-    /// The cores among which a trial may choose N for an algorithm in shared memory; nil to keep `workers`.
+    /// The upper limit for a timing trial that chooses N for a shared-memory algorithm; nil to keep `workers`.
     package var coresToChooseFrom: Int?
     /// Replaces the clock of a trial of layouts, in tests.
     var trialTiming: WorkerCountTrial.Timing?
     /// Whether the pilot also tries Nesterov momentum. The options must have plain SGD.
     package var pilotsMomentum = false
-    /// For a saved model: the share that the run takes of the step size which a pilot finds for a new model.
+    /// When continuing a saved model: the factor on the step size that the pilot finds for a new model.
     package var shareOfPilot: Double?
     /// The problem with held-out training rows, if several requests share it.
     package var heldOut: (any MinibatchProblem)?
@@ -92,10 +98,11 @@ public struct RunRequest {
         namesSchedule ?? ![options.algorithm.facts.stepSize, options.usualStepSize].contains(options.stepSize)
     }
 
-    /// The identity of the series. A value that a search or a theorem will give is named by that method.
+    /// The identity of the series. If tuning, a pilot or a theorem will choose a value, the identity names that method
+    /// instead of the value.
     func identity(hasChosenWorkers: Bool) -> RunIdentity {
         var identity = problemIdentity ?? RunIdentity(of: problem)
-        // Parameters that a saved model lacks are drawn. One fixed seed makes them equal for all runs.
+        // Parameters that a saved model lacks are random. A fixed seed gives all runs the same ones here.
         identity.add(options(seed: 0))
         identity[.workers] = options.algorithm.facts.isSerial || hasChosenWorkers ? nil : "\(workers)"
         identity[.placement] =

@@ -1,26 +1,27 @@
-// Makes the runs of an experiment: one after the other on real clocks, and side by side in virtual time. It prints
-// nothing. The main thread uses it, and starts a thread for each run that is made side by side.
+// Executes the runs of an experiment: one at a time on real clocks, and concurrently in virtual time. It prints
+// nothing. The main thread uses it, and starts the threads for concurrent runs.
 
 internal import Measurement
 internal import Messaging
 internal import Platform
 internal import Training
 
-/// Makes the runs that have no record yet.
+/// Executes the runs that have no record yet.
 final class RunScheduler {
     private(set) var runs: [PreparedRun]
     /// The record of each run; nil until it has ended.
     private(set) var records: [RunRecord?]
-    /// The places of each series' seeds in `runs`.
+    /// For each series, the indices of its runs in `runs`.
     let series: [Range<Int>]
-    /// For each run, the places of its series.
+    /// For each run, the indices of all runs in its series.
     private let seeds: [Range<Int>]
-    /// The places of the runs that another program makes.
+    /// The indices of the runs that another program executes.
     var skipped: Set<Int> = []
     private let team: WorkerTeam
     private let machine: Topology
     private var chooser: WorkerChooser
-    /// The time of a minibatch as the first run has measured it. Later runs use it, so that the comparison is fair.
+    /// The seconds per minibatch that the first run measured. Later runs reuse the value, so that the comparison is
+    /// fair.
     private var computeSeconds: [Minibatch: Double] = [:]
 
     /// The trials that all searches for step sizes have made.
@@ -29,12 +30,12 @@ final class RunScheduler {
     /// One of `runs`, or a trial of it.
     private struct Job {
         let index: Int
-        /// Nil unless it is a trial.
+        /// The step size of a tuning trial; nil for the run itself.
         var stepSize: StepSize?
         let end: (TrainingResult, WorkerTeam?) -> Void
     }
 
-    /// Minibatches that take equally long.
+    /// A key for minibatches that take the same time to compute.
     private struct Minibatch: Hashable {
         let rows: Int
         let parameters: Int
@@ -64,8 +65,8 @@ final class RunScheduler {
         (self.series, seeds) = (ranges, ranges.flatMap { repeatElement($0, count: $0.count) })
     }
 
-    /// Takes over the records of an earlier process. The missing seeds get the number of workers and the step size that
-    /// were chosen for the finished ones.
+    /// Adopts the records of an earlier process. The remaining seeds of a series get the worker count and the step size
+    /// that were chosen for its finished seeds.
     func take(_ finished: [RunRecord?]) throws(InputError) {
         for case (let index, let record?) in finished.enumerated() {
             records[index] = runs[index].labelled(record)
@@ -100,7 +101,7 @@ final class RunScheduler {
             }
             try make(jobs, call)
         }
-        // Only a few series get their step sizes at a time, so that a long sweep has runs to save from its beginning.
+        // Tune only a few series at a time and then run them, so that a long sweep has results to save early on.
         var untuned = series.filter {
             (runs[$0.lowerBound].tuner != nil || runs[$0.lowerBound].awaitsPilot) && $0.contains(where: isMissing)
         }[...]
@@ -136,7 +137,8 @@ final class RunScheduler {
         }
     }
 
-    /// The runs of a series, the lowest seed first. Searches take them in this order, however the seeds were listed.
+    /// The runs of a series, sorted by seed. Tuning uses this order, so its result does not depend on how the seeds
+    /// were listed.
     private func bySeed(_ series: Range<Int>) -> [Int] {
         series.sorted { runs[$0].options.seed < runs[$1].options.seed }
     }
@@ -191,7 +193,7 @@ final class RunScheduler {
         }
     }
 
-    /// How many runs of N `workers` that take `bytes` each fit side by side: 1 to `most`.
+    /// How many runs, each with N `workers` and `bytes` of memory, can execute concurrently: 1 to `most`.
     static func width(_ most: Int, bytes: Int, workers: Int, freeBytes: Int?, freeAddresses: Int?) -> Int {
         // The stack of each rank takes two of the 65,530 mappings that Linux allows by default. Each of a run's two
         // threads reserves addresses for its stack and for an arena of malloc.
@@ -207,7 +209,7 @@ final class RunScheduler {
             isVirtual: options.clock.kind.isVirtual)
     }
 
-    /// The run, with what it takes from earlier ones.
+    /// The run for `job`, with the computation time that an earlier run has measured.
     private func run(_ job: Job) -> PreparedRun {
         var run = job.stepSize.map(runs[job.index].trial) ?? runs[job.index]
         if run.options.clock.kind.isModel, run.options.clock.computeSeconds == nil,
@@ -218,7 +220,7 @@ final class RunScheduler {
         return run
     }
 
-    /// Passes on what later runs take from an earlier one.
+    /// Stores the computation time that this run measured, for later runs to reuse.
     private func learn(from record: RunRecord, of index: Int) {
         if let exchange = record.exchange, exchange.computeWasMeasured, computeSeconds[minibatch(index)] == nil {
             computeSeconds[minibatch(index)] = exchange.computeSeconds
@@ -239,7 +241,7 @@ final class RunScheduler {
         let tasks = jobs.map { run($0) }
         try tasks.makeSideBySide(width: width, stop: call.stop) { ended in
             for (index, var result) in ended {
-                // The record names the placement that was asked for, as that of a single run does.
+                // Record the requested placement, as a run that executes alone does.
                 result.record.settings.placement = tasks[index].placement.rule.description
                 jobs[index].end(result, nil)
             }

@@ -1,10 +1,10 @@
-// Makes several runs at once, each on a thread of its own. The main thread uses it.
+// Executes several runs concurrently, each on its own thread. The main thread uses it.
 
 internal import Platform
 internal import Training
 
 extension [PreparedRun] {
-    /// How many of these runs fit side by side: 1 to `most`.
+    /// How many of these runs can execute concurrently: 1 to `most`.
     func width(most: Int) -> Int {
         guard count > 1, let bytes = map(\.memoryBytes).max(), let workers = map(\.workers).max() else { return 1 }
         return RunScheduler.width(
@@ -12,14 +12,15 @@ extension [PreparedRun] {
             freeAddresses: availableAddressBytes())
     }
 
-    /// Makes the runs, `width` at a time. The calling thread regularly gets those that have ended since the last call.
+    /// Executes the runs, `width` at a time. `take` is called periodically on the calling thread, with the runs that
+    /// have ended since its last call.
     func makeSideBySide(
         width: Int, stop: StopRequest, _ take: ([(index: Int, result: TrainingResult)]) -> Void
     ) throws {
         try makeSideBySide(width: width, stop: stop, by: { try $0.make(team: $1, stop: $2) }, take)
     }
 
-    /// The same, with another way to `make` a run. Its team has one thread.
+    /// Executes the runs by calling `make`, `width` at a time. Each call gets a team of one thread.
     func makeSideBySide<Result: Sendable>(
         width: Int, stop: StopRequest, by make: @Sendable (PreparedRun, WorkerTeam, StopRequest) throws -> Result,
         _ take: ([(index: Int, result: Result)]) -> Void

@@ -1,12 +1,13 @@
-// Settles the workers and the layout of hogwild's series right before their runs. The main thread uses it.
+// Chooses hogwild's worker count and layout just before a series runs. The main thread uses it.
 
 internal import Measurement
 internal import Platform
 internal import Training
 
-/// Makes one trial for all series that are equally fast, so that a sweep compares them with the same workers and layout.
+/// Makes one timing trial for all series that do the same work, so that a sweep compares them with the same worker
+/// count and layout.
 struct WorkerChooser {
-    /// What decides the speed of a run. The step size and the penalty hardly do.
+    /// The properties that determine the speed of a run. The step size and the penalty have little effect on it.
     private struct Work: Hashable {
         let algorithm: String
         let placement: String
@@ -26,7 +27,7 @@ struct WorkerChooser {
 
     init(on machine: Topology) { self.machine = machine }
 
-    /// Passes the choice of `run` on to later series, if a trial has made it.
+    /// Stores the choice for later series, if it came from a timing trial.
     mutating func remember(_ choice: RunRecord.WorkerChoice, of run: PreparedRun) {
         if !choice.trial.isEmpty { timed[Work(run, cores: choice.cores)] = choice }
     }

@@ -4,25 +4,26 @@ package import Platform
 internal import Reporting
 package import Training
 
-/// The algorithms of one variant: those that were named, or the defaults that can use the given settings.
+/// The algorithms of one variant (one point of a sweep): either those that the user named, or the default algorithms
+/// that support the given settings.
 package struct AlgorithmChoice {
-    /// The only named algorithm that the variant runs. The others still affect its defaults, as in any comparison.
+    /// Selects one of the named algorithms for this variant. The others are not run, but still affect its defaults.
     package struct Focus {
         let index: Int
-        /// The settings that were swept, or given to this algorithm. They apply to it whatever it is compared with.
+        /// The settings that were swept, or given to this algorithm alone. They always apply to it.
         let own: Set<Setting>
 
         package init(index: Int, own: Set<Setting>) { (self.index, self.own) = (index, own) }
     }
 
-    /// Nil for the defaults.
+    /// The algorithms that the user named; nil to use the default algorithms.
     package let named: [Algorithm]?
     let focus: Focus?
-    /// A study of staleness runs all of these. Otherwise the one runs that suits the rows.
+    /// A staleness study runs all of these. Training picks one, depending on whether the rows are sparse.
     private var defaultAlgorithms: [Algorithm]
     /// The purpose whose default algorithms apply. With `--with-train`, a staleness study adds those of `.training`.
     let purpose: RunPurpose
-    /// Notes on the default algorithms that such a study leaves out.
+    /// Notes on the default algorithms that a staleness study omits, because they do not support a given setting.
     let omissionNotes: [String]
     /// Whether only weight decay keeps the default training from using `hogwild`.
     let onlyWeightDecayExcludesHogwild: Bool
@@ -72,10 +73,11 @@ package struct AlgorithmChoice {
                 : [kind == .dense ? defaultAlgorithms[defaultAlgorithms.count - 1] : defaultAlgorithms[0]])
     }
 
-    /// Makes `hogwild` the default on sparse rows again, once the weight decay has become a penalty.
+    /// Makes `hogwild` the default on sparse rows again. Call this after weight decay has been turned into an L2
+    /// penalty.
     mutating func restoreHogwild() { defaultAlgorithms.insert(Algorithm(Hogwild.self), at: 0) }
 
-    /// Spells out the layout that `hogwild` has by default, which a study of staleness would replace by one shared model.
+    /// Sets `layout=auto` for `hogwild` explicitly. Otherwise a staleness study would force it to use one shared model.
     package mutating func keepFastestLayout() {
         for index in defaultAlgorithms.indices where defaultAlgorithms[index].name == Hogwild.facts.name {
             defaultAlgorithms[index].tree["layout"] = SettingValue(parsing: "auto")
@@ -108,10 +110,11 @@ extension SettingUse {
 }
 
 extension ExchangeOptions {
-    /// The part of these options that applies to one of the `compared` algorithms.
+    /// Returns these options without the ones that do not apply to `algorithm`.
     ///
-    /// Some algorithms are the baselines of the others: see `AlgorithmFacts.takes`. Liars and the rule against them
-    /// apply to all, and so do the settings in `own`.
+    /// In a comparison, some algorithms serve as baselines and ignore options such as the codec: see
+    /// `AlgorithmFacts.takes`. A Byzantine attack and the aggregation rule against it are always kept, and so are the
+    /// settings in `own`.
     package func applying(to algorithm: Algorithm, among compared: [Algorithm], own: Set<Setting> = [])
         -> ExchangeOptions
     {

@@ -2,28 +2,31 @@
 
 internal import Training
 
-/// The data decide how a model is trained, and the cores only how fast.
+/// The defaults of `relaxed train` without `--algorithm`. The batch size and the epochs depend only on the data, so the
+/// number of cores changes the speed but not the model.
 struct AutomaticDefaults {
-    /// The least work that makes up for the time a worker waits for the others.
+    /// The minimum work per worker. With less, waiting for the other workers would cost more than it gains.
     private static let minimum = (batchSize: 16, operationsPerUpdate: 2e5, operationsPerEpoch: 2e7)
-    /// Beyond the cores of a usual last-level cache, summing gradients takes about four times as long.
+    /// The cores that typically share a last-level cache. With more workers, summing gradients takes about four times
+    /// as long.
     private static let workersPerCache = 8
-    /// The most epochs for data that are too small for the usual ones.
+    /// Small data sets get extra epochs, up to this total.
     private static let maxEpochs = 20
 
     private let rows: Int
     private let operationsPerRow: Double
-    /// The rows of all workers in one update; nil if each worker has the usual batch.
+    /// The rows in one update, summed over all workers; nil if each worker uses the usual batch size.
     let globalBatchSize: Int?
 
-    /// `rows` counts those of all processes.
+    /// `rows` is the total over all processes.
     init(_ problem: any MinibatchProblem, rows: Int, hasGlobalBatch: Bool) {
         (self.rows, operationsPerRow) = (rows, problem.operationsPerRow)
-        // An epoch has about 300 updates. A multiple of 64 has many divisors.
+        // Aim for about 300 updates per epoch. A multiple of 64 divides evenly among many worker counts.
         globalBatchSize = hasGlobalBatch ? min(rows, 4_096, max(64, rows / 300 / 64 * 64)) : nil
     }
 
-    /// The most workers that have enough work and equally many rows; nil without `globalBatchSize`. A given `batchSize` is that of each worker.
+    /// The largest worker count at which all workers get the same number of rows and enough work; nil without a global
+    /// batch size. `batchSize` is the user's batch size per worker, if given.
     func workers(cores: Int, batchSize: Int?) -> Int? {
         guard let globalBatchSize else { return nil }
         return (1...cores).last { workers in
@@ -38,7 +41,7 @@ struct AutomaticDefaults {
         } ?? 1
     }
 
-    /// More than the `usual` epochs if these would make few updates.
+    /// The number of epochs: `usual`, or more if that would give too few updates.
     func epochs(usual: Int) -> Int {
         let wanted = globalBatchSize.map { 1_500 * $0 } ?? 4_000
         return max(usual, min(Self.maxEpochs, wanted / rows))

@@ -1,18 +1,18 @@
-// Defines what defaults may know about the machine, also for a sweep that began on another. Any thread may use it.
+// Defines the inputs of the defaults, so that a sweep can be resumed on another machine. Any thread may use it.
 
 internal import Measurement
 internal import Messaging
 internal import Platform
 internal import Reporting
 
-/// What the defaults of an experiment are chosen for.
+/// The core count and the version from which the defaults of an experiment are derived.
 struct DefaultsBasis {
     let cores: Int
-    /// Whether the defaults are those of version 0.3: a worker for each core on every clock, and no plain command.
+    /// Whether to use the defaults of version 0.3: one worker per core on every clock, and no `AutomaticDefaults`.
     var isVersion03 = false
 
-    /// Whether finished runs show that version 0.4 began their sweep. Its default training kept weight decay as it was
-    /// given, and continued a saved model without a pilot.
+    /// Whether version 0.4 made these runs. That version did not turn weight decay into an L2 penalty, and it continued
+    /// a saved model without a pilot search for the step size.
     static func wereMadeByVersion04(_ stored: [RunRecord]) -> Bool {
         let automatic = stored.filter { $0.defaults?.hasAutomaticAlgorithm == true && $0.status != .interrupted }
         let keptDecay =
@@ -24,7 +24,8 @@ struct DefaultsBasis {
         return automatic.allSatisfy { $0.modelIn == nil || $0.pilot == nil } && (keptDecay || hadNoPilot)
     }
 
-    /// The bases that the runs of a record can have had, the most likely first. `cpus` is from the record's header.
+    /// The bases from which the `stored` runs may have got their defaults, the most likely first. `cpus` is from the
+    /// record's header.
     static func candidates(for stored: [RunRecord], cpus: Int?, purpose: RunPurpose, on machine: Topology)
         -> [DefaultsBasis]
     {
@@ -34,7 +35,8 @@ struct DefaultsBasis {
                 DefaultsBasis(cores: stored.compactMap { $0.defaults?.cores }.first(where: possible.contains) ?? own)
             ]
         }
-        // These records do not name the usable cores. The largest default N shows them, unless the sweep ended before it.
+        // Old records do not store the core count. It equals their largest default N, unless the sweep was stopped
+        // early.
         struct Choice: Codable { let cores: Int }
         let largest = stored.filter { purpose == .staleness || $0.settings.options?[Setting.workers.name] == nil }
             .compactMap {

@@ -7,10 +7,10 @@ package import Preparation
 internal import Training
 
 extension LoadedVariant {
-    /// The requests with their rows, which the threads of `team` read. Variants that differ in a setting about the data,
-    /// or in the loss, which decides how labels are read, have rows of their own. All others share them.
+    /// Loads the data of all requests with the threads of `team`. Variants share their rows, unless they differ in a
+    /// data option or in the loss, which decides how labels are read.
     static func all(of requests: [VariantRequest], on machine: Topology, team: WorkerTeam) throws -> [LoadedVariant] {
-        // The last variant for each way to read the data, and for each model.
+        // The latest variant for each set of data options, and for each set of data and model options.
         var (byRows, byModel) = ([AnyHashable: LoadedVariant](), [AnyHashable: LoadedVariant]())
         return try requests.enumerated().map { number, request in
             let (rows, model) = request.keys
@@ -34,7 +34,7 @@ extension LoadedVariant {
 }
 
 extension DataPlan {
-    /// The number of threads that pay for reading these data.
+    /// The number of threads worth using to read these data.
     package func readers(on machine: Topology) -> Int {
         machine.threads(reading: path == nil ? [try? BundledData.flightsLateTrain()] : inputs)
     }

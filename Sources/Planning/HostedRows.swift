@@ -11,7 +11,7 @@ struct HostedRows: TrainingRows {
     let problem: any MinibatchProblem
     let format: DataFormat? = nil
     let lossName: String? = nil
-    /// The first evaluation shows whether there is an accuracy.
+    /// This is unknown until the first evaluation, which may or may not return an accuracy.
     let mayPredictClasses = true
     let readSeconds = 0.0
     let notes: [String] = []
@@ -26,7 +26,7 @@ struct HostedRows: TrainingRows {
 
     func description(placement: Placement, reader: String) -> String { describe() }
 
-    /// `Host` has refused all options about the model.
+    /// There is nothing to change, because `Host` has already rejected all model options.
     func withModel(of plan: DataPlan, like start: StartingModel?) -> Self { self }
 
     func write(_ parameters: [Float], to path: String, option: String) throws {

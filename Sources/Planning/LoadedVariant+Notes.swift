@@ -1,4 +1,4 @@
-// Says what the user should know about the data and the defaults of a variant. The main thread uses it.
+// Writes the notes on the data and the defaults of a variant. The main thread uses it.
 
 internal import Datasets
 package import Experiments
@@ -11,7 +11,7 @@ internal import SwitchModel
 internal import Training
 
 extension LoadedVariant {
-    /// What the user should know before the runs, of which `runs` has one seed for each algorithm.
+    /// The notes to print before training. `runs` has one run for each algorithm.
     func notes(on runs: [PreparedRun]) -> [String] {
         var notes = processNotes(workers: runs.first?.workers ?? 1)
         if let run = runs.first, let cost = run.options.clock.kind.cost, cost.links != nil {
@@ -33,14 +33,14 @@ extension LoadedVariant {
         return notes
     }
 
-    /// Says if the default batch size was too large for the data; nil otherwise.
+    /// A note if the default batch size had to be reduced for small data; nil otherwise.
     private func batchSizeNote(_ runs: [PreparedRun]) -> String? {
         guard let options = runs.first(where: { $0.options.shareOfUsualBatch < 1 })?.options else { return nil }
         let usual = request.defaults(on: kind).batchSize(of: options.algorithm)
         return "the batch size is \(options.batchSize) instead of \(usual), because each worker has so few rows"
     }
 
-    /// Says that the step size for a host's model is only a guess; nil if none is.
+    /// A note if a host program's model uses the default step size, which is only a guess; nil otherwise.
     private func guessNote(_ runs: [PreparedRun]) -> String? {
         let guesses = runs.contains {
             $0.options.stepSize.start == nil && !$0.options.stepRule.optimizer.facts.isAdaptive && !$0.isTuned
@@ -67,8 +67,10 @@ extension LoadedVariant {
         )
     }
 
-    /// Says that a falling default step size has started again with `--model-in`, and how to continue it instead. Nil
-    /// if it has not, and for other rows than the model's: the end of the old schedule is far too small to learn them.
+    /// A note that `--model-in` has restarted the decaying default step size, with the option that would continue it.
+    ///
+    /// Nil if there was no restart. Also nil if the model was trained on other rows, because the end of its old
+    /// schedule is far too small for new data.
     package func restartNote(_ run: PreparedRun, _ record: RunRecord) -> Note? {
         guard rows.continuation?.isRepeated == true, !hasPilot, request.stepSizeChoice == nil, request.tuning == nil,
             let last = record.points.last,
@@ -85,7 +87,7 @@ extension LoadedVariant {
                 + "\(Setting.stepSize) '\(next)' continues a run of \(epochs) epochs that began with this step size")
     }
 
-    /// Notes on values that a partition mixes or lacks, and on runs that cannot weight workers by their rows.
+    /// Notes on `--partition`: mixed or missing column values, and runs that cannot weight workers by their row counts.
     private func partitionNotes(on runs: [PreparedRun]) -> [String] {
         guard let rule = request.data.partition, let first = runs.first else { return [] }
         var notes = runs.compactMap { run in
@@ -112,9 +114,9 @@ extension LoadedVariant {
         return notes
     }
 
-    /// Nil if each value of the column has exactly one worker, and each worker one value.
+    /// A note if partitioning by `column` mixes values on a worker or splits a value between workers; nil otherwise.
     private func mixingNote(_ column: String, workers: Int) -> String? {
-        // The run reports these errors.
+        // Errors can be ignored here, because the run itself reports them.
         guard let values = try? rows.problem.values(ofColumn: column),
             let mixing = try? ColumnMixing(values, workers: workers)
         else { return nil }

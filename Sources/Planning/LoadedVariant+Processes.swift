@@ -10,7 +10,8 @@ internal import Reporting
 internal import Training
 
 extension LoadedVariant {
-    /// Throws on all processes unless their rows fit together. Returns each process's rows if it has a file of its own.
+    /// Throws on all processes if their data or models do not match. If each process reads its own file, returns the
+    /// sizes of all files.
     func checkDataOfProcesses() throws(InputError) -> [ProblemSummary.Rows]? {
         guard let group = request.processes?.group else { return nil }
         let (problem, train) = (rows.problem, rows.problem.summary.train)
@@ -46,7 +47,7 @@ extension LoadedVariant {
         return notes
     }
 
-    /// A line on the processes, for the head of the output.
+    /// A line for the top of the output that gives the numbers of workers and processes.
     func processLine(workers: Int) -> String {
         guard let layout = request.processes else { return "" }
         let count = layout.group.count
@@ -57,7 +58,7 @@ extension LoadedVariant {
 }
 
 extension ProcessGroup {
-    /// Throws on all processes unless all have the same facts.
+    /// Compares `facts` across all processes, and throws on every process if any differ.
     package func requireSame(_ facts: [(name: String, text: String)]) throws(InputError) {
         var message = ControlMessage(facts.count)
         for (name, text) in facts {
@@ -87,7 +88,7 @@ extension ProcessGroup {
 }
 
 extension RankLayout {
-    /// Says if this process has fewer CPUs than ranks; nil otherwise.
+    /// A note if this process has fewer CPUs than ranks; nil otherwise.
     package var bindingNote: String? {
         let cpus = Affinity.processCPUCount
         guard cpus < ranksPerProcess else { return nil }

@@ -9,11 +9,11 @@ package import Preparation
 internal import Theory
 internal import Training
 
-/// A variant with its data and everything else that its runs share.
+/// A variant (one point of a sweep) with its loaded data and everything else that its runs share.
 package struct LoadedVariant {
     package private(set) var request: VariantRequest
     package private(set) var rows: any TrainingRows
-    /// Its place among the variants of the experiment.
+    /// The index of this variant in the experiment.
     package internal(set) var number = 0
     let machine: Topology
     var basis: DefaultsBasis
@@ -21,17 +21,17 @@ package struct LoadedVariant {
     private(set) var rowsByProcess: [ProblemSummary.Rows]?
     /// With `--partition by:COLUMN`: the rows of each worker. They determine the number of workers.
     let groups: RowGroups?
-    /// For `staleness`: the largest number of workers, if the defaults of all runs follow it.
+    /// In a staleness study on the native clock: the largest N. All runs derive their defaults from it.
     var largestWorkerCount: Int?
     private var start: StartingModel?
     private var survey: ProblemSurvey?
     private var heldOut: (any MinibatchProblem)?
-    /// What the rows and the model contribute to the identity of a run.
+    /// The part of a run's identity that describes the data and the model.
     private var problemIdentity = RunIdentity()
 
     /// Uses rows that were already read.
     package init(_ request: VariantRequest, on machine: Topology, rows: any TrainingRows) {
-        // A run reports a column that the rows lack.
+        // If the partition column is missing, the run reports that later.
         self.init(request, machine, rows, try? rows.groups(of: request.data))
     }
 
@@ -77,7 +77,7 @@ package struct LoadedVariant {
 
     private mutating func updateProblemIdentity() {
         problemIdentity = RunIdentity(of: rows.problem, groups: groups?.checksum ?? 0, checksRows: request.checksRows)
-        // The checksum covers these two, but errors and names of series can say more with them.
+        // The checksum already covers these two. Listing them makes error messages and series names more specific.
         problemIdentity[.label] = rows.format == .csv ? rows.networkRecord?.label : nil
         problemIdentity[.holdOut] = request.data.holdOut.map {
             switch $0 {
@@ -87,7 +87,8 @@ package struct LoadedVariant {
         }
     }
 
-    /// Computes what the theorems or a search need, unless an earlier variant has.
+    /// Prepares the inputs of `--step-size theory` and of tuning on held-out rows, unless an earlier variant has done
+    /// so.
     private mutating func prepareStepSizeInputs(team: WorkerTeam) throws {
         let seed = request.seeds.min() ?? 1
         if request.usesTheoreticalStepSize && survey == nil {
@@ -105,13 +106,14 @@ package struct LoadedVariant {
     var algorithms: [Algorithm] { request.algorithms.running(on: kind) }
     private var rowsOfAllProcesses: Int { rowsByProcess?.reduce(0) { $0 + $1.rows } ?? rows.rowCount }
 
-    /// Nil unless the variant asks for a good built-in model, and leaves the algorithm open.
+    /// The defaults for training a built-in model without `--algorithm`; nil in all other cases.
     var automatic: AutomaticDefaults? {
         let choice = request.algorithms
         guard choice.named == nil, choice.purpose == .training, request.problem == nil, !basis.isVersion03 else {
             return nil
         }
-        // Sparse rows get minibatches only if an option rules out hogwild. The cores must not decide their size either.
+        // Sparse rows use minibatches only if an option rules out hogwild. Then, too, the batch size must not depend on
+        // the cores.
         let fixesGlobalBatch = kind == .dense || request.workers == nil && !request.clock.hasWorkersElsewhere
         return AutomaticDefaults(
             rows.problem, rows: rowsOfAllProcesses,
@@ -124,16 +126,17 @@ package struct LoadedVariant {
         return request.stepSizeChoice == nil && automatic != nil && request.tuning == nil && request.parts.isEmpty
     }
 
-    /// Nil unless the plain command chooses the step size for a saved model.
+    /// How a saved model is continued, if a pilot search chooses its step size by default; nil otherwise.
     var pilotedContinuation: Continuation? { hasPilot && request.stepSizeChoice == nil ? rows.continuation : nil }
 
-    /// Momentum helps some networks, and makes others overfit. With the squared loss, it brings `auto` close to divergence.
+    /// Whether the pilot search also tries momentum, which helps some neural networks and makes others overfit.
+    /// Regression is excluded, because with the squared loss momentum brings the step size `auto` close to divergence.
     private var pilotsMomentum: Bool {
         let isNetworkForClasses = rows.networkRecord?.hidden.isEmpty == false && rows.mayPredictClasses
         return isNetworkForClasses && automatic != nil && hasPilot && !request.hasGivenOptimizer
     }
 
-    /// The options of each algorithm's first seed with N `workers`.
+    /// The options of each algorithm with N `workers`, for the first seed.
     func runOptions(workers: Int) throws(InputError) -> [TrainingOptions] {
         let replay = try request.replay.map { path throws(InputError) in try RecordedOrder(reading: path) }
         var defaults = request.defaults(on: kind)
@@ -146,7 +149,7 @@ package struct LoadedVariant {
             var options = try request.options(of: algorithm, on: kind)
             defaults.fit(&options, rowsPerWorker: rowsPerWorker, epochs: epochs)
             if request.purpose == .staleness { defaults.lengthenForStaleness(&options, workers: workers) }
-            // The large steps of a pilot leave noise in the model unless they fall.
+            // A pilot search picks large steps. They must decay, or they leave noise in the final model.
             if hasPilot, request.schedule == nil, options.stepSize == StepSize(nil), algorithm.facts.isDataParallel,
                 algorithm.facts.batchSize > 1
             {
@@ -215,7 +218,7 @@ package struct LoadedVariant {
         return run
     }
 
-    /// Adds what the record says about the origin of the run.
+    /// Fills in `run.origin`, which the record stores: the saved model, the data name and the defaults.
     private func recordOrigin(_ run: inout PreparedRun) {
         (run.origin.modelIn, run.origin.network) = (start?.path, rows.networkRecord)
         run.origin.dataName = rowsByProcess == nil ? nil : request.data.path

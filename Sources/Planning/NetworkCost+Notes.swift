@@ -32,7 +32,8 @@ extension NetworkCost {
         return "\(baseName(links.name)) (\(parts.compactMap(\.self).joined(separator: "; ")))"
     }
 
-    /// Notes on a network file that does not name the ranks of a run: its servers, ranks that count from 1, or ranks that the run lacks.
+    /// Notes on mismatches between a network file and a run: the file omits the servers, counts ranks from 1, or names
+    /// ranks that the run does not have.
     package func notes(workers: Int, servers: Int) -> [String] {
         guard let links = placingServers(after: workers).links else { return [] }
         let name = baseName(links.name)
@@ -51,7 +52,7 @@ extension NetworkCost {
                 "\(name) names ranks up to \(last), but the run has \(Quantity.plural(workers, "worker"))"
                     + (servers == 0 ? "" : "; servers take the ranks from \(workers) on"))
         }
-        // A server with rates that no worker has was given them on purpose.
+        // Warn only if a server has the same rates as a worker. Different rates were clearly intended.
         let ofWorkers = Set((0..<workers).compactMap(links.rates))
         if let server = (workers..<workers + servers).first(where: {
             links.rates(of: $0).map(ofWorkers.contains) == true

@@ -1,4 +1,4 @@
-// Defines what a front end asks of `train` and `staleness`. The main thread uses it.
+// Defines the typed request that the command passes to the planning. The main thread uses it.
 
 package import Datasets
 package import Messaging
@@ -12,7 +12,8 @@ package enum ClockKind: String, CaseIterable {
 
     /// Whether the switch model determines how long messages take.
     package var isModel: Bool { self == .wall || self == .virtual }
-    /// Whether the threads that read and evaluate cannot be the workers: one thread runs all of these, or other processes do.
+    /// Whether the workers run apart from the threads that read and evaluate. In virtual time one thread runs all
+    /// workers, and with MPI they are spread over processes.
     var hasWorkersElsewhere: Bool { self == .virtual || self == .mpi }
 }
 
@@ -29,7 +30,8 @@ package struct VariantRequest {
     package var data: DataPlan
     package var algorithms: AlgorithmChoice
     package let seeds: [UInt64]
-    /// What all algorithms share. The properties below replace its step size, batch size, epochs, order and clock.
+    /// The options that all algorithms share. The properties below override the step size, batch size, epochs, order
+    /// and clock.
     package var commonOptions = TrainingOptions()
     package var stepSizeChoice: StepSizeChoice?
     package var tuning: (trials: Int?, byHeldOutRows: Bool)?
@@ -42,34 +44,37 @@ package struct VariantRequest {
 
     /// The given worker counts. Only a staleness study can have more than one.
     package var workers: [Int]?
-    /// Whether the user asks for the staleness of all workers, so that a faster, smaller N would not do.
+    /// Whether the user gave an option about recording staleness. N is then not reduced to gain speed.
     package var requestsStalenessRecording = false
     package var placement = PlacementRule.policy(.physicalFirst)
-    /// Whether some workers are slow, which has a meaning only if there are others.
+    /// Whether some workers are slowed down. This only makes sense with several workers.
     package var hasStragglers = false
     package var clock = ClockKind.native
-    /// The ranks up to the last one that the network names.
+    /// The highest rank that the network file names, plus 1; 0 without such a file.
     package var ranksOfNetwork = 0
-    /// Sets the clock and the faults, which name ranks and so depend on N. `parameters` is nil before the data are read.
+    /// Adds the clock and the faults to the options. Both refer to ranks, so they depend on N. `parameters` is the size
+    /// of the model; nil before the data are read.
     package var addClock: (inout TrainingOptions, _ workers: Int, _ parameters: Int?) throws(InputError) -> Void = {
         _, _, _ in
     }
     package var processes: RankLayout?
-    /// Places this process's share of a number of ranks.
+    /// With MPI: given the total number of ranks, places those that belong to this process.
     package var placeOwnRanks: ((Int) throws(InputError) -> Placement?)?
 
-    /// What a host program has brought: a problem in place of the data, its own parts, and a way to cancel.
+    /// The problem of a host program, such as Python, which replaces the data. The host may also supply `parts` and
+    /// `stop`.
     package var problem: HostedProblem?
     package var parts = HostedParts()
     package var stop: StopRequest?
 
     /// Whether the experiment has other variants.
     package var hasOtherVariants = false
-    /// Whether these rows may be compared with others, so that the identity needs their checksum.
+    /// Whether a run's identity needs the checksum of the rows, because the run may be compared with runs on other
+    /// data.
     package var checksRows = true
-    /// Variants with equal keys share their rows, and also their problem.
+    /// Variants with equal `rows` keys share their data. Variants with equal `model` keys also share their problem.
     package var keys: (rows: AnyHashable, model: AnyHashable) = (0, 0)
-    /// For tables: the name of the series, its swept values, and the settings that only it has.
+    /// For tables: the name of the series, its swept values, and the settings given to this series alone.
     package var names: (label: String?, swept: [String: String], own: [String: String]) = (nil, [:], [:])
 
     /// Whether `withWeightDecayAsPenalty` has moved a weight decay into the L2 penalty.
@@ -86,7 +91,7 @@ package struct VariantRequest {
 
     var usesTheoreticalStepSize: Bool { if case .theory = stepSizeChoice { true } else { false } }
 
-    /// The schedule that the user has given, with or without its first number.
+    /// The step size schedule that the user gave. Its initial value may still be `auto`.
     var schedule: StepSize? {
         switch stepSizeChoice {
         case .given(let size): size
@@ -95,8 +100,10 @@ package struct VariantRequest {
         }
     }
 
-    /// The request for sparse rows; nil if it needs no change. Weight decay changes all parameters in every step. For plain SGD it
-    /// is the L2 penalty, which `hogwild` applies only to the features of a row.
+    /// This request with weight decay turned into an L2 penalty, for sparse rows; nil if no change is needed.
+    ///
+    /// Weight decay changes all parameters in every step. For plain SGD it is equivalent to the L2 penalty, which
+    /// `hogwild` applies only to the features of a row.
     var withWeightDecayAsPenalty: VariantRequest? {
         guard algorithms.onlyWeightDecayExcludesHogwild, purpose == .training, !data.hasFormerDefaults,
             !hasVersion04Defaults

@@ -8,12 +8,13 @@ internal import Training
 struct CautiousRule: PilotRule {
     /// The sample is an eighth of the rows, within these limits.
     private static let sampleRows = 2_000.0...100_000.0
-    /// A step size is better if it gains this share of the best constant's loss.
+    /// The margin by which a step size must lower the loss to be better, as a share of the loss of the best constant
+    /// prediction.
     private static let margin = 0.01
     private static let momentum = 0.9
 
     let problem: any SampledProblem
-    /// The updates of a run that ends within its first epoch.
+    /// The number of updates, if the run ends within its first epoch; nil otherwise.
     let steps: Int?
 
     func search(_ setup: StepLadder.Setup) throws -> PilotResult {
@@ -33,7 +34,8 @@ struct CautiousRule: PilotRule {
         return result
     }
 
-    /// The rung for the run, the lowest loss that has gained the margin, and the loss that would gain it again.
+    /// Doubles the step size until the loss stops improving. Returns the chosen rung (the number of doublings), the
+    /// loss of the last clear improvement, and the loss that a further improvement would have to beat.
     static func climb(_ ladder: StepLadder, hasAllRows: Bool) throws -> (rung: Int, loss: Double, lossToBeat: Double) {
         var best = 0
         var least = Double.infinity
@@ -43,7 +45,8 @@ struct CautiousRule: PilotRule {
             guard let loss = try ladder.loss(at: rung) else { return (.tooLarge, false) }
             let constant = ladder.constantLoss
             defer { previous = loss }
-            // A model that has hardly begun to learn cannot gain the margin in one doubling, so the search continues.
+            // A model that has barely started to learn cannot improve by the margin in one doubling, so the search
+            // continues.
             guard loss < lossToBeat else { return (.usable, loss < previous && loss > (1 - 3 * margin) * constant) }
             best = rung
             least = loss

@@ -5,14 +5,15 @@ internal import Messaging
 package import Platform
 package import Training
 
-/// Chooses the rule that suits a run, and remembers its result.
+/// The search for a step size by short trial runs before training. It picks the `PilotRule` that suits a run, and
+/// caches the result.
 ///
 /// The result depends only on the training rows and on the settings of the steps.
 package struct Pilot {
     private static let mostEpochs = 20
 
     private let machine: Topology
-    /// Runs that differ only in their clock or network, and some that differ in N, have the same trials.
+    /// Cached results. Runs share one if they differ only in their clock or network, and for some algorithms in N.
     private var known: [ObjectIdentifier: [RunIdentity: PilotResult]] = [:]
 
     package init(on machine: Topology) { self.machine = machine }
@@ -24,7 +25,7 @@ package struct Pilot {
         var request = try Self.trial(of: run)
         let identity = request.identity(hasChosenWorkers: false)
         if let result = known[key]?[identity] { return result }
-        // `auto` is that of all rows, because the sample may lack the longest ones.
+        // Compute `auto` from all rows, because the sample may lack the longest ones.
         request.options.stepSize.start = try? TrainingRun.firstStepSize(
             of: problem, workers: request.workers, request.options)
         var result = try Self.rule(for: run, problem).search(
@@ -35,8 +36,8 @@ package struct Pilot {
         return result
     }
 
-    /// The run as a trial, still on all rows. Threads that race, and workers that only divide the rows of an update, are
-    /// replaced by one worker. Others run in virtual time.
+    /// Converts the run into a trial, still on all rows. One worker replaces threads that race on a model, and workers
+    /// that only split a minibatch. All other algorithms run in virtual time.
     private static func trial(of run: PreparedRun) throws -> RunRequest {
         let options = run.options
         let dividesRows =
@@ -58,7 +59,7 @@ package struct Pilot {
     private static func rule(for run: PreparedRun, _ problem: any SampledProblem) -> any PilotRule {
         let options = run.options
         let cautious = CautiousRule(problem: problem, steps: options.epochs > 1 ? nil : options.steps)
-        // The other rules renumber the parameters, which a saved model would not fit.
+        // The other rules renumber the parameters, so they cannot start from a saved model.
         guard run.needs.isInPlace, options.startParameters == nil, cautious.steps == nil else { return cautious }
         if let ratings = problem as? RatingsProblem { return RatingsRule(problem: ratings) }
         guard let sparse = problem as? any SparseRowsProblem, options.stepSize.decay < 1,

@@ -3,15 +3,17 @@
 internal import Measurement
 internal import Training
 
-/// A way to draw samples, and to choose a step size from the trials on them. `Bench/Defaults` judges the rules.
+/// A strategy of the pilot: it draws samples of the rows, and chooses a step size from trials on them. `Bench/Defaults`
+/// evaluates the strategies.
 protocol PilotRule {
     func search(_ setup: StepLadder.Setup) throws -> PilotResult
 }
 
 extension SampledProblem {
-    /// The share of a sample that has an eighth of the rows, within `limits`, and `least` rows or more.
+    /// The share of the rows to sample. The sample is an eighth of the rows, clamped to `limits`, and has at least
+    /// `least` rows.
     ///
-    /// The sample also has 400 rows outside the largest class. Otherwise the held-out loss would be mostly noise.
+    /// It also has at least 400 rows outside the largest class. Otherwise the held-out loss would be mostly noise.
     func usualShare(within limits: ClosedRange<Double>, atLeast least: Double = 0) -> Double {
         let rows = Double(rowCount)
         let usual = min(max(rows / 8, limits.lowerBound), limits.upperBound)

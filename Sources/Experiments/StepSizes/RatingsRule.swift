@@ -3,7 +3,8 @@
 internal import Measurement
 internal import Training
 
-/// Searches upwards as `CautiousRule` does, and otherwise downwards: with `auto`, the factors learn noise by heart.
+/// Tries larger step sizes as `CautiousRule` does. If none is better, it tries smaller ones, because the factors can
+/// overfit with `auto`.
 struct RatingsRule: PilotRule {
     private static let mostRows = 100_000.0
     /// A sample with fewer ratings for each user and item overfits sooner than the run, and would choose too small a step.
@@ -17,7 +18,8 @@ struct RatingsRule: PilotRule {
             return PilotResult()
         }
         let lower = sample.relativeDensity >= Self.leastRelativeDensity ? Array(StepLadder.downwards) : []
-        // Most searches upwards end at the first doubling.
+        // The order in which spare cores try the step sizes. Most upward searches end after one doubling, so smaller
+        // sizes come next.
         let order = [0, 1] + lower + StepLadder.upwards.dropFirst()
         guard let ladder = StepLadder(setup.afterShuffle, on: sample.problem, order: order) else {
             return PilotResult()

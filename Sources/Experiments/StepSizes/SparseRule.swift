@@ -3,20 +3,22 @@
 internal import Measurement
 internal import Training
 
-/// Takes the best step size of short trials, on a sample that grows until it shows what rare features can gain.
+/// Picks the best step size of short trials. It enlarges the sample if rare features have too few rows in it.
 ///
-/// Only large steps learn a feature with few rows. A small sample shows their noise, but not their gain.
+/// Rare features need large steps. A small sample shows the noise of large steps, but not their benefit.
 struct SparseRule: PilotRule {
-    /// With fewer rows, the best trial is too often a lucky one. On 2,800 real texts, it was twice the best step size.
+    /// With fewer rows, the best trial too often wins by luck. On 2,800 real texts, it chose twice the best step size.
     static let fewestRows = 5_000
 
     /// The first sample is an eighth of the rows, within these limits.
     private static let firstRows = 5_000.0...50_000.0
-    /// If twice the rows would do, the rare features have enough rows to show their gain.
+    /// A sample is accepted if it is too small by at most this factor. Its rare features still show the benefit of
+    /// large steps.
     private static let toleratedGrowth = 2.0
-    /// A sample that grows by less than this factor gives the same step size.
+    /// The minimum growth that justifies a second sample. With less, it would give the same step size.
     private static let leastGrowth = 1.5
-    /// Two epochs with this decay move a model about as far as any number with a decay of at most `usualDecay`.
+    /// Trials use two epochs with this decay. That moves a model about as far as a longer run whose decay is at most
+    /// `usualDecay`.
     private static let shortDecay = 0.2
     private static let usualDecay = 0.3
 
@@ -30,14 +32,15 @@ struct SparseRule: PilotRule {
         let grows = larger >= Self.leastGrowth * share
         let last = try (grows ? Self.stage(setup, of: problem, share: larger) : nil) ?? first
         var result = last.result
-        // A sample with half of the rows has lost little by the limit.
+        // Record that `mostRows` limited the sample, unless the sample still has more than half of the rows.
         if last.neededGrowth > 1, max(share, larger) <= 0.5, larger < share * first.neededGrowth {
             result.wasLimited = true
         }
         return result
     }
 
-    /// The search on one sample, and the factor by which a better sample would be larger. Nil if it is too small.
+    /// Searches on one sample. Also returns the factor by which the sample should grow. Nil if the sample is too small
+    /// for a run.
     private static func stage(
         _ setup: StepLadder.Setup, of problem: any SparseRowsProblem, share: Double
     ) throws -> (result: PilotResult, neededGrowth: Double)? {
@@ -50,14 +53,15 @@ struct SparseRule: PilotRule {
         return (ladder.result(choosing: best), isEnough ? 1 : sample.neededGrowth)
     }
 
-    /// Whether at least 4 times `auto` has gained 1 percent of the constant's loss over `auto`. The sample then has
-    /// features that need large steps, as with words or other long tails, and more rows hardly change the choice.
+    /// Whether a step size of at least 4 times `auto` beats `auto` by 1% of the loss of a constant prediction. If so,
+    /// the sample already shows the benefit of large steps, as with word counts, and more rows would hardly change the
+    /// choice.
     private static func hasSeenGain(_ ladder: StepLadder, best: Int) throws -> Bool {
         guard best >= 2, let first = try ladder.loss(at: 0), let least = try ladder.loss(at: best) else { return false }
         return first - least >= 0.01 * ladder.constantLoss
     }
 
-    /// A slower decay learns more by heart, so its trials keep the epochs of the run.
+    /// Shortens the trials to two epochs. Runs with a slow decay overfit more, so their trials keep the full length.
     private static func shortened(_ setup: StepLadder.Setup) -> StepLadder.Setup {
         var (short, options) = (setup, setup.request.options)
         guard options.epochs > 2, options.stepSize.decay <= usualDecay else { return setup }

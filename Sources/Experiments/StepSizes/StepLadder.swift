@@ -5,13 +5,13 @@ internal import Measurement
 internal import Platform
 internal import Training
 
-/// The held-out losses of the step sizes 2^rung times `auto`. A trial is made when a rule first asks for it.
+/// The held-out losses of the step sizes 2^rung times `auto`. Each trial runs when a rule first asks for its loss.
 ///
-/// Spare cores make the next trials at the same time. Those that no rule asks for change nothing.
+/// Spare cores run the next trials speculatively. Trials that no rule asks for do not affect the result.
 final class StepLadder {
-    /// What all trials of a pilot share.
+    /// The settings that all trials of a pilot share.
     struct Setup {
-        /// The run as a trial, still on all rows. Its first step size is that of rung 0.
+        /// The trial run, still on all rows. Its initial step size is rung 0.
         var request: RunRequest
         let machine: Topology
         let mostAtOnce: Int
@@ -20,7 +20,7 @@ final class StepLadder {
         /// Whether a sample should be drawn in a random order. Otherwise each trial would shuffle a copy of its own.
         var shufflesOnce: Bool { request.options.order == .shuffleOnce }
 
-        /// The setup for a sample that was drawn as `shufflesOnce` says.
+        /// The setup for a sample that has already been shuffled, so that trials do not shuffle it again.
         var afterShuffle: Setup {
             var setup = self
             if shufflesOnce { setup.request.options.order = .blocks }
@@ -30,11 +30,11 @@ final class StepLadder {
 
     static let upwards = 1...14
     static let downwards = (-6...(-1)).reversed()
-    /// Few searches need more trials.
+    /// The maximum number of concurrent trials. Few searches need more than this in total.
     private static let mostAtOnce = 8
-    /// A step size is better if it gains this share of the best constant's loss.
+    /// The margin by which a step size must lower the loss to be better, as a share of `constantLoss`.
     private static let leastGain = 0.001
-    /// A walk ends at a loss that exceeds the lowest by this share of the best constant's loss.
+    /// A search stops when the loss exceeds the lowest one by this share of `constantLoss`.
     private static let clearLoss = 0.01
 
     private let first: PreparedRun
@@ -45,10 +45,10 @@ final class StepLadder {
     private let sampleRows: Int
     private var losses: [Int: Double?] = [:]
     private var asked: [Int] = []
-    /// The held-out loss of the best constant. If that is infinite, a loss of the first trial takes its place.
+    /// The held-out loss of the best constant prediction. If that is infinite, a loss from the first trial replaces it.
     private(set) var constantLoss: Double
 
-    /// Spare cores take the rungs in this `order`. Nil if the sample is too small for the run.
+    /// Spare cores try the rungs in the given `order`. Returns nil if the sample is too small for the run.
     init?(_ setup: Setup, on sample: any SampledProblem, momentum: Double? = nil, order: [Int] = [0] + upwards) {
         var request = setup.request
         request.problem = sample
@@ -88,7 +88,7 @@ final class StepLadder {
         return best
     }
 
-    /// The trials that were asked for, with the step size of `rung` as the choice.
+    /// The result of the pilot: the step size of `rung`, and the trials that the rule asked for.
     func result(choosing rung: Int) -> PilotResult {
         var result = PilotResult()
         result.trials = asked.map { PilotResult.Trial(stepSize: stepSize(at: $0), heldOutLoss: losses[$0] ?? nil) }

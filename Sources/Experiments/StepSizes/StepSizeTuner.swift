@@ -5,10 +5,11 @@ internal import Measurement
 internal import Theory
 internal import Training
 
-/// A search among the step sizes 2^k with each of some schedules. It asks for trials in batches, which can run side by side.
+/// Searches the step sizes 2^k for one or more schedules. It requests trials in batches, which can run concurrently.
 ///
-/// With the first seed, it widens the range of each schedule around its best step size, and tries the overall best times and
-/// divided by sqrt(2). The best four then run with all seeds. The mean time to the target decides, and then the mean loss.
+/// With the first seed, it widens the range around the best step size of each schedule. It then tries the overall best
+/// multiplied and divided by sqrt(2). The best four candidates finally run with all seeds. The lowest mean time to the
+/// target wins, and the mean loss breaks ties.
 struct StepSizeTuner {
     struct Candidate: Hashable {
         let schedule: Int
@@ -18,7 +19,7 @@ struct StepSizeTuner {
         fileprivate func moved(by powers: Int) -> Candidate { Candidate(schedule: schedule, power: power + powers) }
     }
 
-    /// `seed` is a place among the seeds.
+    /// One trial to run. `seed` is an index into the seeds.
     typealias Task = (candidate: Candidate, seed: Int)
 
     private enum Stage { case widening, refining, finals }
@@ -36,7 +37,7 @@ struct StepSizeTuner {
     private let budget: Int?
     private var stage = Stage.widening
     private var finalists: [Candidate] = []
-    /// By the place of the seed.
+    /// The finished trials, by candidate and seed index.
     private var trials: [Candidate: [Int: StepSizeTuning.Trial]] = [:]
     private var firstObjective = Double.infinity
 
@@ -79,7 +80,7 @@ struct StepSizeTuner {
             endsByChance: heldOut != nil && schedules[task.candidate.schedule] == StepSize(nil), isTarget: isTarget)
     }
 
-    /// Whether several trials have changed the loss, all by exactly as much.
+    /// Whether the step size is being ignored: several trials have changed the loss, all to exactly the same value.
     var hasNoEffect: Bool {
         let ends = Set(trials.values.map { $0[0]?.objective })
         return trials.count > 1 && ends.count == 1 && ends.isDisjoint(with: [nil, firstObjective])
@@ -101,8 +102,9 @@ struct StepSizeTuner {
         return tuning
     }
 
-    /// The schedules of the trials. With a large constant step size, the last loss is a matter of luck, which a run on
-    /// other rows does not repeat. So held-out rows judge only the last schedule, which falls if any does.
+    /// The schedules to search. With a large constant step size, the final loss is mostly luck and does not carry over
+    /// to other rows. So a search on held-out rows only uses the last schedule, which is the decaying one if there is
+    /// one.
     private var searched: Range<Int> { heldOut == nil ? schedules.indices : schedules.indices.suffix(1) }
 
     private func all(_ candidate: Candidate) -> [StepSizeTuning.Trial] {
@@ -121,7 +123,8 @@ struct StepSizeTuner {
         trials[candidate] == nil && abs(candidate.power - start) <= Self.reach && abs(candidate.power) <= 252
     }
 
-    /// The best first. Of equal results, that next to the start counts, but of diverged ones the smallest step size.
+    /// The candidates, best first. Ties go to the step size closest to the start. Among diverged trials, the smallest
+    /// step size comes first.
     private var ranked: [Candidate] {
         func rank(_ candidate: Candidate) -> (Double, Double, Int, Int, Int) {
             let seconds = Double.mean(of: all(candidate).map { $0.secondsToTarget ?? .infinity })
@@ -131,7 +134,7 @@ struct StepSizeTuner {
         return trials.keys.map { ($0, rank($0)) }.sorted { $0.1 < $1.1 }.map(\.0)
     }
 
-    /// What must be worse than a schedule's best step size.
+    /// The step sizes next to a schedule's best one, which must be tried before it can be accepted.
     private func neighbours(in schedule: Int) -> [Candidate] {
         let own = ranked.filter { $0.schedule == schedule }.map {
             (($0.power - start) / 2, isTooLarge($0) ? StepSizeSearch.Outcome.tooLarge : .usable)
@@ -142,7 +145,8 @@ struct StepSizeTuner {
         }
     }
 
-    /// The next trial within a budget: factors of 4 from the best so far, then finer ones and the other schedules.
+    /// The next trial if the number of trials is limited. It tries factors of 4 from the best step size so far, then
+    /// finer factors and the other schedules.
     private var nearest: Candidate? {
         guard let best = ranked.first else { return Candidate(schedule: schedules.count - 1, power: start) }
         let wider = (0...2 * Self.reach).flatMap { distance in

@@ -15,13 +15,13 @@ extension IterationPrograms {
         return SteadyPace(of: most) { timeline($0, cost).programsEnd }.seconds(of: iterations)
     }
 
-    /// Seconds from one iteration to the next in a long run, and megabytes (10^6 bytes) sent in each.
+    /// The seconds per iteration in a long run, and the megabytes (10^6 bytes) sent per iteration.
     ///
     /// Simulates `iterations` iterations, or fewer if they would have more than 4 million operations. The time is the
     /// mean over the second half of them.
     ///
-    /// If all workers are equally fast (`areAlike`) and finish the first iteration together, all iterations take
-    /// equally long, and one is enough.
+    /// If all workers are equally fast (`areAlike`) and finish the first iteration together, all iterations take the
+    /// same time, so only one is simulated.
     func steady(over cost: NetworkCost, iterations: Int, areAlike: Bool) -> (seconds: Double, megabytes: Double) {
         if areAlike {
             let one = timeline(1, cost)
@@ -38,11 +38,11 @@ extension IterationPrograms {
         return (pace.step, megabytes)
     }
 
-    /// Like `steady`, for workers with random times that all wait for each other. `slowest` returns the longest
-    /// computation of an iteration.
+    /// Like `steady`, for synchronous workers with random computation times. `slowest` returns the longest computation
+    /// of an iteration.
     ///
-    /// If not all iterations can be simulated, the mean of a few would be noisy. A short simulation then only finds how
-    /// much the exchange adds to the slowest computation, whose mean is taken over all iterations.
+    /// If only a few iterations can be simulated, their mean would be noisy. In that case the simulation only measures
+    /// the extra time of the exchange. This is added to the mean of `slowest` over all iterations.
     func steady(
         over cost: NetworkCost, iterations: Int, slowest: (_ iteration: Int) -> Double
     ) -> (seconds: Double, megabytes: Double) {
@@ -55,7 +55,7 @@ extension IterationPrograms {
         return (short.seconds - mean(few) + mean(iterations), short.megabytes)
     }
 
-    /// `iterations`, or fewer if they would have more than 4 million operations; at least 2.
+    /// The number of iterations to simulate: `iterations`, limited to 4 million operations in total, but at least 2.
     private func most(_ iterations: Int) -> Int {
         max(2, min(iterations, 4_000_000 / operationCount))
     }

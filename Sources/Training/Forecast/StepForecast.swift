@@ -7,17 +7,18 @@ public import Graphs
 internal import Messaging
 public import Platform
 
-/// What is known about the steps of a run before it begins.
+/// Predicted properties of a run's steps, such as their time and the bytes that they send.
 @_documentation(visibility: internal)
 public struct StepForecast: Sendable {
-    /// The number of minibatch gradients per step: one for each worker, or if workers run asynchronously, as many as an
-    /// update takes.
+    /// The number of minibatch gradients per step. It is N for synchronous workers, and the gradients per update for
+    /// asynchronous ones.
     public var gradients = 1
     /// How many of these gradients the step averages.
     public var gradientsTaken = 1
     /// Steps from one exchange to the next.
     public var period = 1
-    /// Seconds per step in a long run, with the stragglers of the clock. Nil if only a run can tell, or under the native clock.
+    /// Seconds per step in a long run, including stragglers. Nil if this cannot be predicted, and under the native
+    /// clock.
     public var seconds: Double?
     /// Bytes that all ranks together send in a step; nil if `seconds` is nil.
     public var bytes: Double?

@@ -5,10 +5,10 @@ internal import Collectives
 internal import Messaging
 internal import SwitchModel
 
-/// Workers that compute and exchange, step after step.
+/// Predicts the time of a step, in which workers first compute and then exchange messages.
 struct StepPricing {
     let shape: ExchangeShape
-    /// N.
+    /// N, the number of workers.
     let workers: Int
     let rankCount: Int
     let cost: NetworkCost
@@ -22,10 +22,10 @@ struct StepPricing {
     /// The slowdown factor of each worker at step 0. It applies to all steps unless factors are random.
     private var factors: [Double] { (0..<workers).map { straggler.factor(rank: $0, step: 0) } }
     private var isEven: Bool { !straggler.isDrawn && factors.allSatisfy { $0 == factors[0] } }
-    /// Whether asynchronous workers make their updates in turns, which their formulas assume.
+    /// Whether asynchronous workers update in round-robin order. The formulas for their time assume that.
     private var keepPace: Bool { isEven && cost.links == nil }
 
-    /// Seconds that a worker that is not slow is busy in a step.
+    /// The seconds that a worker is busy in one step, unless it is a straggler.
     private var busySeconds: Double { computeSeconds + shape.stageSeconds }
 
     /// Seconds of computation from one exchange to the next, if all workers are alike.
@@ -92,7 +92,7 @@ struct StepPricing {
     private static let simulatedRounds = 60
 
     private func evaluations(of servers: ServerLoads, _ gradientSeconds: Double) -> SteadyPace {
-        // The closed form is steady from the first round on.
+        // The closed form has no warm-up phase, so two rounds suffice for equal chunks.
         SteadyPace(of: (servers.isEven ? 2 : Self.simulatedRounds) * workers) {
             seconds(updates: $0, at: servers, gradientSeconds)
         }
@@ -128,7 +128,7 @@ struct StepPricing {
         // is a whole message later. The mean over many iterations evens this out.
         let count = straggler.isDrawn ? 1_000 : isEven ? max(48, 4_096 / workers) : 512
         let (all, computation) = (iterations(programs), computation)
-        // Between neighbours, ranks do not wait for the slowest of all.
+        // In an exchange between neighbours, a rank does not wait for the slowest rank overall.
         let waitsForAll = !shape.isInStep && (programs[0] is PatternPrograms || compressed != nil)
         let (seconds, megabytes) =
             straggler.isDrawn && waitsForAll

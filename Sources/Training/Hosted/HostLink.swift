@@ -1,11 +1,12 @@
-// Carries calls to the optimizers, codecs, schedules and algorithms of a host program. Any thread may use a link, and one
-// thread at a time an instance.
+// Carries calls to the optimizers, codecs, schedules and algorithms of a host program, such as Python. Any thread may
+// use a link. Only one thread at a time may use an instance.
 
 internal import Platform
 
-/// The way to one part of a host. It numbers the part's instances, so that the host can keep a state for each.
+/// The connection to one component of the host, such as its codec. It numbers the component's instances, so that the
+/// host can keep separate state for each.
 final class HostLink: Sendable {
-    /// One user of the part, such as the optimizer of one worker.
+    /// One instance of the component, such as the optimizer of one worker.
     final class Instance: Sendable {
         private let link: HostLink
         private let number: UInt64
@@ -20,8 +21,8 @@ final class HostLink: Sendable {
             }
         }
 
-        /// Waits for the host's answer. Returns nil if the job is cancelled. Threads that ask at the same time
-        /// need `own` askers.
+        /// Sends `call` to the host and waits for the answer. Returns nil if the job is cancelled. Threads that call
+        /// this concurrently must each pass their `own` asker.
         func ask(_ call: HostCall, as own: RequestQueue.Asker? = nil) -> HostAnswer? {
             var call = CallFields(call)
             call.part = link.part

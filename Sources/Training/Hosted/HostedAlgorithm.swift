@@ -1,22 +1,25 @@
-// The algorithm whose loop a host program runs. One thread runs all its ranks, or each has a process.
+// Runs an algorithm whose training loop is written in a host program, such as Python. In virtual time one thread runs
+// all ranks; with MPI each rank has its own process.
 
 internal import Collectives
 internal import Measurement
 internal import Messaging
 internal import Platform
 
-/// Each rank asks the host what to do next, does it, and tells the host the result.
+/// An algorithm that a host program defines. Each rank asks the host for its next operation, performs it, and returns
+/// the result.
 ///
-/// The settings `topology`, `period` and `participants` mean what they do in the built-in algorithms, if the host
-/// declares them. All settings reach the host as text.
+/// If the host declares the settings `topology`, `period` and `participants`, they have the same meaning as in the
+/// built-in algorithms. All settings reach the host as text.
 struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
-    /// One algorithm of a host.
+    /// The host's description of one algorithm.
     struct Program: Sendable {
         let facts: AlgorithmFacts
         let link: HostLink
         let location: HostedModelLocation
         let fingerprint: String?
-        /// Whether the host has given its settings as values, which may hold any character.
+        /// Whether the host gave its settings as separate values instead of lines of text. Values may contain any
+        /// character.
         let hasValues: Bool
         private let defaults: [SettingTree.Entry]
 
@@ -33,7 +36,7 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
                 underFaults: "such messages never arrive")
         }
 
-        /// `tree` with the defaults of the settings that it lacks.
+        /// Returns `tree` with defaults added for the missing settings.
         func completed(_ tree: SettingTree) -> SettingTree {
             var result = tree
             result.entries += defaults.filter { tree[$0.key] == nil }
@@ -47,9 +50,9 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
     let plan: RunPlan
     let location: HostedModelLocation
     let host: HostLink.Instance
-    /// As RELAXED_START has them.
+    /// The settings, in the text format that the request RELAXED_START passes to the host.
     let settings: String
-    /// These are nil if the algorithm cannot use them.
+    /// The graph, the collective and the server's optimizer are each nil if the algorithm cannot use them.
     let graph: GraphSettings?
     let collective: PlainSum?
     let serverOptimizer: ServerOptimizer?
@@ -108,13 +111,15 @@ struct HostedAlgorithm: RoundLeader, AdjustsAutomaticStep, CountingAlgorithm {
 
     func ranks(workers: Int) -> Int { location.hasServer ? workers + 1 : workers }
     var stepsPerRound: Int { location.hasWindow ? plan.workers * period : location.hasServerProgram ? 1 : period }
-    /// Each lane has a stack, which takes two of the 65,530 mappings that Linux allows by default.
+    /// The number of tasks that a rank can run concurrently. Each needs a stack, which takes two of the 65,530 memory
+    /// mappings that Linux allows by default.
     var lanes: Int { max(0, min(8, 24_000 / plan.workers - 1)) }
     var serverEnds: Bool { location.hasServerProgram }
     var minibatchesPerRound: Int? { location.hasServerProgram ? draw.count * period : nil }
     func stepFacts(workers: Int) -> StepFacts { StepFacts(staleness: location.hasWindow ? Double(workers - 1) : 0) }
 
-    /// Only a guess, which is right for the loops of the built-in algorithms: see `RankWorker.mayStrandPeers`.
+    /// The host's loop is unknown, so this assumes that it communicates like the built-in ones. See
+    /// `RankWorker.mayStrandPeers`.
     var stopLatency: UInt64? { location.hasWindow ? nil : UInt64((graph?.diameter ?? 1) * period) }
 
     var exchange: ExchangeShape {

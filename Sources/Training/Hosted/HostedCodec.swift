@@ -9,15 +9,15 @@ final class HostedCodec: LayeredCodec {
     let count: Int
     let isUnbiased: Bool
     let hasMemory: Bool
-    /// The largest error of an element between -1 and 1.
+    /// The largest absolute error of an element, if all elements are between -1 and 1.
     private let unitError: Double?
     private let host: HostLink.Instance
-    /// The shapes of the vector's tensors, until the host knows them; nil if it does not take shapes.
+    /// The shapes of the vector's tensors; nil after they were sent to the host, or if the host does not want them.
     private var shapes: [[Int]]?
-    /// A decoded vector that is to be added. It is empty until then.
+    /// Scratch space for `decode(_:adding:to:)`, allocated on first use.
     private var decoded: [Float] = []
 
-    /// The host no longer answers. A run treats this error like an overflow, and ends without another exchange.
+    /// Thrown when the host no longer answers. A run treats it like an overflow, and ends without another exchange.
     private static let cancelled = CodecError.tooLarge
 
     init(

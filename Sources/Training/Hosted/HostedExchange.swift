@@ -1,13 +1,14 @@
-// Sends and receives for a host's algorithm. The thread of a program or task uses it.
+// Sends and receives messages for a host program's algorithm. The thread of a rank or of one of its tasks uses it.
 
 internal import Collectives
 internal import Graphs
 internal import Messaging
 internal import Platform
 
-/// The operations that a rank's program and its tasks have in common.
+/// Performs the communication operations that the host requests, for a rank's main loop or for one of its background
+/// tasks.
 final class HostedExchange {
-    /// What they share.
+    /// The state that a rank's main loop and its tasks share.
     final class RankState {
         let neighbourhood: Neighbourhood?
         /// The next round of the graph.
@@ -25,7 +26,7 @@ final class HostedExchange {
     private let task: Int
     private let asker = RequestQueue.Asker()
     let shared: RankState
-    /// The step whose faults apply.
+    /// The current step, which selects the injected faults.
     var step: UInt64
     private(set) var latestSender: Int?
     /// The result of the latest `mix`.
@@ -49,7 +50,8 @@ final class HostedExchange {
         ask(.resume(rank: rank, task: task, seconds: link.now, result: result))
     }
 
-    /// Lets `perform` do the host's operations from `first` on, until it returns nil. Returns false if the job is cancelled.
+    /// Runs the host's operations through `perform`, starting with `first`, until `perform` returns nil. Returns false
+    /// if the job is cancelled.
     func serve(from first: HostAnswer?, _ perform: (HostOperation) throws -> HostResult?) throws -> Bool {
         var next = first
         while let answer = next {

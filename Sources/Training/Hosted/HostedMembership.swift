@@ -1,8 +1,9 @@
-// Knows which workers of a host's algorithm are absent, and which messages arrive. The thread of all ranks uses it.
+// Tracks which workers of a host program's algorithm are absent, and which messages are lost. It is used in virtual
+// time, where one thread runs all ranks.
 
 internal import Messaging
 
-/// A collective of a host's algorithm that a fault has kept from completing.
+/// The error of a collective that cannot complete, because a message was lost or a worker is absent.
 struct MissedMessage: Error, CustomStringConvertible {
     let rank, peer: Int
     let step: UInt64
@@ -17,21 +18,21 @@ final class HostedMembership: @unchecked Sendable {
     // Sendable: only one rank runs at a time.
 
     let faults: Faults
-    /// The ranks whose programs run.
+    /// The ranks that are still running.
     var members: [Int: RankWorker] = [:]
-    /// The step from which each worker that has left is absent.
+    /// For each worker that has left: the step from which it is absent.
     var departureSteps: [Int: UInt64] = [:]
     /// The latest step that a rank has begun.
     private(set) var newestStep: UInt64 = 0
-    /// The workers that neither wait in a skipped step nor have ended.
+    /// The number of workers that have not ended and are not waiting in `skip`.
     private var active: Int
     private var skipping: [Int] = []
-    /// The messages so far, by sender and receiver.
+    /// The number of messages so far, by sender and receiver.
     private var messages: [SIMD2<Int>: UInt64] = [:]
 
     init(workers: Int, faults: Faults) { (active, self.faults) = (workers, faults) }
 
-    /// What happens to the next message of a pair.
+    /// Decides whether the next message from one rank to another arrives.
     func passage(from: Int, to: Int, at step: UInt64) -> Faults.Passage {
         if departureSteps[to] != nil { return .missing }
         if faults.isNone || to < 0 { return .arrives }
@@ -53,7 +54,8 @@ final class HostedMembership: @unchecked Sendable {
         wakeAbsentWorkers(by: link)
     }
 
-    /// Waits until another worker has ended this step, so that an absence lasts as long as the others' steps.
+    /// Suspends an absent worker until another worker has finished `step`. An absence thus lasts as long as the steps
+    /// of the other workers.
     func skip(_ step: UInt64, on link: VirtualRank) throws {
         while newestStep <= step && active > 1 {
             let rank = link.communicator.rank

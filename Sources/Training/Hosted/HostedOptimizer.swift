@@ -1,4 +1,5 @@
-// Lets a host program make the steps of a worker, of a server, or outer steps. One thread at a time uses an instance.
+// Lets a host program's optimizer make the steps of a worker or a server, or outer steps. One thread at a time uses an
+// instance.
 
 internal import Messaging
 internal import Platform
@@ -20,7 +21,7 @@ final class HostedOptimizer: Optimizer {
     }
 
     private let host: HostLink.Instance
-    /// The index in the model of x's first element.
+    /// The optimizer may own only a slice of the model. This is the index of the slice's first parameter.
     private let first: Int
     private var resets = 0
 
@@ -38,7 +39,7 @@ final class HostedOptimizer: Optimizer {
 }
 
 extension Vector {
-    /// These floats for a host. Default: all.
+    /// The floats in `range`, as memory that the host can access. Default: the whole vector.
     func memory(_ range: Range<Int>? = nil) -> HostCall.Memory {
         unsafe HostCall.Memory(UnsafeMutableBufferPointer(rebasing: floats[range ?? 0..<count]))
     }

@@ -4,12 +4,12 @@
 package import Compression
 package import Platform
 
-/// What a host says about one of its parts. The host's interface has checked it.
+/// The description of one optimizer, codec, schedule or algorithm of a host program. The C interface has validated it.
 package struct HostedPart: Sendable {
     package enum Kind: Sendable {
         /// `stateBytes` is the size of the state for a whole model.
         case optimizer(stepSize: Double, isAdaptive: Bool, stateBytes: Int)
-        /// `largestError` is that of an element between -1 and 1.
+        /// `largestError` bounds the error of an element, if all elements are between -1 and 1.
         case codec(isUnbiased: Bool, hasMemory: Bool, largestError: Double?)
         case schedule
         case algorithm(HostedModelLocation, settings: [SettingFacts])
@@ -19,20 +19,20 @@ package struct HostedPart: Sendable {
     package let kind: Kind
     /// Whether a codec is told the shapes of the tensors in its vectors.
     package var takesShapes = false
-    /// What changes whenever the part's results would.
+    /// Text that changes whenever the part's behaviour changes. It becomes part of a run's identity.
     package var fingerprint: String?
     /// An algorithm's name in tables and records, if that is not `name`.
     package var shownName: String?
-    /// The settings of an algorithm as values; nil if the host has only lines of text.
+    /// The settings of an algorithm as separate values; nil if the host gave them only as lines of text.
     package var settings: [(entry: SettingTree.Entry, isGiven: Bool)]?
 
     package init(_ name: String, _ kind: Kind) { (self.name, self.kind) = (name, kind) }
 }
 
-/// A host's parts, each as one more entry of the list of its kind.
+/// The components of a host program, converted to the types that the built-in components have.
 package struct HostedParts: Sendable {
     package private(set) var optimizers: [OptimizerKind] = []
-    /// By name.
+    /// The host's algorithms, by name.
     package private(set) var algorithms: [String: Algorithm] = [:]
     package private(set) var codecs: [String: CodecConfiguration] = [:]
     package private(set) var stepSizes: [String: StepSize] = [:]

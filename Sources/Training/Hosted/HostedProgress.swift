@@ -1,15 +1,16 @@
-// Turns the gradients that a host's algorithm computes into steps of the run's schedule, which decide its step sizes, its
-// evaluations and its end. The thread of all ranks uses it.
+// Measures the progress of a host program's algorithm. It converts the number of computed gradients into steps of the
+// run's schedule, which decide the step sizes, the evaluations and the end of the run.
 //
-// Sendable: only one rank runs at a time. Work without any gradient counts as usual, so that every run ends.
+// Sendable: only one rank runs at a time. A loop that computes no gradients still makes progress, so that every run
+// ends.
 
 protocol HostedProgress: AnyObject, Sendable {
-    /// The step of the schedule for a rank that begins its own `step`. `gradients` counts those it has computed.
+    /// Returns the schedule step for a rank that begins its local `step` and has computed `gradients` so far.
     func begin(_ step: UInt64, of rank: Int, gradients: Int) -> UInt64
-    /// Counts a push of that rank, unless `apply` drops it by returning false. `apply` gets the step of the schedule.
-    /// Returns the steps before and after the push.
+    /// Counts a push by `rank`. `apply` receives the schedule step, and returns false to drop the push. Returns the
+    /// range of schedule steps that the push covers.
     func push(of rank: Int, gradients: Int, apply: (UInt64) -> Bool) -> Range<UInt64>
-    /// The most gradients of one worker; nil for no limit.
+    /// The maximum number of gradients per worker; nil for no limit.
     var gradientLimit: Int? { get }
 }
 
@@ -20,7 +21,7 @@ extension HostedProgress {
     var gradientLimit: Int? { nil }
 }
 
-/// For a window: a step of the schedule is a gradient whose worker has pushed since.
+/// The progress of workers that push to a shared window. Each gradient counts as one step once its worker has pushed.
 final class WindowProgress: HostedProgress, @unchecked Sendable {
     let gradientLimit: Int?
     private let count: WorkCount
@@ -45,12 +46,12 @@ final class WindowProgress: HostedProgress, @unchecked Sendable {
     }
 }
 
-/// For a server: a step of the schedule has the gradients of a usual round.
+/// The progress of a server that runs a loop of its own. One step is the number of gradients in a usual round.
 final class ServerProgress: HostedProgress, @unchecked Sendable {
     private let count: WorkCount
-    /// Nil if the run's length is given in rounds or steps.
+    /// The number of gradients in a usual round; nil if the run's length is given in rounds or steps.
     private let perRound: Int?
-    /// The rounds since the latest gradient, and those that have counted without one.
+    /// The rounds since the latest gradient, and the total of steps that were counted without any gradient.
     private var (idleRounds, idleSteps) = (0, UInt64(0))
 
     init(_ count: WorkCount, perRound: Int?) { (self.count, self.perRound) = (count, perRound) }
@@ -59,20 +60,21 @@ final class ServerProgress: HostedProgress, @unchecked Sendable {
         if count.computed == count.evaluated { idleRounds += 1 } else { idleRounds = 0 }
         count.evaluated = count.computed
         guard let perRound else { return step }
-        // A server may make a round for each gradient that is waiting for it.
+        // A server may spend one round on each queued gradient, so the first `perRound` idle rounds do not count.
         if idleRounds > perRound { idleSteps += 1 }
         return UInt64(count.computed / perRound) + idleSteps
     }
 }
 
-/// For workers that all make the same steps: a step of the schedule has N gradients.
+/// The progress of workers that all run the same loop. One step is N gradients.
 ///
-/// All must end at the same step, so the first worker to reach one decides for all. It takes slower workers to continue as
-/// they have begun.
+/// All workers must stop at the same step, so the first one to reach a step decides the progress for all. It assumes
+/// that the slower workers continue to compute gradients at their rate so far.
 final class SynchronousProgress: HostedProgress, @unchecked Sendable {
     private let count: WorkCount
     private let countsSteps, waitsForAll: Bool
-    /// For each worker: its latest step, and its gradients before it. `work` also counts steps without a gradient.
+    /// For each worker: its latest step, and the gradients that it computed before that step. `work` is the same count,
+    /// plus 1 for each step without a gradient.
     private var workers: [(step: UInt64, gradients: Int, work: Int)]
     /// The steps that only some workers have reached.
     private var pendingSteps: [UInt64: (progress: UInt64, arrived: Int, gradients: Int)] = [:]

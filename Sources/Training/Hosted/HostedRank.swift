@@ -1,4 +1,4 @@
-// Does what the program of a host's algorithm asks of one rank. The rank's thread uses it.
+// Performs the operations that a host program's algorithm requests for one rank. The rank's thread uses it.
 
 internal import Messaging
 internal import Platform
@@ -9,16 +9,18 @@ final class HostedRank {
     private let worker: RankWorker
     private let backend: any HostedRankBackend
     private let exchange: HostedExchange
-    /// The steps that it has begun, the host's number of the latest, and the version of the window at the latest pull.
+    /// The number of steps that this rank has begun.
     private var stepsBegun = UInt64(0)
+    /// The number of the latest step, as the host sees it.
     private var step = UInt64(0)
+    /// The version of the window at the latest pull.
     private var readVersion = UInt64(0)
-    /// Its gradients so far, and those before its latest push.
+    /// The number of gradients that this rank has computed: in total, and up to its latest push.
     private var (gradients, pushedGradients) = (0, 0)
 
     private var communicator: Communicator { link.communicator }
     private var link: any RankLink { backend.link }
-    /// Whether it only answers a server, and has no steps of its own.
+    /// Whether this rank only answers a server, and has no steps of its own.
     private var isClient: Bool { algorithm.location.hasServerProgram && !worker.isServer }
 
     init(_ algorithm: HostedAlgorithm, _ worker: RankWorker, _ backend: any HostedRankBackend) {
@@ -40,7 +42,7 @@ final class HostedRank {
         try link.finish()
     }
 
-    /// Returns nil at the end of the program.
+    /// Performs one operation and returns its result; nil if the host's loop has ended.
     private func perform(_ operation: HostOperation) throws -> HostResult? {
         if isClient { exchange.step = algorithm.membership.newestStep }
         switch operation {
@@ -85,7 +87,7 @@ final class HostedRank {
         return .done
     }
 
-    /// Skips the steps in which this worker is absent.
+    /// Begins the next step. Steps in which this worker is absent are skipped.
     private func nextStep() throws -> HostResult {
         while true {
             let progress = try backend.progress(at: stepsBegun, gradients: gradients)
@@ -101,14 +103,14 @@ final class HostedRank {
         return .absent
     }
 
-    /// A worker that has been absent cannot have the model of the others.
+    /// Checks that this worker has the same model as the others. A worker that has been absent is exempt.
     private func checkModel() throws(InputError) {
         guard worker.stoppedSteps == 0, algorithm.membership.departureSteps[worker.rank] == nil else { return }
         try algorithm.consistencyCheck?.check(
             ModelConsistencyCheck.Sketch(of: worker.x, rank: worker.rank, after: stepsBegun))
     }
 
-    /// Unlike `RankWorker.computeGradient`, this leaves the weight of the worker's rows to the host.
+    /// Unlike `RankWorker.computeGradient`, this does not weight the gradient by the worker's rows. The host does that.
     private func computeGradient(isRepeated: Bool) throws {
         let (minibatches, rows) = (worker.minibatches, algorithm.plan.options.batchSize)
         algorithm.count.begun += 1

@@ -1,11 +1,11 @@
-// Defines what differs between the clocks for one rank of a host's algorithm. The rank's thread uses it.
+// Defines the operations of a hosted rank that differ between virtual time and MPI. The rank's thread uses it.
 
 internal import Messaging
 
 /// What a worker sends to a window.
 enum HostedPush {
     case gradient(Vector)
-    /// Without `content`, the host has kept the message.
+    /// A message in the host's own format. `content` is nil if the host keeps the data and only reports their size.
     case own(bytes: Int, content: [UInt8]?)
 
     var bytes: Int {
@@ -22,19 +22,20 @@ enum PushOutcome {
     case dropped, lost
 }
 
-/// `gradients` is always the number that this rank has computed.
+/// Runs one rank in virtual time or in an MPI process. In all methods, `gradients` is the number of gradients that this
+/// rank has computed so far.
 protocol HostedRankBackend: AnyObject {
     var link: any RankLink { get }
 
     func run(_ program: () throws -> Void) throws
     func note(gradients: Int)
-    /// The step of the schedule at the beginning of this rank's own `step`.
+    /// Returns the step of the run's schedule at which this rank begins its local `step`.
     func progress(at step: UInt64, gradients: Int) throws -> UInt64
-    /// Begins a step. Returns false, after it has passed, if this worker is absent in it.
+    /// Begins a step. If this worker is absent in it, waits until the step is over and returns false.
     func beginStep(_ step: UInt64, _ exchange: HostedExchange) throws -> Bool
     /// Makes this worker absent from now on.
     func leave(_ exchange: HostedExchange) throws
-    /// Returns the task's number.
+    /// Starts a background task of this rank, and returns the task's number.
     func startTask(beside exchange: HostedExchange) throws -> Int
     func push(_ message: HostedPush, to window: Window, read: UInt64, gradients: Int, _ exchange: HostedExchange) throws
         -> PushOutcome

@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// A step size that is a host's function of the step.
+/// A step size schedule that the host program computes.
 struct HostedSchedule: Sendable, Equatable {
     /// The step sizes of one run. They are fetched in blocks, so that few steps wait for the host.
     final class Values: Sendable {
@@ -14,7 +14,8 @@ struct HostedSchedule: Sendable, Equatable {
 
         fileprivate init(_ host: HostLink.Instance, steps: Int) { (self.host, self.steps) = (host, steps) }
 
-        /// A step beyond the run has the size of the last one. All sizes are 0 once the job is cancelled.
+        /// The size of a step. Steps after the end of the run get the last size. All sizes are 0 once the job is
+        /// cancelled.
         subscript(step: Int) -> Float {
             let (block, place) = min(step, steps - 1).quotientAndRemainder(dividingBy: Self.blockLength)
             return blocks.withLock { blocks in

@@ -1,14 +1,16 @@
-// Checks a host's promise that all workers have the same x. The thread of all ranks uses it, and the coordinator in pauses.
+// Checks a host program's promise that all workers have the same model x. The ranks use it, and the coordinator does
+// while they pause.
 
 internal import Messaging
 internal import Platform
 
-/// Compares the workers' models where the run may evaluate. Workers get there at different times, or in different
-/// processes, so each leaves a sketch of its x.
+/// Compares the workers' models at the steps where the run may evaluate. Workers reach these steps at different times
+/// or in different processes, so each stores a small sketch of its model.
 final class ModelConsistencyCheck: @unchecked Sendable {
     // Sendable: only one rank runs at a time, and the coordinator only in pauses.
 
-    /// Sums of x with random signs. The distance of two sketches estimates that of their models.
+    /// A random projection of x: eight sums with pseudo-random signs. The distance between two sketches estimates the
+    /// distance between their models.
     struct Sketch: BitwiseCopyable {
         let rank: Int
         let step: UInt64
@@ -32,11 +34,11 @@ final class ModelConsistencyCheck: @unchecked Sendable {
         }
     }
 
-    /// As a share of the norm. Workers that add the same terms in different orders differ by rounding.
+    /// The allowed distance, relative to the norm. It is not 0, because sums in different orders round differently.
     private static let tolerance = 1e-5
 
     private let algorithm: String
-    /// By step.
+    /// The first sketch that arrived for each step.
     private var firstSketches: [UInt64: Sketch] = [:]
 
     init(of algorithm: String) { self.algorithm = algorithm }
@@ -56,7 +58,7 @@ final class ModelConsistencyCheck: @unchecked Sendable {
                 + "or evaluate the mean of the models")
     }
 
-    /// Removes the sketches so far, for another process.
+    /// Removes and returns the stored sketches, so that they can be sent to another process.
     func takeSketches() -> [Sketch] {
         defer { firstSketches = [:] }
         return firstSketches.values.sorted { $0.step < $1.step }

@@ -1,18 +1,19 @@
-// Places a rank of a host's algorithm in a process of its own. The rank's thread uses it.
+// Runs one rank of a host program's algorithm in an MPI process. The rank's thread uses it.
 
 internal import Messaging
 internal import Platform
 
-/// Counts of gradients travel with messages here, because the ranks share no memory.
+/// The backend for MPI. The ranks share no memory, so they attach their gradient counts to their messages.
 final class ProcessRankBackend: HostedRankBackend {
     fileprivate enum Kind: Int { case gradient, own }
 
     private let algorithm: HostedAlgorithm
     private let worker: RankWorker
     private let rank: ProcessRank
-    /// The step of the schedule that this rank knows of.
+    /// The latest step of the run's schedule that this rank knows of.
     private var progress: UInt64 = 0
-    /// Its gradients, and its steps without one; and the mean of that for each step, as all workers have agreed.
+    /// `work` counts this rank's gradients, plus 1 for each step without a gradient. `rate` is the work per step,
+    /// averaged over all workers.
     private var (work, rate) = (0, 1.0)
     var link: any RankLink { rank }
 
@@ -44,7 +45,8 @@ final class ProcessRankBackend: HostedRankBackend {
         work += max(step == 0 ? 0 : 1, gradients - algorithm.count.evaluated)
         algorithm.count.evaluated = gradients
         if algorithm.countsSteps { return step }
-        // All must pause and end at the same steps. To agree, they wait for each other, so they do that rarely.
+        // All workers must pause and stop at the same steps, so they need the same rate. Agreeing on it blocks them, so
+        // they only do that when the step is a power of two.
         if step.nonzeroBitCount == 1 {
             rate = Double(try rank.share(work).reduce(0, +)) / Double(worker.workers) / Double(step)
         }
@@ -91,7 +93,8 @@ final class ProcessRankBackend: HostedRankBackend {
 }
 
 extension HostedAlgorithm: SubmittingAlgorithm {
-    /// The outcome's `part` is the number of steps of the schedule that a push makes, or -1 if the host drops it.
+    /// Returns the handler that applies pushes on the server. It sets the outcome's `part` to the number of schedule
+    /// steps that a push covers, or to -1 if the host drops the push.
     func handler(on server: RankWorker, _ schedule: RankSchedule) throws -> Submission.Handler {
         let gradient = try Vector(count: plan.problem.parameterCount)
         return { push in

@@ -4,7 +4,8 @@ internal import Measurement
 internal import Platform
 internal import Synchronization
 
-/// The given options that only some operations read.
+/// Detects options that the user gave but that had no effect, because the host's loop never called an operation that
+/// reads them.
 final class UnreadOptions: Sendable {
     private enum Reader: Int, CaseIterable {
         case optimizer, stepSize, gradient, collective
@@ -22,7 +23,8 @@ final class UnreadOptions: Sendable {
     }
 
     private let given: [(name: String, reader: Reader)]
-    /// The bits of the readers so far. Relaxed: the ranks stand still when the result is used.
+    /// One bit for each kind of operation that was called. Relaxed ordering suffices, because the ranks are paused when
+    /// the result is used.
     private let seen = Atomic<Int>(0)
 
     init(_ options: TrainingOptions) {
@@ -42,7 +44,7 @@ final class UnreadOptions: Sendable {
         given = all.filter(\.isGiven).map { (name: "\($0.setting)", reader: $0.reader) }
     }
 
-    /// What this process has seen, for `merge` in another one.
+    /// The bits that this process has set. Another process passes them to `merge`.
     var readers: Int { seen.load(ordering: .relaxed) }
 
     func merge(_ more: Int) { if more & ~readers != 0 { _ = seen.bitwiseOr(more, ordering: .relaxed) } }
@@ -58,7 +60,7 @@ final class UnreadOptions: Sendable {
 
     func noteStepSize() { merge(Reader.stepSize.bit) }
 
-    /// Empty if all options were read.
+    /// A note on the ignored options, for the record; empty if all options were read.
     var figures: [AlgorithmFigure] {
         let sentences = Reader.allCases.filter { readers & $0.bit == 0 }.compactMap { reader -> String? in
             let names = given.filter { $0.reader == reader }.map(\.name).joined(separator: " and ")

@@ -1,4 +1,4 @@
-// Places a rank of a host's algorithm on the virtual clock. The thread of all ranks uses it.
+// Runs one rank of a host program's algorithm in virtual time, where one thread runs all ranks.
 
 internal import Messaging
 
@@ -42,7 +42,7 @@ final class VirtualRankBackend: HostedRankBackend {
 
     func leave(_ exchange: HostedExchange) throws {
         membership.departureSteps[worker.rank] = exchange.step
-        // The end of a client would end the run.
+        // A client that returned would end the whole run, so it stays suspended instead.
         while algorithm.location.hasServerProgram { try rank.suspend() }
         if algorithm.location.hasWindow { return }
         try exchange.require(membership.departureSteps.count < worker.workers, "leave", "another worker that stays")

@@ -6,10 +6,12 @@ internal import Objectives
 internal import Platform
 internal import SwitchModel
 
-/// Process 0 runs the ordinary `TrainingRun`, and the other processes follow its commands.
+/// The ranks of a run across MPI processes. Process 0 runs the ordinary `TrainingRun`, and the others follow its
+/// commands.
 ///
-/// Every process has a `RankWorker` for every rank, but those of other processes have no buffers. Whenever the ranks
-/// stand still, process 0 fills them with the reports of their processes. The record is then made as in a single process.
+/// Every process has a `RankWorker` for every rank, but those for remote ranks have no buffers. Whenever the ranks
+/// pause, process 0 fills these placeholders from the other processes' reports. It then builds the record as in a
+/// single process.
 final class ProcessRanks: RankGroup {
     private enum Command: UInt8 {
         case advance, evaluate
@@ -30,7 +32,7 @@ final class ProcessRanks: RankGroup {
     private var group: ProcessGroup { layout.group }
     /// On process 0: the latest reports on the ranks of the other processes.
     private var reports: [Int: RankReport] = [:]
-    /// The processor seconds of each service thread while the ranks ran, and the real seconds of that.
+    /// For each service thread: the CPU seconds that it used while the ranks ran, and the elapsed real seconds.
     private var polling: [(seconds: Double, of: Double)]
     private var bindings: [[Int]]?
     private var workersPerCPU = 0.0
@@ -54,7 +56,7 @@ final class ProcessRanks: RankGroup {
         plan.run.releaseRows(except: workers[fabric.localRanks].flatMap(\.minibatches.samplers))
     }
 
-    /// A closure cannot travel, so the servers of this process get a rule by which they apply gradients.
+    /// Closures cannot be sent between processes, so this gives each local server a rule for applying gradients.
     func begin(segments: Int) throws -> RankSchedule {
         try local.begin(segments: segments) { schedule in
             if let algorithm = plan.submitting,
@@ -94,7 +96,7 @@ final class ProcessRanks: RankGroup {
         reports[worker.rank]?.coding ?? local.coding(of: worker)
     }
 
-    /// If each process has a file of its own, the figures of the training rows are means over the files.
+    /// If each process has its own file, the training metrics are averaged over the files.
     func evaluate(_ x: [Float], _ wanted: EvaluationFigures) throws(InputError) -> RowsEvaluation {
         let shared = wanted.intersection([.training, .gradient, .sample])
         guard let shares = plan.run.sharesOfFiles, !shared.subtracting(.sample).isEmpty else {
@@ -160,8 +162,8 @@ final class ProcessRanks: RankGroup {
 
     // MARK: All processes
 
-    /// Lets the ranks of this process continue, and returns once those of all processes stand still. Until then, other
-    /// processes may still change the windows of this one.
+    /// Resumes the local ranks, and returns when the ranks of all processes have paused. Until then, other processes
+    /// may still write to this process's windows.
     private func advanceTogether(_ order: Advance, whileWaiting: () -> Void) throws -> PauseReason {
         let before = (core: group.pollingSeconds, real: monotonicNanoseconds())
         let outcome: Outcome
@@ -182,9 +184,9 @@ final class ProcessRanks: RankGroup {
             return .overflowed
         }
         if let failure { throw failure }
-        // The process that has failed now says why, and this call throws its error.
+        // The failed process now sends its error, and `receive` throws it.
         if let failed = outcomes.firstIndex(of: .failed) { _ = try group.receive(from: failed) }
-        // The clients of a server never end by themselves.
+        // A server's clients never stop on their own, so the run is over when the server has ended.
         if plan.pauses.pauser == .server && outcomes[layout.process(of: plan.run.workers)] == .ended { return .ended }
         return outcomes.contains(.paused) ? .paused : .ended
     }
@@ -253,7 +255,7 @@ final class ProcessRanks: RankGroup {
 extension StopRequest: SharedStop {}
 
 extension ControlMessage {
-    /// The figures of one process's training rows.
+    /// Encodes the training metrics of one process.
     fileprivate init(_ train: Evaluation?, gradient: [Double]) {
         self.init(train?.loss)
         add(train?.accuracy)
@@ -261,7 +263,7 @@ extension ControlMessage {
         add(all: gradient)
     }
 
-    /// The weighted mean of such letters. AUC and R2 are no means over rows, so they are left out.
+    /// The weighted mean of the training metrics of all processes. AUC and R2 cannot be averaged, so they are omitted.
     fileprivate static func mean(of parts: [ControlMessage], weights: [Double]) -> (
         train: Evaluation?, gradient: [Double]
     ) {

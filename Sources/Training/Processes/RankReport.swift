@@ -1,4 +1,5 @@
-// Defines what a process tells process 0 about its ranks. The coordinators' threads use it while the ranks stand still.
+// Defines the report on its ranks that each process sends to process 0. The coordinators' threads use it while the
+// ranks are paused.
 
 internal import Collectives
 internal import Measurement
@@ -10,9 +11,9 @@ struct RankReport {
     let coding: CodingTotals?
     /// See `RankActivity.seconds`.
     let seconds: (real: Double, onCore: Double)
-    /// x, if it is evaluated.
+    /// The rank's model x; empty unless it is evaluated.
     let model: [Float]
-    /// Only the last report has these two.
+    /// This field and the next are only filled in the final report.
     let computeSeconds: [Double]
     let events: [RankActivity.Event]
 
@@ -47,7 +48,7 @@ struct RankReport {
 }
 
 extension RankWorker {
-    /// Adds what this rank has counted. The last letter also has the report of its algorithm.
+    /// Appends this rank's counters to the message. The final message also includes the algorithm's report.
     func addCounts(to letter: inout ControlMessage, isLast: Bool) {
         letter.add((ended, stoppedSteps, sawNonFinite))
         letter.add(pauses.absence)
@@ -56,7 +57,7 @@ extension RankWorker {
         letter.add(all: isLast ? keptState?.report ?? [] : [])
     }
 
-    /// Takes over the counts of the rank that this object stands for.
+    /// Reads the counters of the remote rank that this object represents.
     func takeCounts(from letter: inout ControlMessage, isLast: Bool) {
         (ended, stoppedSteps, sawNonFinite) = letter.take((UInt64, UInt64, Bool).self)
         (pauses.absence, unconvergedSteps) = (letter.take(), letter.take())
@@ -77,12 +78,12 @@ extension Sequence<RankWorker> {
     }
 }
 
-/// The processes of a run, and what their service threads have cost.
+/// Describes the processes of a run, and the CPU time that their service threads used.
 struct ProcessFigures {
     let all: [AlgorithmFigure]
 
-    /// `polling` has, for each process, the processor seconds of its service thread and the real seconds.
-    /// `ranks` is nil if a host computes the gradients: the ranks then sleep, which says nothing about cores.
+    /// `polling` has, for each process, the CPU seconds of its service thread and the elapsed real seconds. `ranks` is
+    /// nil if a host program computes the gradients. The ranks then sleep, so their CPU time is not meaningful.
     init(_ layout: RankLayout, polling: [(seconds: Double, of: Double)], ranks: [RankReport]?, workersPerCPU: Double) {
         func share(_ parts: [(Double, Double)]) -> Double {
             parts.reduce(0) { $0 + $1.0 } / max(1e-9, parts.reduce(0) { $0 + $1.1 })

@@ -3,7 +3,8 @@
 internal import Messaging
 internal import Platform
 
-/// The link to one server whose updates are atomic. A closure cannot travel, so the server has a `ServerRule`.
+/// The link to one remote server with atomic updates. Closures cannot be sent between processes, so the server applies
+/// updates with a `ServerRule`.
 final class RemoteLink: ServerLink {
     private let communicator: Communicator
 
@@ -29,7 +30,7 @@ struct ServerRule: WindowRule {
     private let algorithm: any GradientServerAlgorithm
     private let schedule: RankSchedule
     private let chunk: Int
-    /// The model that each worker has read last; empty if the algorithm does not look at it.
+    /// The model that each worker read last; empty if the algorithm does not need it.
     private let reads: [Vector]
 
     init(_ algorithm: any GradientServerAlgorithm, _ schedule: RankSchedule, chunk: Int) throws(InputError) {

@@ -8,17 +8,17 @@ internal import SwitchModel
 
 /// The workers of one algorithm, which train from one evaluation to the next.
 protocol Runner: AnyObject {
-    /// Fills the buffers with their first values. Call this once before anything else: initialisers lay out the buffers
-    /// without touching them, so that a run that does not fit into memory can be refused before it takes any.
+    /// Initialises the buffers. Call this once, before anything else. Initialisers only reserve the buffers and do not
+    /// touch them, so that a run that is too large is rejected before it uses any memory.
     func fill() throws(InputError)
 
     /// The number of segments per epoch, given the requested evaluations per epoch.
     func segmentsPerEpoch(evaluations: Int) -> Int
 
-    /// The number of segments of the whole run. Default: the product.
+    /// The number of segments in the whole run. Default: `perEpoch * epochs`.
     func segmentCount(perEpoch: Int, epochs: Int) -> Int
 
-    /// Whether a probe ends this segment, and not a usual evaluation. Default: false.
+    /// Whether this segment ends with a probe, which evaluates only the loss. Default: false.
     func isProbe(_ segment: Int) -> Bool
 
     /// Trains on segment `segment` of a run with `count` segments per epoch, and updates the counts and times in `state`.
@@ -43,10 +43,11 @@ protocol Runner: AnyObject {
     /// Ends the workers and restores the model that was kept last.
     func finish(_ state: TrainingState, _ status: RunStatus) throws -> RunnerResult
 
-    /// The result so far, in a pause of a run that another process can make fail. Default: nil.
+    /// The result so far, taken during a pause. Runs across processes save it, because another process may fail at any
+    /// time. Default: nil.
     func checkpoint(_ state: TrainingState) -> RunnerResult?
 
-    /// Takes part in the run of process 0. Only for the other processes.
+    /// Joins the run of process 0. Only the other MPI processes call this.
     func follow() throws
 }
 
@@ -75,14 +76,14 @@ struct RunnerResult {
     var batchSize: Int
     /// Rows whose gradients were computed.
     var samples: UInt64
-    /// Why runs with the same seed differ; nil if they are identical. A signal or a real-time limit that ended this run
-    /// does not count here.
+    /// Why runs with the same seed differ; nil if they are identical. This ignores whether a signal or a real-time
+    /// limit ended the run.
     var variesBy: RunRecord.Variation?
     /// Whether the seed determines the run's timing, and therefore the step at which a time limit ends it.
     var hasExactTime: Bool
     var staleness: StalenessSummary
     var exchange: RunRecord.Exchange?
-    /// The places of the workers that raced in real time on this machine; empty if they did not.
+    /// The placement of the workers, if they raced in real time on this machine; empty otherwise.
     var places: [Placement.Worker] = []
     /// The step size that the runner has used instead of the plan's.
     var step: ResolvedStepSize?
@@ -92,7 +93,7 @@ struct RunnerResult {
     var workerLosses: RunRecord.WorkerLosses?
     /// How the rows were divided among the workers, if `--partition` was given.
     var partition: RunRecord.Partition?
-    /// The algorithm's own figures.
+    /// Metrics that are specific to the algorithm.
     var figures: [AlgorithmFigure] = []
     var updateLog: [UpdateLogEntry]
     /// The order of the updates, if it was requested.

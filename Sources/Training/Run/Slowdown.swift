@@ -1,4 +1,4 @@
-// Makes a real thread a straggler. That thread uses it.
+// Slows a real thread down to make it a straggler. Only that thread uses it.
 
 internal import SwitchModel
 
@@ -6,33 +6,34 @@ internal import SwitchModel
 final class Slowdown: @unchecked Sendable {
     // Sendable: only the worker's thread uses it.
 
-    /// Shorter stalls do not ask whether the run must end, because that may read another clock.
+    /// Stalls shorter than this do not call `mustEnd`, because it may read another clock.
     private static let briefSeconds = 1e-6
-    /// A stall ends a little late, and the next one is shorter by up to this much.
+    /// A stall always overshoots a little. The next stall is shortened to compensate, by at most this much.
     private static let mostCreditSeconds = 1e-7
 
-    /// Whether the run must end, so that no stall may delay it.
+    /// Returns true if the run must end, which cuts a stall short.
     var mustEnd: () -> Bool = { false }
     /// The number of stalls so far.
     private(set) var count: UInt64 = 0
     private let log: ThreadLog
     private let factor: @Sendable (_ step: UInt64) -> Double
-    /// The time of one reading of the clock, which is not part of the worker's computation.
+    /// The cost of reading the clock once. It does not count as computation.
     private var readingSeconds: Double?
-    /// The worker's seconds of computation at the end of the last stall, and by how much that stall was too long.
+    /// The worker's total seconds of computation at the end of the last stall.
     private var settledSeconds = 0.0
+    /// The time by which the last stall overshot.
     private var creditSeconds = 0.0
     /// Keeps the state of different workers on different cache lines.
     private let padding = InlineArray<16, UInt64>(repeating: 0)
 
-    /// `log` is the worker's own. Every `factor` is at least 1.
+    /// `log` is the worker's own log. `factor` returns the slowdown at a step, and must be at least 1.
     init(_ log: ThreadLog, factor: @escaping @Sendable (_ step: UInt64) -> Double) {
         self.log = log
         self.factor = factor
     }
 
-    /// Spins until everything that the worker has computed since the last stall has taken the factor of `step` times as
-    /// long. Call this between the read of the model and the write, so that the gradient ages meanwhile.
+    /// Spins until the computation since the last stall has been stretched by the slowdown factor of `step`. Call this
+    /// between reading and writing the model, so that the gradient becomes stale during the stall.
     func stall(step: UInt64, unless isInterrupted: () -> Bool = { false }) {
         log.enter(.computing)
         var now = log.computingSeconds

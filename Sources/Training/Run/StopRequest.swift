@@ -10,8 +10,9 @@ public final class StopRequest: Sendable {
 
     public init() {}
 
-    /// Asks the run to end. Safe in a signal handler, since it is a single store. Releasing and acquiring: a thread that
-    /// sees the request also sees what was stored before it, such as the signal.
+    /// Asks the run to end. This is a single store, so it is safe in a signal handler. The releasing store pairs with
+    /// the acquiring load in `isRequested`: a thread that sees the request also sees earlier writes, such as the signal
+    /// number.
     public func request() { flag.store(true, ordering: .releasing) }
 
     /// Whether the run was asked to end.

@@ -38,7 +38,7 @@ public struct TrainingResult: Sendable {
     var linearModel: LinearModel? = nil
 }
 
-/// Thrown by a run whose host has stopped answering. `result` has the model as it was then, with the status `interrupted`.
+/// Thrown if the host program stops answering. `result` has the model at that time, with the status `interrupted`.
 package struct AbandonedRun: Error, CustomStringConvertible {
     package let result: TrainingResult
     /// The default description would print every parameter.
@@ -53,7 +53,7 @@ public final class TrainingRun {
     private let estimatedMemoryBytes: Int
     /// Called with true when training begins or continues, and with false when it pauses for an evaluation or ends.
     var timing: ((_ isTraining: Bool) -> Void)?
-    /// Across processes: called after each evaluation with the record that the run would have if it were interrupted there.
+    /// With MPI: called after each evaluation, with the record that the run would have if it were interrupted now.
     package var checkpoint: ((RunRecord) -> Void)?
 
     /// Prepares a run of N workers, which `run` starts.
@@ -95,14 +95,14 @@ public final class TrainingRun {
         try RunPlan.checked(problem, workers: workers, options).rankThreads()
     }
 
-    /// The epochs of a run, or those that its rounds or steps begin.
+    /// The number of epochs in a run. If its length is given in rounds or steps, a partial epoch counts as one.
     package static func epochs(
         problem: any MinibatchProblem, workers: Int, options: TrainingOptions
     ) throws(InputError) -> Int {
         try RunPlan(problem: problem, workers: workers, options: options).epochsOfRounds()
     }
 
-    /// The first step size of a run, with a number for `auto`.
+    /// The initial step size of a run, with `auto` resolved to a number.
     package static func firstStepSize(
         of problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions
     ) throws(InputError) -> Double? {
@@ -117,7 +117,8 @@ public final class TrainingRun {
         }
     }
 
-    /// Throws what `init` would throw, but takes no memory. Use it to check several runs before the first one starts.
+    /// Throws the same errors as `init`, without allocating the run's buffers. Use it to check several runs before the
+    /// first one starts.
     public static func check(
         problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions
     ) throws(InputError) {
@@ -126,7 +127,7 @@ public final class TrainingRun {
 
     /// Trains. `progress` is called on the calling thread from time to time, and after every evaluation.
     ///
-    /// Throws if a rank fails. Numbers that are not finite are no such failure: the run then ends with the status `diverged`.
+    /// Throws if a rank fails. NaN or infinite values do not throw: the run then ends with the status `diverged`.
     public func run(progress: (TrainingProgress) -> Void = { _ in }) throws -> TrainingResult {
         let options = plan.run.options
         plan.run.capabilities.host?.announce(plan.beginning)
@@ -142,9 +143,10 @@ public final class TrainingRun {
         }
     }
 
-    /// Trains, and returns only the test loss at the end, and at the start if that is known. Nil if the run diverges.
+    /// Trains, and returns only the final test loss, and the initial one if it is known. Returns nil if the run
+    /// diverges.
     ///
-    /// In shared memory it evaluates once, and neither keeps nor copies the model.
+    /// In shared memory, it evaluates only once and never copies the model.
     package func runAsTrial() throws -> (start: Double?, end: Double)? {
         guard case .inPlace = plan.workers else {
             let record = try run().record
@@ -199,7 +201,7 @@ public final class TrainingRun {
         return try result(state, end, runner.finish(state, end))
     }
 
-    /// Takes part in the run that process 0 makes with `run`. Only for the other processes.
+    /// Joins the run that process 0 starts with `run`. Only the other MPI processes call this.
     package func follow() throws {
         plan.run.capabilities.host?.announce(plan.beginning)
         plan.run.capabilities.host?.beginRun()
@@ -256,7 +258,7 @@ public final class TrainingRun {
         if let shares = result.timeline?.activities?.shares {
             record.add(AlgorithmFigure(TimeShares.key, Array(shares.prefix(result.workers))))
         }
-        // With a file for each process, this one does not know all labels.
+        // If each process has its own file, no process knows all labels, so there is no constant baseline.
         if options.files == nil, let loss = plan.run.capabilities.constantLoss?(), loss.isFinite {
             record.add(AlgorithmFigure("constantLoss", loss))
         }

@@ -5,7 +5,7 @@ internal import Measurement
 internal import Objectives
 internal import Platform
 
-/// The figures of one model; nil for those that were not requested.
+/// The metrics of one model. Metrics that were not requested are nil.
 struct ModelFigures {
     var train: Evaluation?
     var test: Evaluation?
@@ -26,13 +26,13 @@ struct TrainingState {
     private let options: TrainingOptions
     private let hasHeldOutRows: Bool
     private(set) var points: [TrainingPoint]
-    /// The evaluations between the points, none of which met the target.
+    /// The probes: extra evaluations of the loss between the regular points. None of them met the target.
     private(set) var probes: [TrainingPoint] = []
-    /// Whether probes become points.
+    /// Whether probes are recorded as regular points.
     var showsProbes = false
     /// The index in `points` of the kept model.
     private(set) var keptPoint = 0
-    /// The initial value of what `hasDiverged` monitors: the loss plus the penalty, on the test rows if there are any.
+    /// The initial loss plus penalty, on the test rows if there are any. `hasDiverged` compares later values with it.
     private var valueAtStart = 0.0
     var seconds = 0.0
     var orderSeconds = 0.0
@@ -68,7 +68,7 @@ struct TrainingState {
             loss: points[points.count - 1].loss, point: nil)
     }
 
-    /// As `progress`, with the last point, which was just added.
+    /// The progress, including the point that was just added.
     var progressWithPoint: TrainingProgress {
         let last = points[points.count - 1]
         return TrainingProgress(
@@ -91,7 +91,7 @@ struct TrainingState {
         _ evaluate: Evaluate
     ) throws(InputError) -> RunStatus? {
         if !isProbe { segments += 1 }
-        // Without updates since the last evaluation, the figures would be the same.
+        // Without updates since the last evaluation, the metrics would not change.
         let isDue =
             (isProbe || options.isEvaluated(afterSegments: segments)) && updates > points[points.count - 1].updates
         if !isLast && finite {
@@ -115,7 +115,7 @@ struct TrainingState {
         return false
     }
 
-    /// Adds a point without figures for a model that can no longer be evaluated. Returns whether to keep that model.
+    /// Adds a point without metrics, for a model that can no longer be evaluated. Returns whether to keep that model.
     mutating func appendUnevaluated() -> Bool {
         guard updates > points[points.count - 1].updates else { return false }
         points.append(point(ModelFigures(penalty: 0)))
@@ -131,7 +131,8 @@ struct TrainingState {
             keptPoint = last
         }
         if hasReachedTarget { return .targetReached }
-        // The workers check for signals and for the time limit themselves, so these only end the run once the workers have stopped.
+        // The workers check for signals and for the time limit themselves. So the run only ends here after the workers
+        // have stopped.
         if isLast && stop.isRequested { return .interrupted }
         // A replay makes all recorded updates, however long they take.
         if isLast, options.replay == nil, let limit = options.maxSeconds, seconds >= limit { return .timeLimit }
@@ -139,8 +140,8 @@ struct TrainingState {
         return nil
     }
 
-    /// The final status of a run that ended as `status`; `changed` says whether the model differs from the initial one. The result is `unchanged` if
-    /// an epoch or more left the model as it was, although its gradient is not 0.
+    /// Returns the final status: `status`, or `unchanged` if at least one epoch left the model as it was although its
+    /// gradient is not 0. `changed` says whether the model differs from the initial one.
     func status(_ status: RunStatus, changed: Bool, _ evaluate: Evaluate) throws(InputError) -> RunStatus {
         switch status {
         case .completed, .stoppedEarly, .timeLimit:
@@ -162,7 +163,7 @@ struct TrainingState {
 
     // MARK: Figures to compute
 
-    /// The figures that an evaluation computes, at the start or the end of the run (`isEnd`) or in between.
+    /// The metrics to compute in an evaluation. `isEnd` is true at the start and at the end of the run.
     private func figures(isEnd: Bool) -> EvaluationFigures {
         func isDue(_ times: EvaluationTimes) -> Bool {
             switch times {
@@ -173,7 +174,7 @@ struct TrainingState {
             }
         }
         var figures: EvaluationFigures = hasHeldOutRows ? .heldOut : .training
-        // The result of a run is that of all rows.
+        // The final evaluation always uses all rows, never a sample.
         if options.samplesTrainingRows && (!isEnd || points.isEmpty) { figures.insert(.sample) }
         if isDue(options.trainLoss) { figures.insert(.training) }
         if isDue(options.gradientNorm) { figures.insert(.gradient) }
@@ -181,8 +182,8 @@ struct TrainingState {
         return figures
     }
 
-    /// Adds the end-of-run figures to the kept point. They may be missing because the point was evaluated before its
-    /// model was known to be the final one.
+    /// Adds the end-of-run metrics to the kept point. They are missing if the point was evaluated before it was known
+    /// to be the final one.
     mutating func complete(_ evaluate: Evaluate) throws(InputError) {
         var missing = figures(isEnd: true)
         if points[keptPoint].sampledRows != nil {

@@ -5,7 +5,7 @@
 @_documentation(visibility: internal)
 public struct UpdateLogEntry: Sendable, Equatable, BitwiseCopyable {
     public let worker: Int
-    /// The number of the window, if the model is in several.
+    /// The index of the window, if the model is split over several.
     public let chunk: Int
     /// The number of the worker's minibatch, from 0.
     public let minibatch: UInt64

@@ -1,26 +1,26 @@
-// Explains a finished run with short extra passes: the gradient error, and controls for its speed. The coordinator's
-// thread uses it.
+// Explains a finished run with short extra passes. They measure the gradient error, and time control runs to find what
+// limits the speed. The coordinator's thread uses it.
 
 package import Measurement
 internal import Messaging
 internal import Objectives
 package import Platform
 
-/// An algorithm whose workers race on one model, and follow `TrainingOptions.controlModels`.
+/// An algorithm whose workers race on one shared model, and that supports `TrainingOptions.controlModels`.
 protocol SharingOneModel {
-    /// The algorithms that share less and could take its place, the most promising first.
+    /// Alternative algorithms that share less memory, the most promising first.
     func remedies(for run: RunPlan) -> [Algorithm]
 }
 
-/// The passes that follow a run of `relaxed staleness` with the most workers. Each starts from the run's first model,
-/// and leaves the run's own results as they are.
+/// The extra passes that `relaxed staleness` makes after its run with the most workers. Each starts from the run's
+/// initial model, and does not change the run's own results.
 package struct StalenessStudy {
-    /// A control ends after this many epochs, or after this share of the run's time.
+    /// A control run ends after this many epochs, or after this share of the original run's time.
     private static let (controlEpochs, controlShare) = (3, 0.25)
-    /// A shorter control would mostly time the start of its threads.
+    /// The minimum length of a control run. A shorter one would mostly measure the start of its threads.
     private static let shortestSeconds = 0.002
 
-    /// The run as it was made.
+    /// The plan of the original run.
     private let plan: ResolvedPlan
     private let problem: any MinibatchProblem
     private let options: TrainingOptions
@@ -48,7 +48,7 @@ package struct StalenessStudy {
             let run = try? runToRepeat(record)
         else { return }
         record.gradientError = try? gradientError(of: run, record)
-        // If workers take turns on their cores, the time says nothing about sharing.
+        // If there are more workers than cores, timings do not show the cost of sharing the model.
         guard plan.sharingOneModel != nil, team.placement.oversubscription <= 1,
             record.status != .diverged, record.updatesPerSecond > 0,
             var controls = try? controls(of: run, record)
@@ -57,16 +57,17 @@ package struct StalenessStudy {
         record.controls = controls
     }
 
-    /// The run without its outputs and stop rules, and with its rows moved once for all passes.
+    /// The original run without its outputs and stop rules. Its rows are reordered once, for all passes.
     private func runToRepeat(_ record: RunRecord) throws(InputError) -> RunPlan {
         var options = options.withoutOutputs
         options.clock.computeSeconds = options.clock.computeSeconds ?? record.exchange?.computeSeconds
         let run = RunPlan(problem: problem, workers: plan.run.workers, options: options)
-        // A variant of the order can wrap the problem, and each pass does that itself.
+        // An order variant may wrap the problem, so in that case each pass reorders the rows itself.
         return options.orderVariant == nil ? try run.movingRows(team: team) : run
     }
 
-    /// The options of `run` with the step size that the run has had. `auto` would depend on N and on the order of the rows.
+    /// The options of `run` with the original run's step size. `auto` cannot be used, because it depends on N and on
+    /// the row order.
     private func sameSteps(as run: RunPlan) -> TrainingOptions {
         var options = run.options
         options.stepSize = plan.step.size
@@ -89,8 +90,8 @@ package struct StalenessStudy {
 
     // MARK: The speed
 
-    /// Times four controls, each of which differs from the next in one respect. The run itself would not do as the last:
-    /// it also pays for touching new pages, and for cache lines that evaluations have moved.
+    /// Times four control runs, each of which differs from the next in one respect. The original run cannot serve as
+    /// the last one, because its time includes page faults and cache misses after evaluations.
     private func controls(of run: RunPlan, _ record: RunRecord) throws -> RunRecord.Controls {
         func secondsPerUpdate(_ models: ControlModels, measuresTau: Bool, on team: WorkerTeam) throws -> Double {
             var options = sameSteps(as: run)
@@ -116,7 +117,7 @@ package struct StalenessStudy {
         return try WorkerTeam(placement: Placement(.explicit([cpu]), workers: 1, on: .ofThisMachine()))
     }
 
-    /// The trial of the first remedy that can be used.
+    /// Times the first alternative algorithm that can run; nil if there is none.
     func remedy(for run: RunPlan, _ record: RunRecord) -> RunRecord.Controls.Remedy? {
         for remedy in plan.sharingOneModel?.remedies(for: run) ?? [] {
             if let found = try? trial(of: remedy, run, record) { return found }
@@ -124,10 +125,11 @@ package struct StalenessStudy {
         return nil
     }
 
-    /// The speed of `remedy` in the place of the run's algorithm; nil if it diverges, or if its workers share one model after all.
+    /// Times `remedy` in place of the run's algorithm. Returns nil if it diverges, or if its workers also end up
+    /// sharing one model.
     ///
-    /// Copies take time to make, and merge less often as steps get shorter. So the trial has all epochs, unless these
-    /// take more than half of the run's time.
+    /// Making the copies takes time, and they merge less often as the step size falls. So the trial runs all epochs,
+    /// but for at most half of the original run's time.
     private func trial(of remedy: Algorithm, _ run: RunPlan, _ record: RunRecord) throws -> RunRecord.Controls.Remedy? {
         var options = run.options
         options.algorithm = remedy
@@ -158,7 +160,8 @@ package struct StalenessStudy {
 
         var updatesPerSecond: Double { totals.last.map { Double($0.updates) / $0.seconds } ?? 0 }
 
-        /// The speed without the first epoch, which fills the caches, if enough updates have followed it.
+        /// The speed without the first epoch, which warms the caches. If too few updates followed that epoch, this is
+        /// the overall speed.
         var warmUpdatesPerSecond: Double {
             guard let first = totals.first, let last = totals.last, 5 * last.updates > 6 * first.updates else {
                 return updatesPerSecond

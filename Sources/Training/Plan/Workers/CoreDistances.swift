@@ -4,8 +4,8 @@ internal import Platform
 
 /// The last-level caches, memory nodes and sockets that the first N workers of a placement use.
 struct CoreDistances {
-    /// The seconds in which a cache line moves to another core: within a last-level cache, within a socket, and between sockets.
-    /// They are about those that were published for two EPYC servers.
+    /// The seconds to transfer a cache line to another core: within a last-level cache, within a socket, and between
+    /// sockets. The values approximate published measurements of two EPYC servers.
     private static let cacheSeconds = 25e-9
     private static let socketSeconds = 125e-9
     private static let remoteSeconds = 225e-9
@@ -32,7 +32,8 @@ struct CoreDistances {
     /// The worker counts that fill a cache, a node or a socket, ascending. One more worker would be further away.
     var boundaryCounts: [Int] { Set([perCache, perNode, perSocket]).sorted() }
 
-    /// The seconds to change a cache line that the farthest of N `workers` has. A worker reads it and then writes it, so it moves twice.
+    /// The seconds to modify a cache line that the most distant of N `workers` holds. The line is first read and then
+    /// written, which takes two transfers.
     func lineTransferSeconds(workers: Int) -> Double {
         2 * (workers <= perCache ? Self.cacheSeconds : workers <= perSocket ? Self.socketSeconds : Self.remoteSeconds)
     }

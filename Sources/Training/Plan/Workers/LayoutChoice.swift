@@ -5,7 +5,7 @@ internal import Kernels
 internal import Measurement
 internal import Platform
 
-/// The copies of the model in a run.
+/// Which copies of the model the workers of `hogwild` use, and why.
 struct LayoutChoice {
     enum Copies {
         case replicas(HogwildLayout, ReplicaPlan)
@@ -14,12 +14,13 @@ struct LayoutChoice {
 
     /// Nil if all workers update the model itself.
     let copies: Copies?
-    /// Why; nil if the layout was given and can be used.
+    /// The reason for this choice; nil if the user gave the layout and it can be used.
     var reason: String?
 }
 
 extension LayoutChoice {
-    /// Replicas of dense models need at least this many rows between two merges. With fewer, they move as many cache lines as a shared model.
+    /// Replicas of dense models need at least this many rows between two merges. With fewer, they cause as much cache
+    /// traffic as a shared model.
     static let fewestDenseRows = 4
 
     /// Throws if the problem or the order of the rows rules out a layout that was given.
@@ -84,7 +85,7 @@ extension LayoutChoice {
         }
     }
 
-    /// Why `auto` keeps the shared model, whatever the rows are like; nil if it need not.
+    /// A reason for `layout=auto` to use one shared model regardless of the data; nil if there is none.
     private static func reasonToShare(_ run: RunPlan, _ problem: any InPlaceProblem, on placement: Placement) -> String?
     {
         let recordsSingleUpdates =

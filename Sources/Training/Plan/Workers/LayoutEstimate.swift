@@ -1,7 +1,7 @@
 // Estimates the speed of hogwild's layouts on sparse rows. The coordinator uses it.
 //
-// The caches and sockets are those of the machine, but the times are those of a typical server. So they only shortlist the candidates
-// of a trial, and decide for jobs that are too short to pay for one.
+// The estimate uses this machine's caches and sockets, but the timings of a typical server. So it only shortlists the
+// candidates for a timing trial. It decides alone if the job is too short for a trial.
 
 internal import Datasets
 internal import Kernels
@@ -12,26 +12,28 @@ internal import Platform
 final class LayoutEstimate {
     /// Runs that take less than this many seconds gain nothing from more workers or from copies.
     static let minRunSeconds = 0.004
-    /// The rows of the sample for a run that is only checked. The check needs the approximate memory of the copies, for every seed.
+    /// The sample size when a run is only being checked. The check is repeated for every seed, and only needs the
+    /// approximate memory of the copies.
     private static let checkSampleRows = 256
     /// The seconds to fetch a cache line from memory.
     private static let memorySeconds = 100e-9
-    /// How many moves of cache lines overlap: in the step along a row, and in a merge.
+    /// How many cache line transfers are in flight at once: during the step on one row, and during a merge.
     private static let (overlapInStep, overlapInMerge) = (12.0, 6.0)
     /// The seconds to merge or copy one float that is in the cache.
     private static let floatSeconds = 2.5e-10
-    /// The seconds to give one feature of a row its number in a worker's copy.
+    /// The seconds to map one feature of a row to its index in a worker's copy.
     private static let remapSeconds = 1e-9
     /// The seconds that each worker costs the coordinator: to start its thread, and to wake it during an epoch.
     private static let (startSeconds, epochSeconds) = (30e-6, 12e-6)
     /// `stepShare` for the logistic loss and the step size `auto`.
     private static let usualStepShare = 1.0 / 16
-    /// `auto` only makes replicas that take at most this much memory, or as much as the rows.
+    /// `layout=auto` only uses replicas if they fit into this many bytes, or take no more memory than the rows.
     private static let maxReplicaBytes = 256 << 20
-    /// Copies double the memory of a model. If it exceeds the cache, they must promise this many times the speed of one model.
+    /// Copies double the memory of a model. If the model exceeds the cache, they are only used if their estimated
+    /// speed-up over a shared model is at least this.
     private static let minSpeedUpOfLargeCopies = 2.0
-    /// The merges of many replicas are damped by the length of a row. So rows must have at most this many features, and each replica
-    /// must update the average parameter this often in an epoch.
+    /// With many replicas, longer rows damp the merges more. So these limits then apply: the mean features per row, and
+    /// the updates that each replica makes to an average parameter in an epoch.
     private static let (maxFeaturesPerRow, minUpdatesPerParameter) = (16.0, 32.0)
 
     private let problem: any InPlaceProblem
@@ -40,7 +42,8 @@ final class LayoutEstimate {
     private let hasDominantClass: Bool
     /// The first step size times the curvature of a row's loss. The larger it is, the more often replicas merge.
     private let stepShare: Double
-    /// See `DampingDiscount`. With the squared loss one overshoot enlarges the next, so it gets no discount.
+    /// Step sizes above this one get a `DampingDiscount`. It is infinite for the squared loss, where each overshoot
+    /// would enlarge the next one.
     private let undiscountedStep: Double
     /// The share of the model that does not fit into a last-level cache.
     private let uncachedShare: Double
@@ -72,9 +75,9 @@ final class LayoutEstimate {
         Double(run.options.epochs) * Double(problem.rowCount) * rowSeconds(problem)
     }
 
-    /// Whether the workers of `placement` on the shared model end so soon that nothing else pays.
+    /// Whether the run on a shared model is so short that no other layout can save time.
     static func isShort(_ run: RunPlan, _ problem: any InPlaceProblem, on placement: Placement) -> Bool {
-        // The steps of several workers pass through the line of the intercept one after the other.
+        // Every step writes the cache line of the intercept, so the workers queue for it.
         let queueing =
             CoreDistances(placement).lineTransferSeconds(workers: placement.workers.count) / rowSeconds(problem)
         return serialSeconds(run, problem) * max(1, queueing) < minRunSeconds
@@ -87,7 +90,7 @@ final class LayoutEstimate {
         return !problem.hasSparseSteps || mergingSecondsPerRow(problem, workers: workers) < rowSeconds(problem)
     }
 
-    /// What merging a whole replica of a sparse model adds to the time of a row.
+    /// The seconds per row that merging a whole replica of a sparse model costs.
     private static func mergingSecondsPerRow(
         _ problem: any InPlaceProblem, workers: Int, stepShare: Double = usualStepShare
     ) -> Double {
@@ -107,7 +110,7 @@ final class LayoutEstimate {
         return frequent.features.isEmpty ? nil : frequent
     }
 
-    /// The layouts in which N `workers` learn as much as one, with the speed of their training.
+    /// The layouts in which N `workers` converge as well as one worker, each with its estimated training speed.
     func candidates(workers: Int) -> [WorkerCandidate] {
         let (shared, frequent) = (sharedSeconds(workers: workers), frequentSeconds(workers: workers))
         var seconds: [(layout: HogwildLayout, perRow: Double)] = []
@@ -123,7 +126,8 @@ final class LayoutEstimate {
         return seconds.map { WorkerCandidate(workers: workers, layout: $0.layout, rowsPerSecond: 1 / $0.perRow) }
     }
 
-    /// The candidates on `cores` cores, ascending by their workers, with the speed of the whole run.
+    /// The candidates for `cores` cores, sorted by worker count. Their speeds include the overhead of starting and
+    /// waking threads.
     func candidates(cores: Int) -> [WorkerCandidate] {
         let most = max(1, min(cores, FrequentPeriod.mostWorkers(rows: problem.rowCount)))
         let doubling = Array(sequence(first: 1) { 2 * $0 }.prefix { $0 < most })
@@ -139,7 +143,8 @@ final class LayoutEstimate {
 
     // MARK: The seconds in which N workers together train on a row
 
-    /// The seconds of one worker for a row, which finds `sharedFeatures` of its features in a model that all N `workers` change.
+    /// The seconds that one of N `workers` takes for a row, if `sharedFeatures` of the row's features are in the shared
+    /// model.
     private func stepSeconds(sharedFeatures: Double, workers: Int) -> Double {
         let lines = Double(sample.source.tables.lines)
         // The rarest features come from memory, whichever worker has changed them last.
@@ -157,30 +162,31 @@ final class LayoutEstimate {
 
     private func sharedSeconds(workers: Int) -> Double {
         let parallel = stepSeconds(sharedFeatures: sample.featuresPerRow, workers: workers) / Double(workers)
-        // Steps pass through the line of the most frequent feature one after the other.
+        // The workers queue for the cache line of the most frequent feature, which limits the speed.
         return workers == 1
             ? parallel : max(parallel, sample.largestShare * distances.lineTransferSeconds(workers: workers))
     }
 
-    /// Nil if no feature is frequent.
+    /// The seconds per row with `layout=frequent`; nil if no feature is frequent.
     private func frequentSeconds(workers: Int) -> Double? {
         let period = period(workers: workers)
         let (frequent, rarePerRow) = sample.split(period: period.typicalRows)
         guard frequent > 0 else { return nil }
         let rows = Double(period.rows(atShareOfFirstStep: 0.5))
         let merging = Double(frequent * sample.source.tables.width) * mergeSeconds(workers: workers) / rows
-        // The features of all rows are renamed once, and the whole model is copied after each epoch.
+        // The features of all rows are remapped once, and the whole model is copied after each epoch.
         let remapping = Self.remapSeconds * sample.featuresPerRow / Double(max(1, epochs))
         let settling = Self.floatSeconds * Double(problem.parameterCount) / Double(max(1, problem.rowCount))
         let step = stepSeconds(sharedFeatures: rarePerRow, workers: workers)
         let parallel = (step + merging + remapping + settling) / Double(workers)
-        // Merges pass through each line of the common copy one after the other.
+        // Merges queue for each cache line of the shared copy, which limits the speed.
         return max(parallel, distances.lineTransferSeconds(workers: workers) / rows)
     }
 
-    /// Nil if replicas would cost too much, or would learn less than one worker.
+    /// The seconds per row with one replica per core; nil if replicas would cost too much, or converge worse than one
+    /// worker.
     private func replicaSeconds(workers: Int) -> Double? {
-        // Replicas have no common weight along the mean row, so they learn less from rare labels.
+        // Replicas do not share a weight for the direction of the mean row, so they learn rare labels poorly.
         guard !hasDominantClass, Self.suitsReplicas(problem, workers: workers) else { return nil }
         let merging = Self.mergingSecondsPerRow(problem, workers: workers, stepShare: stepShare)
         if workers > MergePeriod.fewReplicas {
@@ -190,7 +196,7 @@ final class LayoutEstimate {
                 updates >= Self.minUpdatesPerParameter
             else { return nil }
         }
-        // A merge also moves the lines of the copy that it is merged into.
+        // A merge also transfers the cache lines of the copy that it writes to.
         return (Self.rowSeconds(problem) + merging * mergeSeconds(workers: workers) / Self.floatSeconds)
             / Double(workers)
     }

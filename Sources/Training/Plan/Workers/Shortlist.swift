@@ -5,27 +5,30 @@ struct WorkerCandidate: Equatable {
     let workers: Int
     /// Nil if the algorithm has no layout to choose.
     var layout: HogwildLayout?
-    /// As estimated or as timed; 0 if it is unknown.
+    /// The estimated or measured speed; 0 if it is unknown.
     var rowsPerSecond = 0.0
 }
 
-/// The candidates that a trial may time. It times the `starts`, and then changes the worker count of the winner for as long as that helps.
+/// The candidates for a timing trial. The trial times `starts` first, and then tries the worker counts next to the
+/// winner until none is better.
 struct Shortlist {
-    /// The factor by which more workers must be faster. Their gradients are staler, and other programs lose the cores.
+    /// A larger worker count is only chosen if it is faster by this factor. More workers have staler gradients, and
+    /// take cores from other programs.
     static let minSpeedUp = 1.15
-    /// The factor by which an estimate may be too low. Candidates that are even slower by their estimate are not timed.
+    /// The factor by which an estimate may be wrong. A candidate is not timed if its estimate trails the best one by
+    /// more.
     private static let estimateError = 4.0
-    /// Without an estimate, each count has at most this many times the workers of the one before it.
+    /// Without an estimate, consecutive worker counts differ by about this factor at most.
     private static let maxGrowthFactor = 8
 
-    /// Ascending by their workers.
+    /// Sorted by worker count.
     let candidates: [WorkerCandidate]
     let starts: [WorkerCandidate]
-    /// The promising candidate with the most workers, which is timed last. A few workers beyond a cache can be slower than
-    /// a full cache, and many faster again.
+    /// The promising candidate with the most workers. It is always timed, because the speed can drop just beyond one
+    /// cache and rise again with many more workers.
     private var largest: WorkerCandidate?
 
-    /// Starts with the best count of each layout. `estimated` is ascending by its workers.
+    /// Starts with the best worker count of each layout. `estimated` must be sorted by worker count.
     init(estimated: [WorkerCandidate]) {
         let least = (estimated.map(\.rowsPerSecond).max() ?? 0) / Self.estimateError
         let promising = estimated.filter { $0.rowsPerSecond >= least }
@@ -47,7 +50,8 @@ struct Shortlist {
         starts = [candidates[0]]
     }
 
-    /// The fastest candidate among those with the fewest workers that no other is clearly faster than.
+    /// Among the candidates within `minSpeedUp` of the best speed, returns the one with the fewest workers. Speed
+    /// breaks ties.
     static func winner(_ speeds: [WorkerCandidate]) -> WorkerCandidate? {
         let best = speeds.map(\.rowsPerSecond).max() ?? 0
         return speeds.filter { minSpeedUp * $0.rowsPerSecond >= best }.min {

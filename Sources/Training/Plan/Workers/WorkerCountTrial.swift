@@ -4,13 +4,14 @@ internal import Datasets
 package import Measurement
 package import Platform
 
-/// Times a few worker counts on the run's problem. For `hogwild` on sparse rows it times layouts, too. An estimate then
-/// shortlists the candidates, and decides alone if the job is too short to pay for a trial.
+/// Times a few worker counts on the run's problem. For `hogwild` on sparse rows it also times layouts, which an
+/// estimate shortlists first. If the job is too short for a trial, the estimate decides alone.
 package struct WorkerCountTrial {
     /// Returns the rows per second of N `workers` in a layout, or nil if they cannot run.
     package typealias Timing = @Sendable (_ workers: Int, _ layout: String?) -> Double?
 
-    /// The shortest run that pays for a trial of layouts. Each candidate takes several milliseconds, also to start its threads and fill its copies.
+    /// Shorter runs get no trial of layouts. Timing one candidate takes several milliseconds, including the start of
+    /// its threads and the filling of its copies.
     private static let minRunSeconds = 0.1
 
     /// The problem and the options as they were given.
@@ -25,7 +26,8 @@ package struct WorkerCountTrial {
     /// Replaces the clock in tests.
     package var timing: Timing?
 
-    /// Nil if the algorithm keeps one worker for each of the `cores`. `place` places a number of workers.
+    /// Returns nil if the algorithm needs no trial and always uses one worker per core. `place` returns the placement
+    /// for a worker count.
     package init?(
         for problem: any MinibatchProblem, options: TrainingOptions, cores: Int,
         place: @escaping (Int) throws(InputError) -> Placement
@@ -45,7 +47,7 @@ package struct WorkerCountTrial {
         (original, self.options) = (problem, options)
     }
 
-    /// Whether a run that has these estimates is long enough to pay for a trial.
+    /// Whether a run with these estimated speeds takes long enough to justify a trial.
     package static func isWorthwhile(
         after estimates: [RunRecord.WorkerChoice.Trial], rows: Int, _ options: TrainingOptions
     )
@@ -55,7 +57,8 @@ package struct WorkerCountTrial {
         return min(Double(options.epochs) * Double(rows) / best, options.maxSeconds ?? .infinity) >= minRunSeconds
     }
 
-    /// The fastest number of workers. Without `timesLayouts`, an estimate decides if there is one.
+    /// Returns the fastest number of workers. If `timesLayouts` is false and an estimate is available, no trial is
+    /// made.
     package func choose(timesLayouts: Bool) throws(InputError) -> RunRecord.WorkerChoice {
         if LayoutEstimate.serialSeconds(plan, problem) < LayoutEstimate.minRunSeconds {
             return RunRecord.WorkerChoice(workers: 1, cores: cores, trial: [], trialSeconds: 0)
@@ -94,7 +97,7 @@ package struct WorkerCountTrial {
         }
     }
 
-    /// Times candidates for a run of about `runSeconds`. Those that do not fit into memory are left out.
+    /// Times the candidates for a run of about `runSeconds`. Candidates that do not fit into memory are skipped.
     private func time(_ shortlist: Shortlist, runSeconds: Double) -> [WorkerCandidate] {
         shortlist.search { candidate in
             if let timing { return timing(candidate.workers, candidate.layout?.rawValue) }
@@ -125,7 +128,8 @@ package struct WorkerCountTrial {
         for epoch in 0..<3 {
             let prepared = try trainer.prepare(epoch: epoch, stepSize: stepSize.during(epoch: 0))
             if epoch == 0 { preparing = prepared }
-            // A few replicas merge often while steps are long, so the first epoch is slower than most.
+            // With few replicas, large steps cause frequent merges. So this uses the step size from the middle of the
+            // run, which is more typical than the first.
             let segment = Segment(
                 index: 0, count: 1, stepSize: (trainer.ownStep?.size ?? stepSize).during(epoch: epochs / 2),
                 deadline: monotonicNanoseconds(in: passSeconds), stop: stop)
@@ -134,7 +138,7 @@ package struct WorkerCountTrial {
             if trainer.rowsDone > before { rowSeconds = min(rowSeconds, taken / Double(trainer.rowsDone - before)) }
             settling = min(settling, trainer.settlingSeconds)
         }
-        // The run fills its copies once, and settles them after each epoch. A pass has to do both for a few rows.
+        // Extrapolate to the whole run, which fills its copies once and merges them into the model after each epoch.
         return rows / max(1e-9, preparing + Double(epochs) * settling + rows * rowSeconds)
     }
 }
