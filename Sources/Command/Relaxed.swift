@@ -29,6 +29,10 @@ package func runCommandLine(_ words: [String]) -> Int32 {
 struct Relaxed: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "relaxed", abstract: "Train with asynchronous SGD, and measure how stale its gradients are.",
+        discussion: """
+            Start with `relaxed staleness` or `relaxed train`. Both use bundled data if you name no file. "The book" is \
+            Distributed Learning Systems with First-order Methods, by Liu and Zhang.
+            """,
         version: RunEnvironment.version,
         subcommands: [
             SurveyCommand.self, StalenessCommand.self, TrainCommand.self, PredictCommand.self, AdviseCommand.self,

@@ -24,10 +24,10 @@ public final class ClockSection: OptionSection {
 
     public let latency = time(
         .latency, "Network latency, added to the transfer time of each message. Default: 50us.", networked,
-        OptionTraits(rareVerbs: [.staleness], help: [.train: "Time added to each message. Default: 50us."]))
+        OptionTraits(rareVerbs: [.staleness], help: [.train: "Latency of the modelled network. Default: 50us."]))
 
     public let bandwidth = text(
-        .bandwidth, "rate", "Bandwidth per port, such as 1GB/s. Default: 10Gbps.",
+        .bandwidth, "rate", "Bandwidth of each worker's port in the modelled network, such as 1GB/s. Default: 10Gbps.",
         networked, example: "1Gbps")
 
     public let compute = time(
@@ -54,7 +54,10 @@ public final class ClockSection: OptionSection {
         [.train, .staleness, .theory, .advise, .benchCollectives],
         OptionTraits(
             rareVerbs: [.staleness, .theory, .advise, .benchCollectives],
-            help: [.train: "Slow workers: constant:0:10 (worker 0 takes 10 times as long), lognormal:0.5 and others."]),
+            help: [
+                .train:
+                    "Make workers slow, such as constant:0:10 (worker 0 takes 10 times as long) or, on a modelled clock, lognormal:0.5."
+            ]),
         example: "lognormal:0.5")
 
     public let codecTime = text(
@@ -66,7 +69,7 @@ public final class ClockSection: OptionSection {
 
     public let asParameters = count(
         .asParameters, in: 1...1_000_000_000_000,
-        "Charge messages on a modelled clock as if the model had this many parameters, such as 25M.",
+        "On a modelled clock, let messages take as long as if the model had this many parameters, such as 25M.",
         [.train, .staleness, .advise], OptionTraits(rare: true))
 
     public let network = file(
@@ -80,7 +83,8 @@ public final class ClockSection: OptionSection {
         OptionTraits(
             rareVerbs: [.staleness, .theory, .advise], soughtAs: ["links", "groups", "uplink", "sites"],
             help: [
-                .train: "Unequal links, with lines such as `group 0-7`, `within 50us 10Gbps` and `between 1ms 1Gbps`."
+                .train:
+                    "A file that describes links of unequal speed, with lines such as `group 0-7`, `within 50us 10Gbps` and `between 1ms 1Gbps`."
             ]))
 
     public let overlap = flag(

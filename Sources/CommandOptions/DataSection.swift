@@ -12,7 +12,9 @@ public final class DataSection: OptionSection {
     public let test = file(
         .test, "Test rows, for measuring loss and accuracy.", tested, OptionTraits(refusals: untested))
 
-    public let log = file(.log, "Read another program's updates or delays; train nothing.", [.staleness])
+    public let log = file(
+        .log, "Train nothing, and read the updates or delays that another program has logged in this file.",
+        [.staleness])
 
     public let label = text(
         .label, "where",

@@ -37,7 +37,7 @@ public final class ExchangeSection: OptionSection {
     public let byzantine = text(
         .byzantine, "count:attack",
         """
-        How many workers lie, and how, such as 2:sign-flip. Attacks: sign-flip[:FACTOR], gaussian[:DEVIATION], zero, \
+        The number of Byzantine workers and their attack, such as 2:sign-flip. Attacks: sign-flip[:FACTOR], gaussian[:DEVIATION], zero, \
         little-is-enough[:Z] or label-flip.
         """, .training, OptionTraits(rare: true, soughtAs: ["malicious", "attack"]), example: "1:sign-flip")
 

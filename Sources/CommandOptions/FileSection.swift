@@ -11,7 +11,7 @@ public final class FileSection: OptionSection {
 
     public let modelIn = file(
         .modelIn,
-        "Continue this saved model, which keeps all that it knows. Options that describe the model default to its properties.",
+        "Continue training this saved model. It keeps its features and classes. Options that describe the model default to its properties.",
         [.train],
         OptionTraits(rare: true, soughtAs: ["load", "checkpoint"]))
 
@@ -50,7 +50,7 @@ public final class FileSection: OptionSection {
     public let svg = file(
         .svg,
         """
-        Draw the timeline as SVG, or as PDF or PNG if the name ends so; for topology, the graph. train and bench \
+        Draw the timeline as SVG, or as PDF or PNG if the name ends in .pdf or .png. topology draws the graph. train and bench \
         collectives draw the first 300 events.
         """,
         [.train, .simulate, .topology, .benchCollectives], OptionTraits(rare: true, soughtAs: ["plot", "draw"]))

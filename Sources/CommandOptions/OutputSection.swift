@@ -2,6 +2,8 @@
 
 import Platform
 
+private let generated = "Write the rows to this file. Default: standard output."
+
 public final class OutputSection: OptionSection {
     public let title = "Output"
 
@@ -10,7 +12,7 @@ public final class OutputSection: OptionSection {
         Set(Verb.allCases).subtracting([.report, .dataConvert]).subtracting(Set<Verb>.generators),
         OptionTraits(
             soughtAs: ["output", "out", "save-json", "log"],
-            help: [.survey: "The record. Default: the name of the page, with .json."]))
+            help: [.survey: "The file for the JSON record. Default: the name of the page, with .json."]))
 
     public let resume = flag(
         "resume",
@@ -39,7 +41,10 @@ public final class OutputSection: OptionSection {
         OptionTraits(
             rareVerbs: [.theory, .simulate], soughtAs: ["output"],
             help: [
-                .survey: "The page. Default: survey.html.",
+                .survey: "The file for the HTML page. Default: survey.html.",
+                .report:
+                    "The file for the page or the figure; - is standard output. Default for the page: report.html.",
+                .generateSparse: generated, .generateQuadratic: generated, .generateRatings: generated,
                 .theory: "The file for --figure: .svg, .pdf, .png or .csv. Default: descent.svg.",
                 .simulate: "The file for --figure. Default: machines.svg.",
             ]))

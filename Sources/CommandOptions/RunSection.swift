@@ -7,15 +7,22 @@ private let onePerCore = "N, the number of workers. Default: one per core."
 private let threads = "The number of threads. Default: by the size of the file."
 private let eight = "N, the number of workers. Default: 8."
 private let algorithms = """
-    From `relaxed algorithms`, each with its own options: sgd,csgd:codec=qsgd:levels=4,bucket=64,epochs=2. Default:\u{20}
+    One algorithm, or several to compare, such as asgd,hogwild. `relaxed algorithms` lists them. Settings and options \
+    for one algorithm follow its name and a colon: dsgd:topology=torus,epochs=2. Default:\u{20}
     """
-private let gamma = "gamma: a number, auto, pilot, theory, or a schedule such as 0.1/t. Default: "
-private let swept = "Run with each value of an option or setting; can be repeated. Short form: --step-size 0.01,0.1."
+private let gamma = """
+    The step size (learning rate): a number, a schedule such as 0.1/t, auto (estimated from the data), pilot (found by \
+    short trial runs) or theory (from the book's theorems). Default:\u{20}
+    """
+private let swept = """
+    Make a run for each value of an option or setting, such as l2=0,0.01. Several sweeps make a grid. Some options \
+    take a list directly: --step-size 0.01,0.1.
+    """
 private let shortened = "Make fewer iterations, so that all sizes together take about this long at most."
-private let repeated = "Repeat with this many seeds, or a list: 1,2,7."
+private let repeated = "Repeat each run with this many seeds, or with the seeds of a list such as 1,2,7."
 private let roundsOfSweep = """
-    Repeat the whole sweep this many times, at most 1000; -n and -w count in each. `bench compare` uses the spread of \
-    the rounds. Default: 5; with -n or --clock, 1.
+    Repeat the whole sweep this many times, at most 1000. -n and -w apply to each round. `bench compare` estimates the \
+    noise from the rounds. Default: 5; with -n or --clock, 1.
     """
 
 public final class RunSection: OptionSection {
@@ -49,12 +56,13 @@ public final class RunSection: OptionSection {
         OptionTraits(
             otherNames: ["threads"], soughtAs: ["jobs", "np", "num-workers", "processes", "cores"],
             help: [
-                .train: "N, or all: one per core. Default: chosen for the job.",
-                .machine: onePerCore, .survey: "The most workers. Default: one per core.",
+                .train: "N, the number of workers, or all for one per core. Default: chosen for the job.",
+                .machine: onePerCore, .survey: "The largest number of workers. Default: one per core.",
                 .benchCollectives:
-                    "N, or several: 2-16 means 2, 4, 8 and 16. Default: one per core; on the virtual clock, 8.",
-                .staleness: "N, or several: 1-8 means 1, 2, 4 and 8. Default: 1, 2, 4 and so on, and all cores.",
-                .advise: "N, or several: 2-16 means 2, 4, 8 and 16. Default: 8.",
+                    "N, the number of workers, or a range: 2-16 means 2, 4, 8 and 16. Default: one per core; on the virtual clock, 8.",
+                .staleness:
+                    "N, the number of workers, or a range: 1-8 means 1, 2, 4 and 8. Default: 1, 2, 4 and so on, up to all cores.",
+                .advise: "N, the number of workers, or a range: 2-16 means 2, 4, 8 and 16. Default: 8.",
                 .theory: eight, .topology: eight, .generateQuadratic: eight, .simulate: "N, the number of workers.",
                 .predict: threads,
                 .dataInfo: threads,
@@ -79,7 +87,8 @@ public final class RunSection: OptionSection {
         OptionTraits(rare: true, help: [.benchCollectives: roundsOfSweep, .benchMailboxes: roundsOfSweep]))
 
     public let steps = count(
-        "steps", "T: end after T minibatches for each worker on average, N T in all, instead of --epochs.", .training,
+        "steps", "End when the workers have computed this many minibatches each, on average. It replaces --epochs.",
+        .training,
         OptionTraits(rare: true, soughtAs: ["max-steps"]))
 
     public let batchSize = count(
@@ -88,8 +97,8 @@ public final class RunSection: OptionSection {
         OptionTraits(
             soughtAs: ["batch", "minibatch", "minibatch-size"],
             help: [
-                .train: "B, rows per minibatch. Default: by data and algorithm.",
-                .staleness: "B, rows per minibatch. Default: 64; asgd, hogwild: 1.",
+                .train: "B, the rows in a worker's minibatch. Default: depends on the data and the algorithm.",
+                .staleness: "B, the rows in a worker's minibatch. Default: 64, but 1 for asgd, hogwild and the like.",
                 .theory: "B, the rows in a worker's minibatch. Default: 64.",
                 .advise: "B, the rows in a worker's minibatch. Default: 64.",
             ]))
@@ -102,7 +111,7 @@ public final class RunSection: OptionSection {
         """, .training,
         OptionTraits(
             otherNames: ["lr", "learning-rate"], soughtAs: ["gamma", "eta", "step"],
-            help: [.train: gamma + "pilot; with --algorithm, auto.", .staleness: gamma + "auto."]),
+            help: [.train: gamma + "pilot, but auto if you name an --algorithm.", .staleness: gamma + "auto."]),
         example: "0.1")
 
     public let seed = CommandOptions.seed(
@@ -129,7 +138,11 @@ public final class RunSection: OptionSection {
         example: "epochs=1,2")
 
     public let tune = search(
-        "tune", "step-size[:trials=K,by=held-out]: compare fairly.", .training,
+        "tune",
+        """
+        --tune step-size searches for the best step size of each algorithm, so that they are compared fairly. \
+        step-size:trials=K makes K trials, and step-size:by=held-out judges them on held-out rows.
+        """, .training,
         OptionTraits(soughtAs: ["search", "lr-find"]))
 
     public let withTrain = flag(
@@ -166,7 +179,8 @@ public final class RunSection: OptionSection {
             help: [.benchCodecs: shortened, .benchCollectives: shortened]), in: 1e-9...1e9)
 
     public let earlyStop = count(
-        .earlyStop, "Stop when the test loss has not improved for N evaluations, and keep the best model.", .training,
+        .earlyStop, "Stop when the test loss has not improved for this many evaluations, and keep the best model.",
+        .training,
         OptionTraits(rare: true, soughtAs: ["patience", "early-stopping"]))
 
     public let order = choice(
@@ -188,18 +202,21 @@ public final class RunSection: OptionSection {
         """, .training.union([.theory]),
         OptionTraits(
             rareVerbs: [.staleness, .theory],
-            help: [.train: "Each worker's rows: iid, sorted, dirichlet:0.1, by:COLUMN and others."]), example: "iid")
+            help: [
+                .train:
+                    "How the rows are divided among the workers, such as iid (at random), sorted (by label), dirichlet:0.1 or by:COLUMN."
+            ]), example: "iid")
 
     public let optimizer = text(
         .optimizer, "name",
         """
         How a worker or server steps along a gradient, such as sgd, nesterov, adam or adamw:beta2=0.95. With adam and \
-        adamw, --step-size auto is 0.001. Default: sgd; for a network, the pilot may add momentum.
+        adamw, --step-size auto is 0.001. Default: sgd; for a neural network, the pilot may add momentum.
         """, .training, OptionTraits(rare: true), example: "sgd", takesHyphens: false)
 
     public let outerOptimizer = text(
         "outer-optimizer", "name",
-        "The optimizer of the outer step of diloco, fedavg and their relatives: their setting outer.",
+        "The optimizer of the outer step in diloco, fedavg and their relatives. It is the same as their setting outer.",
         .training, OptionTraits(rare: true), example: "adam", takesHyphens: false)
 
     public let momentum = number(
@@ -268,7 +285,7 @@ public final class RunSection: OptionSection {
         """
         How to pin workers: physical-first, compact, scatter, spread (over the L3 caches), none, CPUs such as 0-3,8, or \
         a distance: smt-siblings, one-l3, across-l3s, across-nodes or across-sockets. In train, staleness, bench \
-        collectives and bench mailboxes, `distances` compares all that the machine has. Default: physical-first; with \
+        collectives and bench mailboxes, `distances` compares all distances that the machine has. Default: physical-first; with \
         --clock mpi, none.
         """,
         .training.union(Set<Verb>.benchmarks).union([.machine]),

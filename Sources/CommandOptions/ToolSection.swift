@@ -68,7 +68,10 @@ public final class ToolSection: OptionSection {
     // For `relaxed advise` and `relaxed data generate quadratic`.
     public let parameters = count(
         "parameters", in: 1...1_000_000_000_000, "d, the number of model parameters, such as 25M.",
-        [.advise, .generateQuadratic], OptionTraits(soughtAs: ["params", "model-size"]))
+        [.advise, .generateQuadratic],
+        OptionTraits(
+            soughtAs: ["params", "model-size"],
+            help: [.generateQuadratic: "d, the number of model parameters. Default: 16."]))
     public let runs = count(
         "runs", in: 0...100, "Number of best candidates to train on the modelled network. Default: 3.", [.advise],
         OptionTraits(rare: true))
@@ -120,7 +123,7 @@ public final class ToolSection: OptionSection {
 
     public let size = text(
         "size", "length",
-        "The width of --figure on paper, such as 3.3in or 8.4cm, or both sides, such as 3.3inx4in. Text then has 7.5 points.",
+        "The width of --figure on paper, such as 3.3in or 8.4cm, or both sides, such as 3.3inx4in. The text is then set in 7.5 points.",
         [.report], OptionTraits(soughtAs: ["width", "height", "figsize", "font-size"]), example: "3.3in")
 
     // For `relaxed survey`.
@@ -133,7 +136,8 @@ public final class ToolSection: OptionSection {
         "machine-root", "Show another machine, from a folder with copies of its /sys, /proc and control groups.",
         [.machine])
     public let measureLatency = flag(
-        "measure-latency", "Measure the time of a cache line between the CPUs of all pairs of workers.", [.machine],
+        "measure-latency", "For each pair of workers, measure how long a cache line takes to pass between their CPUs.",
+        [.machine],
         OptionTraits(soughtAs: ["latency"]))
 
     // For `relaxed bench compare`.

@@ -18,12 +18,13 @@ import Training
 struct AdviseCommand: VerbCommand {
     static let verb = Verb.advise
     static let configuration = described(
-        "Recommend how to train on a given network, and with which relaxation.", usage: "[DATA] [OPTIONS]",
+        "Recommend an algorithm for a given network.", usage: "[DATA] [OPTIONS]",
         "--parameters D --compute TIME [OPTIONS]",
         more: """
-            With --parameters, it compares the time per iteration, in tiers. With data, it also trains in virtual \
-            time until a target loss. With ranges such as --bandwidth 100Mbps-100Gbps or --workers 2-1024, it \
-            shows where each relaxation wins.
+            It compares synchronous SGD with its relaxations: compression, gossip, asynchrony and local steps. With \
+            --parameters, it compares only the time per iteration, and gives advice for each tier: exact gradients, \
+            compressed gradients and local steps. With data, it also trains in virtual time until a target loss. With \
+            ranges such as --bandwidth 100Mbps-100Gbps or --workers 2-1024, it shows where each relaxation wins.
             """)
 
     @Argument(help: .init("Data file, as for `relaxed train`. Default: flights.", valueName: "data"))

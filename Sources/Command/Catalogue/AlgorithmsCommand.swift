@@ -96,22 +96,32 @@ struct CatalogueEntry: JSONRecord {
 
     private static let symbols = [
         ("x", "x: model"), ("x_n", "x_n: model of worker n"), ("x_read", "x_read: model that a worker read"),
-        ("X", "X, G: all models and gradients, as columns"), ("g(", "g: gradient"), ("g_", "g_n: gradient of worker n"),
-        ("gamma", "gamma: step size"), ("W", "W: mixing matrix"), ("Q", "Q: codec"),
+        ("X", "X, G: all models and gradients, as columns"), ("g(", "g: gradient"),
+        ("g_n", "g_n: gradient of worker n"),
+        ("g_j", "g_j: gradient of worker j"), ("g_i", "g_i: gradient of row i"), ("gamma", "gamma: step size"),
+        ("N", "N: number of workers"), ("tau", "tau: staleness"), ("W", "W: mixing matrix"), ("Q", "Q: codec"),
     ]
 
+    /// Explains the symbols of an update rule, except those that the rule explains itself.
+    private static func legend(of rule: String) -> String {
+        symbols.filter { rule.contains($0.0) && !rule.contains("where \($0.0) ") }.map(\.1).joined(separator: "; ")
+    }
+
+    /// The source in words, such as `book: 4.1; Niu et al. 2011`.
+    private var source: String {
+        section.first?.isNumber == true || section.hasPrefix("eq.") ? "book: \(section)" : section
+    }
+
     private var text: String {
-        var lines = ["\(name): \(summary) (\(section))"]
-        if let rule {
-            lines += [
-                "", "update: \(rule)", Self.symbols.filter { rule.contains($0.0) }.map(\.1).joined(separator: "; "),
-            ]
-        }
+        var lines = ["\(name): \(summary) (\(source))"]
+        if let rule { lines += ["", "update: \(rule)", Self.legend(of: rule)] }
         if !settings.isEmpty {
-            lines += ["", "Settings, such as \(name):\(settings[0].key)=\(settings[0].standard ?? "...")"]
+            lines += [
+                "", "Settings follow the name, as in \(name):\(settings[0].key)=\(settings[0].standard ?? "...")",
+            ]
             lines += settings.map { "\($0.key): \($0.summary)" + ($0.standard.map { ". Default: \($0)" } ?? "") }
         }
-        if !options.isEmpty { lines += ["", "options: " + options.joined(separator: " ")] }
+        if !options.isEmpty { lines += ["", "options besides the common ones: " + options.joined(separator: " ")] }
         return (lines + ["", "example: \(example)"]).joined(separator: "\n").replacing("`", with: "").wrapped()
     }
 }

@@ -13,7 +13,7 @@ struct SimulateCommand: VerbCommand {
         "Simulate messages on the modelled network, and show when each one travels.",
         usage: "--pattern NAME --workers N --megabytes S [OPTIONS]", "--events FILE [OPTIONS]",
         more: """
-            Nothing is trained. The network is the switch model of section 1.3. The makespan is the total time: for \
+            Nothing is trained. The network is the switch model of the book's section 1.3. The makespan is the total time: for \
             parameter-server, until all workers have the final model; for asgd, from the first pull to the last push.
             """)
 

@@ -15,9 +15,12 @@ struct StalenessCommand: VerbCommand {
     static let configuration = described(
         "Measure how stale gradients are, by algorithm and number of workers.",
         usage: "[DATA] [OPTIONS] [@FILE of options]",
-        more: "With too few cores, workers take turns.")
+        more: """
+            The staleness tau of a gradient is the number of updates that the model received between the worker's read \
+            and its write. If there are more workers than cores, they take turns, and tau is not that of N real cores.
+            """)
 
-    @Argument(help: .init("Data file, as for `relaxed train`. Default: flights.", valueName: "data"))
+    @Argument(help: .init("Data file, as for `relaxed train`. Default: the bundled flights.", valueName: "data"))
     var data: String?
 
     @OptionGroup var arguments: VerbArguments<Self>

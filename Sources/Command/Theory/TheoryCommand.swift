@@ -18,9 +18,10 @@ import Training
 struct TheoryCommand: VerbCommand {
     static let verb = Verb.theory
     static let configuration = described(
-        "Measure L, sigma and varsigma of a problem, and apply the book's theorems.", usage: "[DATA] [OPTIONS]",
+        "Measure the constants of a problem, and apply the book's convergence theorems.", usage: "[DATA] [OPTIONS]",
         more: """
-            It measures the constants at the start and at the end of a gradient descent, and uses the \
+            L is the Lipschitz constant of the gradient, sigma^2 the variance of the rows' gradients, and varsigma^2 the \
+            variance between the workers' gradients. It measures them at the start and at the end of a gradient descent, and uses the \
             larger value. The iterations are an upper bound: training usually needs far fewer.
             """)
 

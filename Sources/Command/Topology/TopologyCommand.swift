@@ -12,7 +12,8 @@ import Training
 struct TopologyCommand: VerbCommand {
     static let verb = Verb.topology
     static let configuration = described(
-        "Show a communication graph: W, its eigenvalues, and the time of a round.", usage: "[GRAPH] [OPTIONS]",
+        "Show a graph for gossip: its mixing matrix W, its eigenvalues, and the time of a round.",
+        usage: "[GRAPH] [OPTIONS]",
         more: """
             Without GRAPH, it compares all graphs for N workers. rho is the second-largest modulus of the eigenvalues of \
             W: in each round, the models' deviation from their mean shrinks at least by this factor. If W changes from \

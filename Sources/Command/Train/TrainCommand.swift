@@ -16,6 +16,7 @@ struct TrainCommand: VerbCommand {
     static let configuration = described(
         "Train a model, and measure how stale the gradients were.", usage: "[DATA] [OPTIONS] [@FILE of options]",
         more: """
+            Examples:
             relaxed train houses.csv --label price --hold-out 5 --model-out model
             relaxed train --algorithm asgd,dsgd --workers 16 --clock virtual --compute 1ms
 
@@ -24,7 +25,7 @@ struct TrainCommand: VerbCommand {
 
     @Argument(
         help: .init(
-            "LIBSVM, CSV, IDX, NPY, NPZ. Default: bundled flights.",
+            "The training rows, as a LIBSVM, CSV, IDX, NPY or NPZ file. Default: the bundled data on late flights.",
             valueName: "data"))
     var data: String?
 

@@ -21,8 +21,8 @@ public struct DelayCompensatedASGD: GradientServerAlgorithm, StatefulAlgorithm {
         section: "4; Zheng et al. 2017", theorem: .asynchrony,
         settings: [
             SettingFacts("lambda", default: "2", "strength of the correction"),
-            SettingFacts("limit", default: "yes", "`no` lets the correction overshoot, as in the paper"),
-            SettingFacts("adaptive", default: "no", "`yes` divides lambda by the root mean square of g"),
+            SettingFacts("limit", default: "yes", "with `no`, the correction may overshoot, as in the paper"),
+            SettingFacts("adaptive", default: "no", "with `yes`, lambda is divided by the root mean square of g"),
             DelayedStep.setting,
         ], options: Set<AlgorithmOption>.optimizer.union([.recordOrder])
     ).with(rule: "g = g(x_read); x -= gamma (g + lambda g g (x - x_read)), element by element")

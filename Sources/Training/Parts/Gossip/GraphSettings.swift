@@ -10,7 +10,8 @@ public import SwitchModel
 public struct GraphSettings: Sendable {
     /// The setting `topology`. Algorithms with weights of their own have no other setting of the graph.
     public static let graphFacts = SettingFacts(
-        "topology", default: "ring", "graph of the workers, one of `relaxed topology`, such as `torus:rows=4`")
+        "topology", default: "ring", "graph of the workers, such as `torus:rows=4`; `relaxed topology` lists the graphs"
+    )
 
     public static let facts = [
         graphFacts,
@@ -19,7 +20,8 @@ public struct GraphSettings: Sendable {
             "`uniform`, `metropolis`, `lazy`, `fastest` or `standard` "
                 + "(the graph's own, or uniform if regular, metropolis if not)"
         ),
-        SettingFacts("anyway", default: "no", "`yes` allows graphs with rho = 1, on which models never agree"),
+        SettingFacts(
+            "anyway", default: "no", "with `yes`, the run accepts a graph on which the models never agree (rho = 1)"),
     ]
 
     public let mixing: Mixing

@@ -10,7 +10,7 @@ public import Platform
 public struct DelayedStep: Sendable {
     public static let setting = SettingFacts(
         "step", default: "constant",
-        "factor on the step size at staleness tau: `delay-adaptive` N / max(N, tau), `inverse` 1 / (1 + tau), `table:FILE` with lines tau,factor"
+        "scales the step size by the staleness tau. `delay-adaptive` multiplies it by N / max(N, tau), `inverse` by 1 / (1 + tau), and `table:FILE` reads lines of tau,factor"
     )
 
     private enum Law: Sendable {

@@ -15,7 +15,7 @@ struct ModelServers: Sendable {
             "pipelined", default: "1",
             "gradients that a worker may have in flight; above 1, it does not wait for its pushes"),
         SettingFacts(
-            "atomic", default: "yes", "`no`: a push is applied, and the model is read, piece by piece"),
+            "atomic", default: "yes", "with `no`, workers read and update the model piece by piece"),
         SettingFacts("pieces", default: nil, "with `atomic=no`: pieces of each server's chunk. Default: 8"),
         SettingFacts(
             "lock", default: "fifo",

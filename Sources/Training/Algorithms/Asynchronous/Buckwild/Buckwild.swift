@@ -14,7 +14,7 @@ public struct Buckwild: SharedAlgorithm, AdjustsAutomaticStep {
             SettingFacts("bits", default: "8", "bits per parameter: 8 or 16"),
             SettingFacts(
                 "rounding", default: nil,
-                "`drawn`: stochastic (default for 16 bits), or `carried`: each worker adds the remainder to its next update (default for 8)"
+                "`drawn` rounds at random; with `carried`, each worker adds the remainder to its next update. Default: `carried` for 8 bits, `drawn` for 16"
             ),
         ], options: [.stalenessEvery], isRacing: true, automaticStep: .forRows, batchSize: 1, order: .shuffleOnce,
         stepSize: StepSize(nil, decay: 0.3)

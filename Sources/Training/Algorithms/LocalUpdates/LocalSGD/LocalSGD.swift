@@ -21,7 +21,8 @@ public struct LocalSGD: StatefulAlgorithm {
             SettingFacts(
                 "period", default: "8", "H, steps between two averages; `adaptive` shortens H as the gradient shrinks"),
             SettingFacts("first", default: nil, "with `period=adaptive`: the first H. Default: 32"),
-            SettingFacts("participants", default: "1", "share of the workers, drawn for each period, that compute"),
+            SettingFacts(
+                "participants", default: "1", "share of the workers that compute; they are drawn anew for each period"),
         ],
         options: Set<AlgorithmOption>.steps.union([.collective, .clock, .stalenessOut, .faults]), evaluates: .mean,
         underFaults: "a server averages the models that arrive, and a worker that misses the mean keeps its own model"

@@ -21,7 +21,8 @@ public struct GradientCoding: StatefulAlgorithm {
         settings: [
             SettingFacts("tolerate", default: "1", "k, how many of the N workers may be late; less than N"),
             SettingFacts(
-                "approximate", default: "no", "`yes` steps after `take` answers, even if partitions are missing"),
+                "approximate", default: "no",
+                "with `yes`, a step waits only for `take` answers, even if partitions are missing"),
             SettingFacts("take", default: nil, "with `approximate=yes`: answers to wait for. Default: N / (k + 1)"),
         ],
         options: Set<AlgorithmOption>.steps.union([.clock]), isRacing: true
