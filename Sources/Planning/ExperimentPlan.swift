@@ -96,7 +96,7 @@ package struct ExperimentPlan {
                 try request.purpose == .staleness ? addStalenessRuns(of: loaded) : addTrainingRuns(of: loaded, &lines)
             // A limit on the cores has lowered the default.
             let isLimitedByCores =
-                request.workers == nil && !request.clock.hasWorkersElsewhere
+                request.workers == nil && !request.clock.hasWorkersElsewhere && loaded.hasCoresOfThisMachine
                 && machine.defaultWorkerCount < machine.usableCoreCount
             let limits = isLimitedByCores ? try Placement(request.placement, on: machine).notices : []
             add((machine.notices + limits + dataNotes + runNotes).distinct, to: first..<series.count)

@@ -32,6 +32,9 @@ extension LoadedVariant {
     /// The cores that the workers can use. The virtual clock has the same number on every machine.
     var cores: Int { listedCPUs ?? (request.clock == .virtual && !basis.isVersion03 ? WorkerCount.usual : basis.cores) }
 
+    /// False if the defaults follow a resumed record from a machine with another number of cores.
+    var hasCoresOfThisMachine: Bool { basis.cores == machine.defaultWorkerCount }
+
     /// `most` workers, or fewer if a worker would not have the rows of a minibatch.
     private func limitedByRows(_ most: Int) -> Int {
         var defaults = request.defaults(on: kind)
@@ -52,7 +55,8 @@ extension LoadedVariant {
     /// The first rule that applies decides.
     private func preferredWorkerCount() throws -> WorkerCount {
         if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each CPU of the placement") }
-        var preferred = WorkerCount(count: cores, reason: "one for each core")
+        var preferred = WorkerCount(
+            count: cores, reason: hasCoresOfThisMachine ? "one for each core" : "as in the record")
         if basis.isVersion03 {
             preferred.reason = "as in the record"
         } else if request.ranksOfNetwork > min(cores, WorkerCount.usual) {

@@ -52,6 +52,13 @@ import Testing
         )
     }
 
+    @Test func `interrupted runs are not blamed on their loss`() throws {
+        var run = known
+        run.status = .interrupted
+        let all = ["a", "b"].map { (label: $0, summary: RunSummary(ofAll: [run])) }
+        #expect(RunVerdict(all)?.text == "no winner, because runs were interrupted")
+    }
+
     @Test func `a target ranks by time, and a missed seed cannot win`() throws {
         let losses = [[0.1, 0.1], [0.2, 0.2]]
         #expect(try verdict(losses, seconds: [[0.9, 0.91], [0.1, 0.11]]).winner == "b")

@@ -175,7 +175,8 @@ struct AdviceRecord: AdviceText, JSONRecord {
         let rate = asked.network == nil ? "\(Quantity.bitRate(bitsPerSecond)), " : ""
         let head = asked.line("\(workers) workers, \(rate)") + (asked.targetLoss.map(advice) ?? adviceInTiers) + "\n"
         if isDetailed { return head + command + "\n" + table.rendered() + remarks }
-        let note = "\(roundTitle): their time" + (asked.isWithData ? "\n" : "; speed-up: relative to synchronous SGD\n")
+        let speedUp = asked.isWithData ? "" : "; speed-up: over synchronous SGD"
+        let note = "\(roundTitle): time to compute and exchange them\(speedUp)".wrapped() + "\n"
         return head.wrapped() + command + "\n" + shortTable.rendered(width: Terminal.shortWidth) + note
     }
 
@@ -246,9 +247,9 @@ struct AdviceRecord: AdviceText, JSONRecord {
         guard let run = asked.isWithData ? run : tierRun else { return "" }
         let time = Quantity.seconds(run.seconds * (shownTier?.line.iterationsPerRound ?? 1))
         let what =
-            shownTier.map { "runs the advice for \($0.name): \(time) for \(roundTitle)" }
-            ?? "takes \(time) to reach that loss"
-        return "\n\(run.command.wrapped(to: Terminal.shortWidth))\n\(what) in virtual time\n"
+            shownTier.map { "This runs the advice for \($0.name): \(time) for \(roundTitle)" }
+            ?? "This takes \(time) to reach that loss"
+        return "\n\(run.command.wrapped(to: Terminal.shortWidth))\n" + "\(what) in virtual time.".wrapped() + "\n"
     }
 
     private var shortTable: TextTable {

@@ -72,10 +72,10 @@ struct SweepRecord: AdviceText {
         let legend = Relaxation.allCases.map { "\(Self.letter($0)) \($0.rawValue)" }.joined(separator: ", ")
         let rule =
             asked.isWithData
-            ? "the fastest to reach a loss of \(Quantity.number(asked.targetLoss ?? 0, digits: 5))"
-            : "the closest to synchronous SGD that is at most 25% slower than the fastest"
+            ? "is the fastest to reach a loss of \(Quantity.number(asked.targetLoss ?? 0, digits: 5))"
+            : "is closest to synchronous SGD, among those that are at most 25% slower than the fastest"
         let caveat = asked.isWithData ? "" : AdviceHeader.onlySeconds + "\n"
-        let (head, foot) = (asked.line("") + caveat, "\(legend): \(rule)\n")
+        let (head, foot) = (asked.line("") + caveat, "\(legend)\nEach cell names the method that \(rule).\n")
         return width == nil
             ? head + "\n" + map.rendered(width: nil) + foot
             : head.wrapped() + "\n" + map.rendered(width: width) + foot.wrapped()

@@ -121,8 +121,8 @@ struct CollectiveOutline {
         guard let row = most.min(by: { $0.seconds.p50Seconds < $1.seconds.p50Seconds }) else { return [] }
         let size = row.algorithm == .barrier ? "" : " at \(Quantity.bytes(row.bytes))"
         return [
-            "\(name(row))\(size): fastest rank \(Quantity.seconds(row.fastest.seconds)) (\(row.fastest.rank)), "
-                + "slowest \(Quantity.seconds(row.slowest.seconds)) (\(row.slowest.rank))"
+            "\(name(row))\(size): fastest \(Quantity.seconds(row.fastest.seconds)) (rank \(row.fastest.rank)), "
+                + "slowest \(Quantity.seconds(row.slowest.seconds)) (rank \(row.slowest.rank))"
         ]
     }
 }

@@ -74,7 +74,10 @@ final class ExperimentRun {
         self.environment = environment
         self.file = file
         self.kept = kept
-        say((grid.compared?.notes ?? []).map { Note($0) } + planned.notes)
+        // A finished run may come from another machine, so the notes on its placement here would be untrue.
+        let missing = runs.indices.filter { experiment.records[$0] == nil }
+        let unused = Set(runs.flatMap(\.placement.notices)).subtracting(missing.flatMap { runs[$0].placement.notices })
+        say((grid.compared?.notes ?? []).map { Note($0) } + planned.notes.filter { !unused.contains($0.text) })
     }
 
     /// Prints each note once. Warnings stand next to the tables instead.

@@ -15,6 +15,7 @@ final class StalenessDisplay {
 
     private let running: RunningOutput?
     private let isDetailed: Bool
+    private let writesRecord: Bool
     private let rows: any TrainingRows
     private let workers: [Int]
     /// The worker counts that the tables show.
@@ -34,6 +35,7 @@ final class StalenessDisplay {
         self.marksTurns = marksTurns
         running = output.running()
         isDetailed = output.isDetailed
+        writesRecord = output.given.json != nil
         (rows, seeds) = (loaded.rows, loaded.request.seeds.count)
         self.workers = workers
         shown = Set(isDetailed ? workers : Self.spread(over: workers))
@@ -105,9 +107,12 @@ final class StalenessDisplay {
             running.show(StagesTable.text())
         } else {
             let (text, isWhole) = Self.conclusions(on: records, in: Self.screenLines - notes - running.lines - 1)
-            var hidden = isWhole ? "who delayed whom" : "all findings"
+            let hasDelays = records.contains { $0.staleness.delayedBy != nil }
+            var hidden = hasDelays ? "who delayed whom" : "more about each run"
+            if !isWhole { hidden = "all findings" }
             if shown.count < workers.count { hidden = "all \(workers.count) worker counts" }
-            running.show(text + "\(Options.output.details) shows \(hidden); \(Options.output.json) saves all results\n")
+            let saving = writesRecord ? "" : "; \(Options.output.json) saves all results"
+            running.show(text + "\(Options.output.details) shows \(hidden)\(saving)\n")
         }
         running.end()
     }

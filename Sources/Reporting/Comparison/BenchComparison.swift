@@ -88,7 +88,7 @@ package struct BenchComparison: Sendable {
         let isShifted = rows.count > 1 && shift.rawValue == conclusion.rawValue && shift != .same
         return "\(conclusion.rawValue): " + (reason.map { $0 + "\n" } ?? (isShifted ? together : ""))
             + "\(count(.slower)) of \(Quantity.plural(rows.count, "row")) slower and \(count(.faster)) faster, "
-            + "by more than \(Quantity.plain(100 * threshold))% and than their noise"
+            + "by more than \(Quantity.plain(100 * threshold))% and beyond their noise"
     }
 
     /// Compares two records. `threshold` is the fraction by which a time may grow, such as 0.1.

@@ -42,9 +42,10 @@ package struct RunVerdict: Encodable, Sendable {
         var scores = usable.compactMap { isByTime ? Self.time(of: $0) : Self.score(of: $0, in: loss) }
             .sorted { $0.mean < $1.mean }
         guard let place = scores.firstIndex(where: \.canWin) else {
+            let goal = isByTime ? "reached the target" : "ended with a finite loss"
             text =
-                "no winner: nothing " + (isByTime ? "reached the target" : "ended with a finite loss")
-                + " with every seed"
+                whole.count < all.count
+                ? "no winner, because runs were interrupted" : "no winner: nothing \(goal) with every seed"
             return
         }
         let best = scores.remove(at: place)

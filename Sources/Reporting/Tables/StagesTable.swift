@@ -9,7 +9,7 @@ package enum StagesTable {
         guard let stages = clock?.seconds else { return "" }
         let whole = stages.reduce(0) { $0 + $1.seconds }
         var table = TextTable([.text("stage"), .number("real time"), .number("share")])
-        for (name, seconds) in stages.map({ ($0.stage.words, $0.seconds) }) + [("whole command", whole)] {
+        for (name, seconds) in stages.map({ ($0.stage.words, $0.seconds) }) + [("sum of the stages", whole)] {
             table.append([name, Quantity.seconds(seconds), TrainingTables.percent(seconds / whole)])
         }
         return "\n" + table.rendered()

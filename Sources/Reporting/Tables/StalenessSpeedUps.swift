@@ -21,7 +21,7 @@ package struct StalenessSpeedUps {
         .clock, .compute, .latency, .transferPerMb, .network, .ports, .straggler, .asParameters,
     ]
 
-    static let missNote = "! missed the loss of one worker, and is compared at its own last loss"
+    static let missNote = "! never reached the loss of one worker, and is compared at its own last loss"
 
     package init(_ records: [RunRecord]) {
         /// The identity without N, and without the defaults that can depend on N.
@@ -139,7 +139,7 @@ package struct StalenessSpeedUps {
         let winner = fastest(among: race).map { "; fastest: \($0.run.variantName), N = \($0.run.settings.workers)" }
         let isBound = race.contains { shown.contains($0.settings.workers) && $0.speedUpOverFastest?.bound != nil }
         let line =
-            "in time to loss \(loss), over one worker of \(all.baselines)\(winner ?? "")"
+            "speed-up to loss \(loss) over one worker of \(all.baselines)\(winner ?? "")"
             + (isBound ? "; < and > are bounds, because the evaluations were too far apart" : "")
         return "\n" + table.rendered(width: Terminal.shortWidth) + line.wrapped() + "\n"
     }

@@ -42,4 +42,9 @@ extension TextTable {
 extension Quantity {
     /// A number of things, such as `1 worker` or `3 workers`.
     public static func plural(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
+
+    /// The last things of a list, such as `the last feature` or `the last 3 features`.
+    package static func last(_ count: Int, _ noun: String) -> String {
+        "the last " + (count == 1 ? noun : plural(count, noun))
+    }
 }

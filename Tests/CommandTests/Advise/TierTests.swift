@@ -62,7 +62,7 @@ import Testing
         let local = record.tiers[2].candidates[try #require(record.tiers[2].advised)]
         try #require(local.algorithm.hasPrefix("diloco"), "\(text)")
         #expect(text.contains("relaxed train --algorithm \(local.algorithm) "), "\(text)")
-        #expect(text.contains("\nruns the advice for local steps: ") && text.contains("\n\(local.algorithm) "))
+        #expect(text.contains("\nThis runs the advice for local steps: ") && text.contains("\n\(local.algorithm) "))
         #expect(record.tierCommand?.contains(local.algorithm) == true && record.command?.contains("local-sgd") == true)
         #expect(abs(try #require(record.tierCommandSeconds) / local.secondsPerIteration - 1) < 0.05)
     }

@@ -91,7 +91,8 @@ struct BenchCollectivesTests {
         #expect(
             row.fastestRank == 0 && row.fastestRankSeconds == 2 && row.slowestRank == 3 && row.slowestRankSeconds == 6)
         #expect(try output(options + " --details")[2].suffix(4) == ["2000000", "0", "6000000", "3"])
-        #expect(try output(options).last?.suffix(9).joined(separator: " ") == "fastest rank 2 s (0), slowest 6 s (3)")
+        #expect(
+            try output(options).last?.suffix(10).joined(separator: " ") == "fastest 2 s (rank 0), slowest 6 s (rank 3)")
     }
 
     @Test func `the tail has quantiles of its own`() throws {

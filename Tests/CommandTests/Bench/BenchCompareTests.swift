@@ -68,7 +68,7 @@ struct BenchCompareTests {
         #expect(abs(last.timeRatioStandardError - 0.045) < 1e-9 && abs(last.noiseRatio - exp(0.0816)) < 1e-3)
         #expect(abs(found.medianTimeRatio - 1.05) < 1e-12 && abs(found.medianNoiseRatio - last.noiseRatio) < 1e-9)
         let lines = try workspace.relaxed("bench compare old new").output.split(separator: "\n")
-        #expect(lines[0] == "slower: 1 of 3 rows slower and 1 faster, by more than 10% and than their noise")
+        #expect(lines[0] == "slower: 1 of 3 rows slower and 1 faster, by more than 10% and beyond their noise")
         #expect(lines[5].split(separator: " ").joined(separator: " ").hasPrefix("direct, N = 4 2.00 KiB 2"))
         #expect(lines[5].contains(/2(\.00)? us +3(\.00)? us +1\.50 +1\.08  slower/), "\(lines[5])")
         #expect(lines[6].hasPrefix("median of all rows: new / old 1.05; noise explains up to "))

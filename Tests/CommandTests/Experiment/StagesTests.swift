@@ -52,7 +52,7 @@ struct StagesTests {
         #expect(
             lines.suffix(4) == [
                 "reading 1.25 s 62.5%", "choosing workers 500 ms 25.0%", "other 250 ms 12.5%",
-                "whole command 2 s 100.0%",
+                "sum of the stages 2 s 100.0%",
             ])
     }
 }

@@ -38,6 +38,13 @@ import Testing
                 notes.contains), "\(notes)")
     }
 
+    @Test func `the note on gaps tells numbers from categories`() throws {
+        try workspace.write("cities.csv", Self.header + Self.rows().joined().replacing("Oslo,TRUE", with: ",TRUE"))
+        let (numbers, both) = try (trained("t.csv").notes, trained("cities.csv").notes)
+        #expect(numbers.contains("a missing number becomes") && !numbers.contains("a missing category"))
+        #expect(both.contains("16 missing values; a missing number") && both.contains("a missing category is"))
+    }
+
     @Test(arguments: ["", "--sparse"]) func `other ways to save the table give its result`(form: String) throws {
         let (plain, rows) = (try trained("t.csv", form).loss, Self.rows())
         func later(_ change: (String) -> String) -> String { rows[..<30].joined() + change(rows[30...].joined()) }

@@ -82,6 +82,19 @@ import Testing
         )
     }
 
+    /// At most one of the two records has the cores of this machine.
+    @Test func `a record from another machine explains its own N`() throws {
+        let line = "train rows --algorithm dsgd --batch-size 4 --epochs 1"
+        let outputs = try [3, 5].map { cores in
+            var record = try workspace.runs(line + " --workers \(cores)")[0].json
+            record["defaults"] = ["cores": cores, "isPlain": false] as [String: Any]
+            try workspace.write("old", JSONSerialization.data(withJSONObject: record))
+            return try workspace.relaxed(line + " --resume --json old").output
+        }
+        #expect(
+            outputs[0].contains("3 workers, as in the record") || outputs[1].contains("5 workers, as in the record"))
+    }
+
     @Test func `notes reach the terminal, the record and the page`() throws {
         try workspace.write(
             "gaps.csv", "<b>,y\n" + (0..<30).map { "\($0 % 7),\($0 < 11 ? "" : "\($0 % 2)")\n" }.joined())

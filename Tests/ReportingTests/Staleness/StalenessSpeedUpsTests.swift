@@ -42,8 +42,8 @@ import Testing
         #expect(
             cells(speedUps.table) == [
                 "speed-up at N|1|4|8*|16", "asgd|1.00|2.49|4.96!|diverged",
-                "in time to loss 1.01000, over one worker of asgd; fastest: asgd, N = 4",
-                "! missed the loss of one worker, and is compared at its own last loss",
+                "speed-up to loss 1.01000 over one worker of asgd; fastest: asgd, N = 4",
+                "! never reached the loss of one worker, and is compared at its own last loss",
             ])
     }
 
@@ -69,7 +69,7 @@ import Testing
         #expect(
             Array(cells(speedUps.table)[1...4]) == [
                 "asgd|0.17|0.40", "hogwild|1.00|0.50", "gd|0.15!|-",
-                "in time to loss 1.01000, over one worker of hogwild; fastest: hogwild, N = 1",
+                "speed-up to loss 1.01000 over one worker of hogwild; fastest: hogwild, N = 1",
             ])
     }
 
@@ -123,8 +123,8 @@ import Testing
         #expect(
             cells(speedUps.table).dropFirst() == [
                 "asgd, batch-size 1|1.00|2.50!", "asgd, batch-size 8|0.10|0.15",
-                "in time to loss 1.01000, over one worker of asgd, batch-size 1; fastest: asgd,", "batch-size 1, N = 1",
-                "! missed the loss of one worker, and is compared at its own last loss",
+                "speed-up to loss 1.01000 over one worker of asgd, batch-size 1; fastest: asgd,", "batch-size 1, N = 1",
+                "! never reached the loss of one worker, and is compared at its own last loss",
             ])
         #expect(StalenessSpeedUps([other]).table.isEmpty)
     }
