@@ -31,6 +31,14 @@ extension RunRecord {
 
         private var chosenSpeed: Double { trial.filter { $0.workers == workers }.map(\.rowsPerSecond).max() ?? 0 }
 
+        /// How the number was found, and the option that overrides it.
+        private var summary: FigureText {
+            let option = Setting.workers.description
+            if !trial.isEmpty { return "chosen by a trial on \(cores) cores (\(option) changes it)" }
+            if estimates != nil { return "estimated to be best on \(cores) cores (\(option) changes it)" }
+            return "the run is too short to try more (\(option) changes it)"
+        }
+
         package var figure: AlgorithmFigure {
             let isEstimate = trial.isEmpty && estimates != nil
             let verb = isEstimate ? " should be" : workers == 1 ? " is" : " are"
@@ -49,6 +57,7 @@ extension RunRecord {
             }
             text += "); \(Setting.workers.description) sets their number"
             return AlgorithmFigure("workerChoice", self, text: text, isRemark: true)
+                .summarised(under: .workers, as: summary)
         }
     }
 }
