@@ -3,7 +3,7 @@
 // the library and its tests build without them.
 import PackageDescription
 
-// These are the settings of the library's package, which explains them.
+// The same compiler settings as in the Package.swift of the library, which explains them.
 let tests: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
     .enableUpcomingFeature("ExistentialAny"),
@@ -43,7 +43,7 @@ let package = Package(
             name: "BenchSupport",
             dependencies: [library, .product(name: "ArgumentParser", package: "swift-argument-parser")],
             path: "Support", swiftSettings: strict),
-        // It shares files with the library's tests, through a symbolic link to Tests/Fixtures.
+        // This target shares files with the tests of the library, through a symbolic link to Tests/Fixtures.
         .target(name: "RateExperiments", dependencies: [library], path: "RateExperiments", swiftSettings: hot),
         benchmark("sparse-sgd", in: "SparseSGD", strict),
         benchmark("staleness", in: "Staleness", hot),

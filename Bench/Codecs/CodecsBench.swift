@@ -73,8 +73,8 @@ import Reporting
             .joined(separator: ", ")
     }
 
-    /// No implementation of error feedback can avoid this part. It sets the limit for vectors that do not fit into the
-    /// caches.
+    /// The label of the baseline that only adds. No implementation of error feedback can avoid this addition, so it is
+    /// the speed limit for vectors that do not fit into the caches.
     private static let addition = "only adding the gradient to the residual"
 
     private func run(_ duel: Duel, _ field: Field, _ team: WorkerTeam, _ yardsticks: Yardsticks) throws -> (

@@ -10,7 +10,7 @@ struct Duel: Sendable {
     let name: String
     /// Our codec, as on the command line.
     let codec: String
-    /// The C functions that encode and decode.
+    /// The names of the AVX2 C functions that encode and decode.
     let avx2: (encode: String, decode: String)?
     let avx512: (encode: String, decode: String)
     /// The C function that encodes with error feedback in one pass.
@@ -150,7 +150,7 @@ struct Side: Sendable {
 
 /// A message and its buffer.
 final class Message: @unchecked Sendable {
-    // Sendable: one worker uses it.
+    // This is safely Sendable, because only one worker uses it.
     let buffer: PageBuffer<UInt8>
     var length = 0
     private var step: UInt64 = 0
@@ -163,9 +163,9 @@ final class Message: @unchecked Sendable {
     }
 }
 
-/// Our codec, working on a `Field`.
+/// Runs our codec on the vectors of a `Field`.
 private final class Encoder: @unchecked Sendable {
-    // Sendable: one worker uses it.
+    // This is safely Sendable, because only one worker uses it.
     private let codec: any Codec
     private let fused: (any FusedFeedbackCodec)?
     /// The buffer for error feedback.

@@ -1,4 +1,4 @@
-// Stores the vectors on which both sides work. One worker thread creates and uses them.
+// Stores the vectors on which both our codec and the C codec work. One worker thread creates and uses them.
 
 import Kernels
 import Platform

@@ -8,11 +8,12 @@ import Messaging
 import Platform
 import Training
 
-/// Two ranks exchange new vectors. They alternate between the exchange of `dsgd` and that of the benchmark.
+/// Times two ranks that exchange new vectors. They alternate between the exchange of `dsgd` and that of the benchmark.
 ///
-/// The repetition with the median ratio gives the figures, which are rank 0's median times.
+/// The result is rank 0's median times, from the repetition with the median ratio.
 struct GossipExchange {
-    /// The number is odd, so that one of the repetitions has the median ratio. Each repetition allocates new vectors.
+    /// The number of repetitions, each with newly allocated vectors. It is odd, so that one repetition has the median
+    /// ratio.
     private static let repetitions = 9
     /// The limit for the size of a vector, in bytes.
     let largest: Int
@@ -25,8 +26,8 @@ struct GossipExchange {
         let placement = try Placement(.physicalFirst, workers: 2, on: Topology.ofThisMachine())
         let mixing = try Mixing(DoubleEdge())
         return try sizes.map { bytes in
-            // The position of a vector's pages in the caches differs each time. For small vectors this changes the time
-            // by up to a tenth.
+            // Repeat with new vectors, because the position of their pages in the caches changes the time of small
+            // vectors by up to a tenth.
             let times = try (0..<Self.repetitions).map { _ in
                 try Fabric(count: 2, clock: .native, placement: placement).run(on: WorkerTeam(placement: placement)) {
                     communicator in
@@ -71,7 +72,7 @@ struct GossipExchange {
     }
 }
 
-/// Two ranks that list each other twice. Each then sends two messages, as in the ring exchange and on a larger ring.
+/// A graph of two ranks that list each other twice. Each then sends two messages, as on a larger ring.
 private struct DoubleEdge: Graph {
     static let facts = GraphFacts(name: "double-edge", summary: "two ranks with two edges", source: "5.1, W_2")
     let workers = 2

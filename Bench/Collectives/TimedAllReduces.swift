@@ -6,8 +6,8 @@ import Collectives
 import Messaging
 import Platform
 
-/// Times batches of AllReduces. Before each AllReduce the ranks overwrite their vectors and wait for each other. Then
-/// each rank measures its time. The figure of a batch is the mean over both ranks.
+/// Times batches of AllReduces. Before each AllReduce, the ranks overwrite their vectors and wait for each other. Each
+/// rank measures its own time, and a batch's result is the mean over both ranks.
 struct TimedAllReduces {
     let yardstick: YardstickAllReduces
     let algorithms: [AllReduceAlgorithm]

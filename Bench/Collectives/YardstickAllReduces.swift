@@ -7,8 +7,8 @@ import Foundation
 
 /// The C functions `direct_all_reduce` and `ring_all_reduce` for two threads.
 @safe struct YardstickAllReduces: @unchecked Sendable {
-    // Sendable: each rank writes only its own element of the table, and the ranks wait for each other before they read
-    // the other's.
+    // This is safely Sendable: each rank writes only its own element of the table, and the ranks wait for each other
+    // before they read the other element.
 
     private typealias Direct = @convention(c) (Int32, Int, UnsafeMutablePointer<UInt32>) -> Void
     private typealias Ring =
@@ -20,8 +20,7 @@ import Foundation
     private let ring: Ring
     private let vectors: UnsafeMutablePointer<UnsafeMutablePointer<Float>?>
 
-    /// A rank's counters, which the C functions need. They count how often the rank has waited for the other one, and
-    /// the steps of its rings.
+    /// A rank's counters for the C functions: the barriers that it has passed, and the ring steps that it has made.
     struct Epochs {
         fileprivate var barriers: UInt32 = 0
         fileprivate var steps: UInt32 = 0

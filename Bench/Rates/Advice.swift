@@ -62,7 +62,7 @@ struct Advice: ParsableCommand {
             let problem = try isFashion ? softmax(fashion!, rows: rowCount) : logistic(flights, rows: rowCount)
             let runs = try TargetRuns(
                 problem, team: team, workers: workers, batchSize: batchSize, epochs: epochs, seed: seed)
-            // The time for encoding is fixed, so that the figures are the same on every machine.
+            // Use a fixed encoding time, so that the results are the same on every machine.
             var advisor = Advisor(
                 NetworkAdvice(
                     parameters: problem.parameterCount, computeSeconds: compute / 1e6, codecSecondsPerMegabyte: 5e-4),
@@ -126,7 +126,7 @@ struct Advice: ParsableCommand {
     ) throws -> Double {
         let rounds =
             switch (candidate.algorithm.name, candidate.collective) {
-            // Pairs are random. The mean is stable over this many rounds.
+            // ad-psgd pairs workers at random, so its mean needs this many rounds to be stable.
             case ("ad-psgd", _): max(512, 131_072 / workers)
             // Rounding occasionally changes which message goes first, and other ranks then wait. Many rounds average
             // this out.

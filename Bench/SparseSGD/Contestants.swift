@@ -17,7 +17,8 @@ struct Outcome {
     let loss: Double
 }
 
-/// Trains on one team, like the C program: logistic loss, no intercept, no penalty, and step size 1 throughout.
+/// Trains with one team of workers and the C program's settings: logistic loss, no intercept, no penalty, and a
+/// constant step size of 1.
 struct TrainingRuns {
     let train: SparseDataset
     let test: SparseDataset
@@ -34,8 +35,8 @@ struct TrainingRuns {
         let problem = LinearProblem(
             objective: LinearObjective(loss: .logistic, l2: 0, intercept: false), train: train, test: test)
         let record = try TrainingRun(problem: problem, workers: team.count, team: team, options: options).run().record
-        // The C program does not time how rows are ordered, so this time is subtracted. It is about the same in every
-        // epoch.
+        // Subtract the time for ordering the rows, because the C program does not count it. It is about the same in
+        // every epoch.
         let layout = record.orderSeconds / Double(epochs)
         let rates = zip(record.points.dropFirst(), record.points)
             .map { Double(train.rowCount) / ($0.seconds - $1.seconds - layout) / 1e6 }.sorted()

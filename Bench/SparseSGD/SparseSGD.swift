@@ -61,7 +61,8 @@ import Training
         for verdict in verdicts { print(verdict) }
     }
 
-    /// Compares our run as users get it, the same run without staleness recording, and the C program in each layout.
+    /// Compares three contestants: our default run, the same run without staleness recording, and the C program in each
+    /// layout.
     private func contest(_ runs: TrainingRuns, _ order: RowOrder, _ yardstick: CSparseSGD?) throws -> [Verdict] {
         let count = runs.team.count
         let losses = LossCheck(isDeterministic: order == .sequential && count == 1)
@@ -117,7 +118,7 @@ import Training
         return verdicts
     }
 
-    /// Compares `asgd`, whose lock makes staleness exact, with the C program with a mutex around each row, in turns.
+    /// Compares `asgd` with the C program that locks a mutex for each row. The two run in turns.
     private func lockedVerdicts(_ runs: TrainingRuns, _ yardstick: CSparseSGD?) throws -> [Verdict] {
         guard let yardstick, runs.team.count == 2 else { return [] }
         let contest = try Contest(

@@ -1,5 +1,6 @@
-// Checks the default method for staleness. In these runs every update is stamped, so the true mean staleness is known.
-// It is compared with what the default method reports for the same updates. The main thread starts the runs.
+// Checks the accuracy of the default staleness measurement. In these runs every update gets a time stamp, so the true
+// mean staleness is known. It is compared with the default method's estimate for the same updates. The main thread
+// starts the runs.
 
 import BenchSupport
 import Datasets

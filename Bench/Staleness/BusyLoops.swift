@@ -15,7 +15,7 @@ final class BusyLoops {
             try process.run()
             return process
         }
-        // Gives all of them time to start.
+        // Give all processes time to start.
         if count > 0 { Thread.sleep(forTimeInterval: 0.1) }
     }
 

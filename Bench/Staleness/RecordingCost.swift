@@ -11,10 +11,10 @@ import Training
 struct RecordingCost {
     let pairs: Int
 
-    /// Measures `hogwild` on one model, and `asgd` with one row per update.
+    /// Measures the cost of recording for `hogwild` on one model, and for `asgd` with one row per update.
     ///
-    /// It takes many pairs of short runs, because the speed of a virtual machine can change threefold from one second
-    /// to the next.
+    /// It uses many pairs of short runs, because the speed of a virtual machine can change threefold from one second to
+    /// the next.
     func run(_ train: SparseDataset, _ team: WorkerTeam) throws {
         for algorithm in [Algorithm(Hogwild.self, settings: "layout=shared"), Algorithm(ASGD.self)] {
             let (with, without) = ("recorded", "nothing recorded")

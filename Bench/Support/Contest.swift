@@ -3,9 +3,9 @@
 
 import Reporting
 
-/// Programs that do the same work, and their figures in each round. A figure is a rate or a time.
+/// Programs that do the same work, and their results in each round. A result is a rate or a time.
 public struct Contest {
-    /// A program to measure. `run` does the work once, checks the result, and returns the figure.
+    /// A program to measure. `run` does the work once, verifies it, and returns the rate or time.
     public struct Contestant {
         public let name: String
         let run: () throws -> Double
@@ -16,12 +16,12 @@ public struct Contest {
         }
     }
 
-    /// The figures of one contestant, by round.
+    /// The results of one contestant, by round.
     public struct Figures {
         public let name: String
         public let rounds: [Double]
 
-        /// The smallest figure such that at least `share` of the rounds have no larger one.
+        /// The quantile: the smallest result that at least `share` of the rounds do not exceed.
         public func quantile(_ share: Double) -> Double {
             let sorted = rounds.sorted()
             return sorted[min(sorted.count - 1, max(0, Int((share * Double(sorted.count)).rounded(.up)) - 1))]
@@ -47,12 +47,12 @@ public struct Contest {
         figures = zip(contestants, rows).map { Figures(name: $0.name, rounds: $1) }
     }
 
-    /// Divides one contestant's figure by another's in each round, and returns the median of these ratios. Nil if one
-    /// of them does not exist.
+    /// Divides one contestant's result by another's in each round, and returns the median of these ratios. Nil if
+    /// either contestant is missing.
     public func ratio(of name: String, to other: String) -> Double? { ratios(of: name, to: other)?.quantile(0.5) }
 
-    /// The standard error of that median: half the distance between two quantiles of the ratios. Their ranks are one
-    /// standard deviation, sqrt(n) / 2, below and above the middle.
+    /// The standard error of the median ratio. It is half the distance between the two ratios that lie sqrt(n) / 2
+    /// places below and above the middle of the n sorted ratios.
     public func standardError(ofRatioOf name: String, to other: String) -> Double? {
         guard let ratios = ratios(of: name, to: other) else { return nil }
         let share = 0.5 / Double(ratios.rounds.count).squareRoot()

@@ -1,8 +1,8 @@
-// States whether a measured figure meets its requirement. Benchmarks print this at the end. The main thread uses it.
+// States whether a measured value meets its requirement. Benchmarks print this at the end. The main thread uses it.
 
 import Reporting
 
-/// A requirement on the ratio of a measured figure to a reference.
+/// A requirement on the ratio of a measured value to a reference.
 public struct Verdict: CustomStringConvertible {
     /// The smallest or the largest permitted ratio.
     public enum Limit {

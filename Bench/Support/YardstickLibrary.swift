@@ -4,7 +4,7 @@ import Foundation
 
 /// A yardstick's C sources, compiled as a shared library.
 @safe public struct YardstickLibrary: @unchecked Sendable {
-    // Sendable: the library is never closed, so its handle stays valid.
+    // This is safely Sendable, because the library is never closed and so its handle stays valid.
     private let handle: UnsafeMutableRawPointer
 
     /// Compiles and loads `sources`. If they are missing, do not compile or do not load, it prints the reason and

@@ -14,13 +14,13 @@
 #include <stdint.h>
 #include <string.h>
 
-// Each caller passes constants, and gets a loop without branches on them.
+// Forces inlining. Callers pass constants, so each gets a specialised loop without branches on them.
 #define SPECIALIZED static inline __attribute__((always_inline))
 #define GOLDEN_RATIO 0x9E3779B97F4A7C15ull
 // Keeps the largest value below the top of the fixed-point range, in spite of rounding.
 #define JUST_BELOW_ONE (1.f - 0x1p-22f)
 
-// The values that share a scale.
+// The number of values that share a scale.
 enum { BUCKET = 512 };
 
 // The header of a quantized bucket. Code c stands for lowest + c * step.

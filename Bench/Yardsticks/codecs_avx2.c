@@ -39,7 +39,8 @@ SPECIALIZED void store(float *output, __m256 values, bool streams) {
     }
 }
 
-// Each 32-bit lane of the message holds the codes of that lane of 32 / bits consecutive vectors, the first on top.
+// Quantizes the input. Each 32-bit lane of the message packs the codes from the same lane of 32 / bits consecutive
+// vectors, with the first in the highest bits.
 SPECIALIZED size_t quantize(const float *input, size_t count, uint8_t *message, uint64_t seed, int bits) {
     const int codes_per_lane = 32 / bits;
     const float top_code = (1 << bits) - 1;
@@ -116,7 +117,7 @@ DECODER(8_bits, dequantize, 8)
 DECODER(4_bits, dequantize, 4)
 DECODER(2_bits, dequantize, 2)
 
-// A bucket is its mean magnitude, then one sign bit for each value.
+// Encodes each bucket as its mean magnitude, followed by one sign bit for each value.
 size_t encode_signs(const float *input, size_t count, uint8_t *message, uint64_t seed) {
     const __m256 without_sign = _mm256_castsi256_ps(_mm256_set1_epi32(INT32_MAX));
     uint8_t *end = message;

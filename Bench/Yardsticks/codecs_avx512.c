@@ -4,7 +4,7 @@
 
 enum { LANES = 16 };
 
-// The state of either generator.
+// The state of a random generator, either xoshiro or AES.
 typedef struct {
     __m512i a, b, c, d;
 } Generator;
@@ -41,7 +41,7 @@ SPECIALIZED void store(float *output, __m512 values, bool streams) {
     }
 }
 
-// The grid of a bucket, and 1 / step. That is 0 if the step is 0.
+// The grid of a bucket, and the inverse of its step. The inverse is 0 if the step is 0.
 typedef struct {
     Grid grid;
     float inverse_step;
@@ -93,7 +93,8 @@ typedef enum { BY_RANGE, BY_NORM, BY_MAGNITUDE } Scaling;
 typedef enum { XOSHIRO, AES } Randomness;
 typedef enum { NO_FEEDBACK, FEEDBACK } Feedback;
 
-// Each 32-bit lane of the message holds the codes of that lane of 32 / bits consecutive vectors, the first on top.
+// Quantizes the input. Each 32-bit lane of the message packs the codes from the same lane of 32 / bits consecutive
+// vectors, with the first in the highest bits.
 SPECIALIZED size_t quantize(const float *input, float *residual, size_t count, uint8_t *message, uint64_t seed,
                             int bits, Scaling scaling, Randomness randomness, Feedback feedback) {
     const int codes_per_lane = 32 / bits;
@@ -191,7 +192,7 @@ DECODER(8_bits, dequantize, 8)
 DECODER(4_bits, dequantize, 4)
 DECODER(2_bits, dequantize, 2)
 
-// A bucket is its mean magnitude, then one sign bit for each value.
+// Encodes each bucket as its mean magnitude, followed by one sign bit for each value.
 size_t encode_signs(const float *input, size_t count, uint8_t *message, uint64_t seed) {
     uint8_t *end = message;
     for (size_t start = 0; start + BUCKET <= count; start += BUCKET) {

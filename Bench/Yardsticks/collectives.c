@@ -6,7 +6,7 @@
 
 enum { RANKS = 2, LANES = 16 };
 
-// One register with AVX-512, and two with AVX2.
+// A block of floats. It fills one AVX-512 register or two AVX2 registers.
 typedef float Block __attribute__((vector_size(LANES * sizeof(float)), aligned(sizeof(float)), may_alias));
 
 // A counter alone on its pair of cache lines.

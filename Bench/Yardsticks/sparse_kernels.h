@@ -4,7 +4,7 @@
 #include "sparse_rows.h"
 #include <immintrin.h>
 
-// Each caller passes a constant layout, and gets a loop without branches on it.
+// Forces inlining. Callers pass a constant layout, so each gets a specialised loop without branches on it.
 #define SPECIALIZED static inline __attribute__((always_inline))
 
 typedef enum {

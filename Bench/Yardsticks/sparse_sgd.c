@@ -28,7 +28,8 @@ static pthread_barrier_t barrier;
 static struct {
     _Alignas(128) pthread_mutex_t mutex;
 } lock = {PTHREAD_MUTEX_INITIALIZER};
-// When each thread reached the start of an epoch. A fast thread may already write the time of the next epoch.
+// The time at which each thread reached the start of an epoch. There are two sets, because a fast thread may already
+// write the time of the next epoch.
 static double arrivals[2][MOST_THREADS];
 static double epoch_seconds[MOST_EPOCHS];
 
@@ -92,8 +93,8 @@ SPECIALIZED void train_on(int64_t first, int64_t last, Layout layout) {
     }
 }
 
-// An epoch starts at the last arrival. A clock read after the barrier would miss the time that its thread takes to
-// wake.
+// An epoch starts when the last thread arrives. Reading the clock after the barrier would miss the time that the thread
+// takes to wake.
 static double start_of(int epoch) {
     double latest = 0;
     for (int thread = 0; thread < options.threads; thread++) latest = fmax(latest, arrivals[epoch % 2][thread]);

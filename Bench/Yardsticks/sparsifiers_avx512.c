@@ -4,7 +4,7 @@
 
 enum { LANES = 16, KEEPS_ONE_IN = 100 };
 
-// The bits of a float. Without the sign, they have the same order as the magnitudes.
+// The bit pattern of a float. Without the sign bit, these integers sort like the floats' magnitudes.
 typedef uint32_t __attribute__((may_alias)) Bits;
 
 static inline uint32_t magnitude(Bits value) { return value & INT32_MAX; }

@@ -24,7 +24,7 @@ int main(int argc, char **argv) {
     int huge = argc > 1 && strcmp(argv[1], "huge") == 0;
     for (int k = 2; k < argc; k++) {
         long bytes = atol(argv[k]), count = bytes / 4;
-        // The same number as in CollectivePlan.swift, over all its rounds.
+        // Use as many iterations as CollectivePlan.swift does over all its rounds.
         long iterations = (256L << 20) / (ranks * bytes + (16 << 10)), warmups = 5;
         iterations = iterations < 20 ? 20 : iterations > 5000 ? 5000 : iterations;
         long page = 2L << 20, allocated = (bytes + page - 1) / page * page;

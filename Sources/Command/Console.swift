@@ -5,12 +5,13 @@ import Platform
 import Reporting
 import Training
 
-/// The surroundings of one command: its words, its output and its signals. Tests have consoles of their own, so that
-/// several commands can run in one process at the same time.
+/// A command's connection to the outside: its arguments, its output and its signals. Tests use their own consoles, so
+/// that several commands can run in one process at the same time.
 protocol Console: Sendable {
     /// The name of the program, and its arguments.
     var commandLine: [String] { get }
-    /// The path to write for the output file `path`. It may differ only if `path` names standard output.
+    /// The path to write to when the user has named `path`. It may differ from `path` only if that names standard
+    /// output.
     func file(_ path: String) -> String
     /// Prints `text` to standard output, which may keep it in a buffer.
     func show(_ text: String)
@@ -35,8 +36,8 @@ extension Console {
     }
 }
 
-/// The console that `Relaxed.run(on:)` was given. It is bound to the thread, because ArgumentParser passes nothing to
-/// the verbs.
+/// The console that was passed to `Relaxed.run(on:)`. It is bound to the thread, because ArgumentParser cannot pass it
+/// to the verbs.
 var console: any Console { boundConsole.get() }
 
 let boundConsole = TaskLocal<any Console>(wrappedValue: ProcessConsole())

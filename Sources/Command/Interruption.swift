@@ -15,8 +15,8 @@ enum Interruption {
     private static let signals = [SIGINT, SIGTERM, SIGQUIT, SIGHUP]
     private static let received = ReceivedSignals()
 
-    /// Makes signals end the process at once, until `stopRequest` is called. The exit codes are the same as after that
-    /// call.
+    /// Makes signals end the process at once, until `stopRequest` is called. The exit codes are the same before and
+    /// after that call.
     ///
     /// This works even if the process inherited the signals as ignored or blocked. Shells ignore them for background
     /// jobs, for example. Only SIGHUP stays ignored, for `nohup`.
@@ -30,7 +30,7 @@ enum Interruption {
 
     /// Returns a request that the first signal sets. A later signal ends the process at once.
     static func stopRequest() -> StopRequest {
-        // The first use of a static variable initialises it, which must not happen in a signal handler.
+        // Initialise the static variable now. Its first use must not happen in a signal handler.
         let request = request
         _ = received.first
         handle { signal in Interruption.take(signal) }
@@ -39,7 +39,8 @@ enum Interruption {
 
     /// The signal handler. It may only call async-signal-safe functions.
     private static func take(_ signal: Int32) {
-        // Stored before the request is set, because `endOfRuns` reads the signal after it has seen the request.
+        // Store the signal before setting the request, because `endOfRuns` reads the signal after it has seen the
+        // request.
         let arrival = received.take(signal, atNanoseconds: monotonicNanoseconds())
         if arrival == .later {
             Glibc.signal(signal, SIG_DFL)
@@ -77,7 +78,7 @@ enum Interruption {
     /// diverged or no update changed its model. For 1 it also prints an error.
     static func endOfRuns(_ records: [RunRecord], stop: StopRequest) throws {
         if stop.isRequested {
-            // Without a signal here, another process of `--clock mpi` has had one.
+            // If this process got no signal, another process of `--clock mpi` did. Report that as SIGTERM.
             let signal = received.first
             throw ExitCode(128 + (signal == 0 ? SIGTERM : signal))
         }

@@ -1,4 +1,4 @@
-// Tells a second Ctrl-C from an echo of the first. Signal handlers use it, on any thread.
+// Distinguishes a second Ctrl-C from a duplicate of the first signal. Signal handlers use it, on any thread.
 
 import Synchronization
 
@@ -6,8 +6,8 @@ import Synchronization
 struct ReceivedSignals: ~Copyable, Sendable {
     enum Arrival { case first, echo, later }
 
-    /// A second signal within this time is an echo, because `timeout` sends every signal twice: to its command and to
-    /// the process group.
+    /// A second signal within this time counts as a duplicate, because `timeout` sends every signal twice: to its
+    /// command and to the process group.
     private static var echoNanoseconds: UInt64 { 500_000_000 }
 
     private let firstSignal = Atomic<Int32>(0)
@@ -20,7 +20,7 @@ struct ReceivedSignals: ~Copyable, Sendable {
     func take(_ signal: Int32, atNanoseconds now: UInt64) -> Arrival {
         let isFirst = firstSignal.compareExchange(expected: 0, desired: signal, ordering: .sequentiallyConsistent)
             .exchanged
-        // Relaxed: the time publishes no other data.
+        // Relaxed ordering suffices, because the time publishes no other data.
         let first = firstNanoseconds.compareExchange(expected: 0, desired: max(1, now), ordering: .relaxed).original
         return isFirst ? .first : first != 0 && now > first + Self.echoNanoseconds ? .later : .echo
     }

@@ -17,8 +17,7 @@ package func runCommandLine() -> Never { exit(runCommandLine(Program.arguments))
 /// Runs a command line, which begins with the program's name, with the streams and signals of this process. Returns the
 /// exit code.
 package func runCommandLine(_ words: [String]) -> Int32 {
-    // If a file exceeds the size limit, the write then fails with an error message, and the signal does not kill the
-    // process.
+    // Ignore SIGXFSZ, so that exceeding the file size limit gives an error message instead of killing the process.
     signal(SIGXFSZ, SIG_IGN)
     Interruption.endAtOnce()
     let console = ProcessConsole(commandLine: words)
@@ -55,7 +54,7 @@ struct Relaxed: ParsableCommand {
             // The idle threads of OpenBLAS would disturb measurements.
             _ = SquareMatrix.oneThread
             words = try ArgumentFile.expanding(words)
-            // This comes before the words are parsed, so that only one process reports a mistake in them.
+            // Start MPI before parsing the arguments, so that only one process reports a mistake in them.
             if Processes.isAsked(by: words) { try MPIWorld.start(isShared: false) }
         } catch {
             defer { Launcher.endOthers() }
@@ -137,7 +136,8 @@ struct Relaxed: ParsableCommand {
         let line = line(of: error, in: words)
         if !Processes.isFollower { say("error: \(line)") }
         defer { MPIWorld.end(error: line) }
-        // mpirun returns the first exit code that is not 0, and kills the processes that have not ended by then.
+        // Only process 0 returns the error code. mpirun kills all remaining processes at the first exit code that is
+        // not 0.
         return Processes.isFollower ? 0 : code
     }
 
@@ -165,11 +165,12 @@ struct Relaxed: ParsableCommand {
 struct UnknownOption {
     private let typed: String
     private let verb: Verb
-    /// The word after the option, and the names in all words.
+    /// The word that follows the option. `named` has all names that occur in the command line.
     private let value: String?
     private let named: Set<Substring>
 
-    /// Nil if `message` is not about an unknown option. `words` are the words of the command line.
+    /// Parses ArgumentParser's `message`. Returns nil if it is not about an unknown option. `words` is the command
+    /// line.
     init?(_ message: String, in words: [String]) {
         guard let found = message.prefixMatch(of: /Unknown option '(-+[^' ]+)'/),
             let verb = Verb.allCases.last(where: {

@@ -15,6 +15,7 @@ import Platform
     }
 }
 
-/// Replaces the function with which OpenBLAS reads OPENBLAS_NUM_THREADS when it is loaded. It would otherwise start a
-/// thread for each core, each with 136 MB of addresses, which exceeds a usual `ulimit -v`. We never use these threads.
+/// Replaces the function with which OpenBLAS reads OPENBLAS_NUM_THREADS when it is loaded. Otherwise OpenBLAS would
+/// start a thread per core, each with 136 MB of address space, which can exceed `ulimit -v`. We never use these
+/// threads.
 @_cdecl("openblas_num_threads_env") public func threadsOfOpenBLAS() -> Int32 { 1 }

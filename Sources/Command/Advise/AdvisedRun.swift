@@ -23,11 +23,11 @@ struct AdvisedRun {
     private static let fewestIterations = 64
     /// The training rows of the bundled flights, on which the command trains if the user gave no data.
     private static var bundledRows: Int { standIn?.rows ?? 263_149 }
-    /// A smaller file in place of the flights, which a debug build takes seconds to read. Only tests set it.
+    /// A smaller data file that tests use instead of the bundled flights, which a debug build takes seconds to read.
     @TaskLocal static var standIn: (path: String, rows: Int)?
 
-    /// Nil if there is no run to recommend, or if it does not reach the target loss. `data` is the DATA argument as the
-    /// user typed it; nil for the bundled flights.
+    /// Returns nil if there is no run to recommend, or if the run does not reach the target loss. `data` is the DATA
+    /// argument as the user typed it; nil for the bundled flights.
     init?(
         _ row: Advisor.Row, _ header: AdviceHeader, workers: Int, _ given: GivenOptions, data: String?,
         rows: (any TrainingRows)?, team: WorkerTeam
@@ -82,8 +82,8 @@ struct AdvisedRun {
         seconds = found
     }
 
-    /// The virtual time after which a run has sent `IterationCost.mostMessages` to and from its servers; nil if an
-    /// epoch on the bundled flights has fewer.
+    /// A limit on virtual time that ends a run after about `IterationCost.mostMessages` messages to and from its
+    /// servers. Nil if an epoch on the bundled flights sends fewer.
     static func timeLimit(_ algorithm: Algorithm, workers: Int, secondsPerUpdate: Double) throws -> Double? {
         guard algorithm.facts.evaluates == .window else { return nil }
         var options = TrainingOptions(algorithm)
@@ -95,7 +95,7 @@ struct AdvisedRun {
         return max(1e-6, min(1e9, Double(updates) * secondsPerUpdate))
     }
 
-    /// The time with a unit, as on the command line, with six digits.
+    /// Formats a time with six digits and a unit, as the command line accepts it.
     private static func text(_ seconds: Double) -> String {
         let (unit, name) = seconds < 1e-3 ? (1e-6, "us") : seconds < 1 ? (1e-3, "ms") : (1, "s")
         return Quantity.plain(seconds / unit) + name

@@ -1,11 +1,11 @@
-// The advice of `relaxed advise` for a gradient and a model of different size. The main thread uses it.
+// The advice of `relaxed advise` when the gradient and the model differ in size. The main thread uses it.
 
 import Planning
 import Reporting
 import SwitchModel
 
-/// Recommends one of the three implementations of section 2.1.2. They make the same steps, so the time of an iteration
-/// decides.
+/// Recommends one of the three implementations of section 2.1.2 of the book. All compute the same steps, so the one
+/// with the shortest iteration wins.
 struct ImplementationAdvice: AdviceText, JSONRecord {
     private let costs: ImplementationCosts
     private let workers: Int

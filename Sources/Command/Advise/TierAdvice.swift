@@ -6,13 +6,15 @@ import Theory
 /// The candidates of one tier, and the advised one among them.
 struct TierAdvice: JSONRecord {
     let tier: Tier
-    /// The mildest relaxation first.
+    /// The tier's candidates, with the mildest relaxation first.
     let lines: [AdviceRecord.Line]
-    /// An index of `lines`; nil if none of them reaches the target loss.
+    /// The index in `lines` of the recommended candidate; nil if none reaches the target loss.
     private let advised: Int?
 
-    /// Nil if the tier has no candidate in `all`. Without data the advice is the mildest candidate that is about as
-    /// fast as the fastest. With data it is the one with the shortest predicted time to the target loss.
+    /// Chooses the recommended candidate of a tier. Returns nil if the tier has no candidate in `all`.
+    ///
+    /// Without data, it picks the mildest candidate that is about as fast as the fastest. With data, it picks the one
+    /// with the shortest predicted time to the target loss.
     init?(_ tier: Tier, among all: [AdviceRecord.Line], isWithData: Bool) {
         self.tier = tier
         lines = all.filter { Tier($0.row.candidate.relaxation) == tier }

@@ -90,7 +90,8 @@ struct BenchCollectivesCommand: VerbCommand {
         if let measured { try MeasuredNetwork.save(measured) }
     }
 
-    /// The rows of each part of the plan. With `--details`, the last round prints them. Only process 0 gets rows.
+    /// Measures the rows of each part of the plan. With `--details`, they are printed during the last round. Only
+    /// process 0 gets rows.
     private func measure(
         _ plan: CollectivePlan, _ rounds: inout BenchRounds, _ output: OutputPlan, _ running: RunningOutput?
     ) throws -> [[CollectiveRow]] {
@@ -102,7 +103,7 @@ struct BenchCollectivesCommand: VerbCommand {
         details?.show(table.header)
         var line = ProgressLine(isQuiet: output.isQuiet)
         let steps = Double(rounds.count * plan.parts.count)
-        // By part, round and size.
+        // The measurements, indexed by part, round and size.
         var found = plan.parts.map { _ in [[CollectiveRound]]() }
         var sweeps: [[CollectiveRow]] = []
         /// Turns the rounds of the next part into rows.
@@ -138,7 +139,8 @@ struct BenchCollectivesCommand: VerbCommand {
         return sweeps
     }
 
-    /// With `--clock mpi --fit`, the network of the first fit that has a bandwidth. Prints it, or why there is none.
+    /// With `--clock mpi --fit`, returns and prints the first fitted network that has a bandwidth. If there is none, it
+    /// prints why.
     private func measuredNetwork(
         _ fits: [CollectiveFit], _ plan: CollectivePlan, _ output: OutputPlan, _ running: RunningOutput?
     ) -> NetworkFit? {
@@ -157,10 +159,10 @@ struct BenchCollectivesCommand: VerbCommand {
         return measured
     }
 
-    /// The median time of a message of eight bytes between two workers and its answer, in seconds.
+    /// The median round-trip time of an 8-byte message between two workers, in seconds.
     private func pingPongSeconds() throws -> Double {
         let (team, count) = (try WorkerTeam(placement: given.place(workers: 2).placement), 500)
-        // On a busy machine, each message can wait for a time slice.
+        // Limit the total time, because on a busy machine each message can wait for a whole time slice.
         let deadline = monotonicNanoseconds(in: 0.2)
         var times: [Double] = []
         while times.count < 2 || times.count < 40 && monotonicNanoseconds() < deadline {

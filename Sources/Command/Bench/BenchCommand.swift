@@ -27,9 +27,9 @@ extension BenchRow {
     static var wrongField: TableField<Self> { .number("#wrong") { $0.wrong.map { "\($0)" } ?? "-" } }
 }
 
-/// A line of a benchmark that can compare distances.
+/// A result line of a benchmark that can compare placements of its workers (`--placement distances`).
 protocol PlacedBenchRow: BenchRow {
-    /// Where its ranks ran; nil unless distances are compared.
+    /// The cores on which the ranks ran; nil unless distances are compared.
     var compared: Placement? { get }
 }
 
@@ -39,7 +39,7 @@ extension PlacedBenchRow {
 }
 
 extension Array where Element: BenchRow {
-    /// The first index, the last one, and others between them. `most` is at least 2.
+    /// At most `most` evenly spaced indices, including the first and the last. `most` must be at least 2.
     func evenlySpacedIndices(atMost most: Int) -> [Int] {
         let step = Double(count - 1) / Double(most - 1)
         return count <= most ? [Int](indices) : (0..<most).map { Int((Double($0) * step).rounded()) }
@@ -47,7 +47,8 @@ extension Array where Element: BenchRow {
 }
 
 extension OutputPlan {
-    /// Writes the results of a benchmark, and ends its output. Throws exit code 1 if a result is wrong, and that of the signal after `stop`.
+    /// Writes the results of a benchmark, and ends its output. Throws exit code 1 if a result is wrong, or the signal's
+    /// exit code if `stop` was requested.
     func finish(
         _ rows: [some BenchRow], _ record: JSONObject, _ environment: RunEnvironment, _ running: RunningOutput?,
         warnings: [String] = [], stop: StopRequest

@@ -81,7 +81,7 @@ struct BenchCompareCommand: VerbCommand {
 
     private static func factor(_ noise: Double) -> String { noise < 999.5 ? Quantity.number(noise, digits: 3) : ">999" }
 
-    /// In 80 columns, long names take the room of the two times.
+    /// The table of `rows`. If long names do not fit into 80 columns, it drops the columns of the old and new times.
     private static func table(_ rows: [BenchComparison.Row], isDetailed: Bool) -> TextTable {
         var fields: [TableField<BenchComparison.Row>] = [
             .text("row") { $0.subject.name.shortened(to: isDetailed ? .max : 42) },
@@ -97,7 +97,8 @@ struct BenchCompareCommand: VerbCommand {
 }
 
 extension String {
-    /// The text with dots in place of its middle if it is longer than `width`. Names of rows differ at both ends.
+    /// Shortens the text to `width` by replacing its middle with dots. Both ends are kept, because row names differ
+    /// there.
     fileprivate func shortened(to width: Int) -> String {
         count <= width ? self : "\(prefix(width - 20))..\(suffix(18))"
     }

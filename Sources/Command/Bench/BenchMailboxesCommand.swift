@@ -23,7 +23,8 @@ struct BenchMailboxesCommand: VerbCommand {
     @OptionGroup var arguments: VerbArguments<Self>
 
     private var capacity: Int { given.capacity ?? 1_024 }
-    /// Programs that read the files expect the rows of the standalone mailboxes.
+    /// Whether to include the standalone mailboxes by default. Programs that read the JSON or CSV files expect their
+    /// rows.
     private var measuresAll: Bool { given.json != nil || given.csv != nil || given.capacity != nil }
 
     func run() throws {
@@ -37,7 +38,8 @@ struct BenchMailboxesCommand: VerbCommand {
         _ = try given.placementPolicy()
         let output = try OutputPlan(given)
         let largest = sizes.max() ?? 0
-        // The sender's message, the receiver's copy, and a window; or two rings of two slots.
+        // Memory is needed for the sender's message, the receiver's copy and a window, or for two rings of two slots
+        // each.
         try given.requireMemory((contests.contains(.ringRoundTrip) ? 4 : 3) * largest, at: largest)
         let grid = try arguments.grid()
         let placed = try grid.variants.map { try $0.given.place(workers: 2) }
@@ -76,13 +78,13 @@ struct BenchMailboxesCommand: VerbCommand {
             ], console.environment(seed: nil), running, warnings: warnings, stop: rounds.stop)
     }
 
-    /// A row for each placement and case, and the share of the workers' time that other programs took. `single` is the
-    /// placement, unless distances are compared.
+    /// Measures a row for each placement and case. Also returns the share of the workers' time that other programs
+    /// took. `single` is the placement to use unless distances are compared.
     private func measure(
         _ cases: [(contest: MailboxContest, bytes: Int)], on placements: [Placement], single: Placement?,
         _ rounds: inout BenchRounds, isQuiet: Bool
     ) throws -> (rows: [MailboxRow], load: Double) {
-        // By placement, case and round.
+        // The measurements, indexed by placement, case and round.
         var found = placements.map { _ in cases.map { _ in [MailboxRound]() } }
         var loads: [Double] = []
         var line = ProgressLine(isQuiet: isQuiet)
@@ -90,8 +92,8 @@ struct BenchMailboxesCommand: VerbCommand {
         try rounds.run(across: single) { round, _ in
             for (place, placement) in placements.enumerated() {
                 let team = try WorkerTeam(placement: placement)
-                // A batch outlasts a time slice, so a busy machine slows all batches alike, and their spread hides it.
-                // Workers that take turns would count each other as load.
+                // Measure the load of other programs directly. It slows all batches alike, so their spread does not
+                // reveal it. Skip this if workers share cores, because they would count each other as load.
                 if placement.oversubscription == 1 { loads.append(CoreLoad.ofOthers(on: team, seconds: 0.03)) }
                 for (index, (contest, bytes)) in cases.enumerated() where !stop.isRequested {
                     let done = Double((round * placements.count + place) * cases.count + index)
@@ -113,7 +115,7 @@ struct BenchMailboxesCommand: VerbCommand {
         return (rows, loads.reduce(0, +) / Double(max(1, loads.count)))
     }
 
-    /// One of `rounds` rounds. By default, they share 5 warm-up batches and 20 timed ones.
+    /// Measures one of `rounds` rounds. By default, all rounds together have 5 warm-up batches and 20 timed ones.
     private func measure(_ contest: MailboxContest, bytes: Int, team: WorkerTeam, rounds: Int) throws -> MailboxRound {
         let count = min(contest.isRoundTrip ? 3_000 : 50_000, max(4, (64 << 20) / bytes))
         // The ring takes at most 64 MiB, unless a single slot is larger.

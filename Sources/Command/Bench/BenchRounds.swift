@@ -7,16 +7,16 @@ import Planning
 import Platform
 import Training
 
-/// The rounds of a benchmark. Each measures all rows once, so the times of one row come from different moments, threads
-/// and memory. Their spread tells `bench compare` how much the row varies by chance.
+/// The rounds of a benchmark. Each round measures all rows once, so the times of one row come from different moments,
+/// threads and memory. Their spread tells `bench compare` how much the row varies by chance.
 struct BenchRounds {
     /// The number of rounds that are planned.
     let count: Int
-    /// Set by Ctrl-C. The benchmark then ends with the rows that it has.
+    /// Ctrl-C sets this request. The benchmark then ends with the rows measured so far.
     let stop: StopRequest
     /// A round that begins after this time is the last.
     private let seconds: Double
-    /// The median time of a cache line between the workers over the rounds; nil if it was not measured.
+    /// The time to pass a cache line between the workers, as the median over the rounds; nil if it was not measured.
     private(set) var cacheLineSeconds: Double?
 
     /// The default of `seconds`.
@@ -28,11 +28,12 @@ struct BenchRounds {
         }
         count = given.rounds ?? (given.n == nil && given.clockKind == .native ? 5 : 1)
         seconds = given.rounds == nil ? min(Self.mostSeconds, (given.maxSeconds ?? .infinity) * 0.6) : .infinity
-        // Several processes would have to agree on where to stop.
+        // With several processes there is no early stop, because they would have to agree on where to stop.
         stop = given.processes == nil ? console.stopRequest() : StopRequest()
     }
 
-    /// Calls `body` for each round. With a `placement`, it first measures a cache line between its workers.
+    /// Calls `body` for each round. With a `placement`, each round first times a cache line transfer between its
+    /// workers.
     mutating func run(across placement: Placement?, _ body: (_ round: Int, _ isLast: Bool) throws -> Void) throws {
         let deadline = monotonicNanoseconds(in: seconds)
         var lines: [Double] = []

@@ -7,13 +7,13 @@ import Platform
 import Reporting
 import Training
 
-/// For each bandwidth and algorithm, the codec with which the input arrives soonest.
+/// For each bandwidth and algorithm, the codec that delivers the input in the shortest time.
 struct CodecChoices {
     struct Choice: JSONRecord {
         let bitsPerSecond: Double
         let algorithm: String
         let largestError: Double
-        /// The time to send the input as it is stored.
+        /// The time to send the input without a codec.
         let plainSeconds: Double
         /// The codec, and its time to encode, send and decode; nil if no suitable codec saves time.
         let best: (codec: String, seconds: Double)?
@@ -27,10 +27,10 @@ struct CodecChoices {
     }
 
     let all: [Choice]
-    /// The codec with the fewest bytes whose error is within the given limit in every tensor; nil without such a codec,
-    /// and without a limit.
+    /// The codec with the fewest bytes among those whose error is within the user's limit in every tensor. Nil if there
+    /// is no such codec or no limit.
     let smallest: CodecTotal?
-    /// The choices if tiny tensors may have any error.
+    /// The choices that would result if the error limit did not apply to tiny tensors.
     private let withoutTiny: [Choice]
     private let totals: [CodecTotal]
     private let hasLimit: Bool
@@ -44,7 +44,8 @@ struct CodecChoices {
         (name: "csgd", allowsBias: false, largestError: 1.0), (name: "ec-sgd", allowsBias: true, largestError: 0.9),
     ]
 
-    /// `totals` are of the same input, and must not be empty. `largestError` replaces the algorithms' defaults.
+    /// Chooses among `totals`, which must be results for the same input and must not be empty. `largestError` replaces
+    /// the algorithms' default limits.
     ///
     /// A limit applies to each tensor, because the total error hides the tensors with small values.
     init(_ totals: [CodecTotal], largestError: Double?) {
@@ -106,7 +107,7 @@ struct CodecChoices {
         totals.first { $0.configuration.description == choice.best?.codec }
     }
 
-    /// A line for each codec that only tiny tensors have kept from being chosen.
+    /// A line for each codec that would have been chosen but for its error on tiny tensors.
     private var vetoes: [String] {
         var named: Set<String> = []
         return withoutTiny.compactMap { choice in
@@ -119,7 +120,7 @@ struct CodecChoices {
         }
     }
 
-    /// The lines are not wrapped, so that they can be copied.
+    /// The options that train with the chosen codecs. The lines are not wrapped, so that they can be copied.
     private var trainingOptions: String {
         let lines = all.compactMap { choice -> String? in
             guard let total = total(of: choice), let error = total.trainingError else { return nil }

@@ -12,7 +12,7 @@ struct CodecPlan {
     let given: GivenOptions
     let configurations: [CodecConfiguration]
     let workers: Int
-    /// Set by Ctrl-C. The benchmark then ends with the rows that it has.
+    /// Ctrl-C sets this request. The benchmark then ends with the rows measured so far.
     let stop = console.stopRequest()
 
     var seed: UInt64 { given.seed ?? 1 }
@@ -54,13 +54,13 @@ struct CodecPlan {
         }
     }
 
-    /// Measures a codec on the input of `bench`. Options override the `usual` effort.
-    /// `share` is its part of the codec's time.
+    /// Measures a codec on the input of `bench`. Options override the `usual` effort. `share` is the fraction of the
+    /// codec's time budget that this measurement gets.
     func measure(
         _ configuration: CodecConfiguration, shape: [Int], usual: CodecEffort, share: Double, on bench: CodecBench
     ) throws -> CodecSweep.Outcome {
         var effort = usual
-        // Most of a time limit is left for warm-ups, errors and checks.
+        // Give the timed rounds a quarter of the time limit. The rest is for warm-ups, error estimates and checks.
         if let limit = given.maxSeconds { effort.shorten(to: limit * share / Double(4 * configurations.count)) }
         (effort.rounds, effort.isChecked) = (given.n, given.checksResults)
         (effort.warmups, effort.draws) = (given.w ?? usual.warmups, given.draws ?? usual.draws)
@@ -69,7 +69,8 @@ struct CodecPlan {
 }
 
 extension CodecConfiguration {
-    /// Runs `body`, which encodes the numbers at `place`. If this codec refuses them, the result says why.
+    /// Runs `body`, which encodes the numbers at `place`. Returns an error that says why if the codec refuses them, and
+    /// nil otherwise.
     func refusal(at place: String, _ body: () throws -> Void) throws -> InputError? {
         do { try body() } catch CodecError.notFinite(let index, let value) {
             return InputError(

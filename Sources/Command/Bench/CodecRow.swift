@@ -7,10 +7,11 @@ import Measurement
 import Platform
 import Reporting
 
-/// Rates are bytes of float32 per second and worker, at the median time.
+/// The result for one codec on one vector or tensor. Rates are in bytes of float32 per second and worker, at the median
+/// time.
 struct CodecRow: BenchRow {
     let outcome: CodecSweep.Outcome
-    /// Nil for a vector without a name.
+    /// The tensor that was encoded; nil for a plain vector.
     let tensor: StoredTensor?
 
     var wrong: Int? { outcome.wrong }
@@ -22,7 +23,7 @@ struct CodecRow: BenchRow {
     private var accuracy: CodecSweep.Accuracy { outcome.accuracy }
     private var ratio: Double { Double(storedBytes) / accuracy.encodedBytes }
     private var bitsPerValue: Double { 8 * accuracy.encodedBytes / Double(outcome.count) }
-    /// alpha, the mean of |Q(y) - y|^2 / |y|^2 over the draws.
+    /// The relative squared error alpha: the mean of |Q(y) - y|^2 / |y|^2 over the draws.
     private var relativeError: Double { relative(accuracy.squaredError.value) }
     /// The bandwidth below which a transfer takes less time with the codec than without it; 0 if it never does. For a
     /// vector of S bytes it is S (1 - 1/ratio) / (t_encode + t_decode).
@@ -32,7 +33,7 @@ struct CodecRow: BenchRow {
 
     private func rate(_ samples: Samples) -> Double { Double(bytes) / samples.p50Seconds }
     private func jointRate(_ samples: Samples) -> Double { Double(outcome.workers) * rate(samples) }
-    /// For a vector of zeros without error this is 0 instead of 0 / 0.
+    /// Divides by the input's squared norm. An error of 0 gives 0, even for a vector of zeros.
     private func relative(_ value: Double) -> Double { value == 0 ? 0 : value / accuracy.squaredNorm }
 
     var json: JSONObject {

@@ -17,18 +17,20 @@ struct CodecTotal: JSONRecord {
     let relativeError: Double
     /// The largest relative error of a tensor, and that tensor's name. A vector has no name.
     let worst: (error: Double, tensor: String?)
-    /// The largest relative error without tiny tensors. These have under 0.1 percent of the values each, and 5 together.
+    /// The largest relative error among the tensors that have at least 0.1% of all values. If those tensors hold less
+    /// than 95% of the values, it is the largest error of all tensors.
     let worstOfLarge: Double
-    /// See `TrainingError`; nil if it was not measured.
+    /// The error of a compressed training step (see `TrainingError`); nil if it was not measured.
     var trainingError: Double?
     /// The sums of the median times.
     let seconds: (encode: Double, decode: Double, copy: Double)
-    /// The codec with all its settings, or as it was given if they depend on the tensor.
+    /// The codec's name with all its settings. If the settings depend on the tensor, it is the name as the user gave
+    /// it.
     private let name: String
     private let count: Int
     private let workers: Int
 
-    /// `rows` have the same codec, and must not be empty.
+    /// Adds up `rows`, which must all have the same codec and must not be empty.
     init(_ rows: [CodecRow]) {
         let outcomes = rows.map(\.outcome)
         func sum(_ value: (CodecSweep.Outcome) -> Double) -> Double { outcomes.reduce(0) { $0 + value($1) } }
@@ -83,12 +85,12 @@ struct CodecTotal: JSONRecord {
         .number("train") { $0.trainingError.map { Quantity.number($0, digits: $0 < 0.01 ? 1 : 2) } ?? "-" }
     }
 
-    /// The usual columns for tensors. Long names leave no room for the ratio, which follows from the bits.
+    /// The usual columns for tensors. Callers drop the ratio when names are long, because it follows from the bits.
     static func tensorFields(showsRatio: Bool) -> [TableField<Self>] {
         fields.enumerated().filter { showsRatio || $0.offset != 2 }.map(\.element) + [trainingField]
     }
 
-    /// The columns with the worst tensor of each of `totals`. Long names lose their start, to fit into 80 columns.
+    /// The columns that show each codec's worst tensor. Long names are cut at the start, to fit into 80 columns.
     static func errorFields(_ totals: [Self]) -> [TableField<Self>] {
         let room = max(12, 45 - (totals.map(\.configuration.description.count).max() ?? 0))
         let usual = fields
@@ -102,7 +104,7 @@ struct CodecTotal: JSONRecord {
         ]
     }
 
-    /// A line with the speed of memcpy, the median of those measured next to each codec. Empty for one worker.
+    /// A line with the speed of memcpy, as the median of the measurements taken with each codec. Empty for one worker.
     static func copyLine(_ totals: [Self]) -> String {
         let workers = totals[0].workers
         guard workers > 1 else { return "" }

@@ -16,14 +16,14 @@ struct CollectivePlan {
     /// One collective at one worker count and placement.
     struct Part {
         let sweep: CollectiveSweep
-        /// The places of this process's ranks; nil if it has none.
+        /// The placement of this process's ranks; nil if it has no ranks.
         let placement: Placement?
         /// The predicted median time of each size; nil if there is no prediction.
         let predictedSeconds: [Double]?
     }
 
     let collectives: [SweptCollective]
-    /// Ascending.
+    /// The worker counts in ascending order.
     let workerCounts: [Int]
     /// The placement of the largest worker count, at each distance if distances are compared.
     let placements: [Placement]
@@ -35,13 +35,13 @@ struct CollectivePlan {
     private(set) var notes: [String] = []
 
     private let given: GivenOptions
-    /// The number of messages on a modelled clock, and their modelled duration, of all parts in one round.
+    /// The number of messages in one round of all parts, on a modelled clock. `modelledSeconds` is their duration.
     private var messages = 0.0
     private var modelledSeconds = 0.0
 
     /// The longest sweep that the wall clock accepts, in seconds.
     private static let longestWait = 3600.0
-    /// By default, one vector of each worker together take at most this many bytes.
+    /// Default sizes are limited so that the workers' vectors, one each, total at most this many bytes.
     private static let mostBytes = 512 << 20
     /// By default, all rounds of one size take about this long on the native clock.
     private static let secondsPerSize = 0.2
@@ -79,7 +79,8 @@ struct CollectivePlan {
                 }
             }
         }
-        // A server is one more rank, which may have a CPU of its own only at some distances.
+        // Collect the notices of each distance. A server is one more rank, so it may get its own CPU only at some
+        // distances.
         for case let placement? in parts.map(\.placement) where variants.count > 1 {
             notes = (notes + placement.notices.map { "\(placement.rule): \($0)" }).distinct
         }
@@ -92,7 +93,8 @@ struct CollectivePlan {
         }
     }
 
-    /// The counts of `--workers`, ascending. Without it: with `--clock mpi` as many as fit, in virtual time 8, otherwise nil.
+    /// The worker counts of `--workers`, in ascending order. The default is as many as fit with `--clock mpi`, 8 in
+    /// virtual time, and otherwise nil.
     private static func workerCounts(_ given: GivenOptions, _ collectives: [SweptCollective]) throws(InputError)
         -> [Int]?
     {
@@ -120,9 +122,9 @@ struct CollectivePlan {
         return found
     }
 
-    /// The first size, and the others if they fit the budget. A rank needs up to four vectors.
+    /// The sizes that fit into the memory budget. The first size is always kept. A rank needs up to four vectors.
     private static func affordable(_ sizes: [Int], workers: Int, _ given: GivenOptions) -> [Int] {
-        // All processes must choose the same sizes, whatever memory they have.
+        // With several processes, ignore the free memory, because all of them must choose the same sizes.
         let free = given.processes == nil ? availableMemoryBytes() : nil
         let budget = min(mostBytes, (free ?? .max) / 5) / min(workers, given.processes?.ranksPerProcess ?? .max)
         return sizes.filter { $0 == sizes[0] || $0 <= budget }
@@ -167,7 +169,8 @@ struct CollectivePlan {
         } else {
             let counts = sweep.sizes.map { min(max((256 << 20) / (workers * $0 + (16 << 10)), 20), 5_000) }
             sweep.iterations = counts.map { given.n ?? max($0 / rounds, 4) }
-            // With many workers or on a busy machine, an iteration can take a thousand times as long as planned.
+            // Limit the time per size. With many workers or on a busy machine, an iteration can take a thousand times
+            // as long as planned.
             if given.n == nil {
                 // Half of a time limit is left for warm-ups and checks.
                 let share =
@@ -188,7 +191,8 @@ struct CollectivePlan {
             Part(sweep: sweep, placement: placement, predictedSeconds: collective.codec == nil ? predicted : nil))
     }
 
-    /// Only real threads of one process follow the machine. Over MPI, each process is a group by default.
+    /// The groups of the hierarchical AllReduce. By default, each MPI process is a group. Within one process, groups
+    /// follow the machine's topology, but only on the native clock.
     private func hierarchy(groups: Int?, workers: Int, _ placement: Placement?) throws(InputError) -> Hierarchy {
         let place = "\(Options.run.algorithm) \(Hierarchy.name)"
         let perProcess = given.processes?.ranksPerProcess ?? 1
@@ -218,7 +222,8 @@ struct CollectivePlan {
         var predicted: [Double] = []
         for i in sizes.indices {
             let timed = sweep.steps(size: i)
-            // The run that checks the results takes less time than this, because its workers do not compute.
+            // Count one more iteration for the verification run. It really takes less, because its workers do not
+            // compute.
             if given.checksResults { modelledSeconds += first[i] }
             let start = timed.lowerBound - UInt64(sweep.warmups)
             let seconds = sweep.predictedSeconds(over: cost, bytes: sizes[i], steps: start..<timed.upperBound)

@@ -9,14 +9,15 @@ import SwitchModel
 
 extension CollectiveRow: PlacedBenchRow {
     private var busFactor: Double { algorithm.busFactor(workers: workers) }
-    /// algbw and busbw of all tables and records. They use the median, which interrupted iterations do not change.
+    /// The algorithm bandwidth (algbw), from which the bus bandwidth follows. Both use the median time, which
+    /// interrupted iterations do not affect.
     var bytesPerSecond: Double { Double(bytes) / seconds.p50Seconds }
     var busBytesPerSecond: Double { bytesPerSecond * busFactor }
     private var p50OverPredicted: Double? { predictedSeconds.flatMap { $0 > 0 ? seconds.p50Seconds / $0 : nil } }
     private var lateP50Seconds: Double? { lateSeconds.isEmpty ? nil : Samples(lateSeconds).p50Seconds }
 
-    /// Whether the median time exceeds the prediction by more than 3 percent, and delayed waits explain more than a
-    /// quarter of the excess.
+    /// Whether the machine was too slow for the modelled clock: the median time exceeds the prediction by more than 3%,
+    /// and late wake-ups explain more than a quarter of the excess.
     var isLate: Bool {
         guard let lateP50Seconds, let predictedSeconds, let p50OverPredicted, p50OverPredicted > 1.03 else {
             return false
@@ -38,7 +39,7 @@ extension CollectiveRow: PlacedBenchRow {
         ]
     }
 
-    /// Nil unless distances are compared.
+    /// This row as an entry of the table of distances; nil unless distances are compared.
     func entry(namingWorkers: Bool) -> DistanceOutline.Entry? {
         let name = algorithm.label + (namingWorkers ? ", N = \(workers)" : "")
         return distance.map { .init(name: name, bytes: bytes, distance: $0, seconds: seconds.p50Seconds) }
@@ -52,7 +53,7 @@ extension CollectiveRow: PlacedBenchRow {
 
     static var workersField: TableField<Self> { .number("N", width: 3) { "\($0.workers)" } }
 
-    /// How many times smaller a codec's messages are, and the error of the result.
+    /// The columns for codecs: the compression ratio, and the error of the result.
     static var codecFields: [TableField<Self>] {
         [
             .number("ratio") { $0.compressionRatio.map { Quantity.number($0, digits: 3) } ?? "-" },
@@ -131,7 +132,7 @@ extension CollectiveRow: PlacedBenchRow {
 struct CollectiveFit: Encodable {
     let algorithm: SweptCollective
     let workers: Int
-    /// Nil unless distances are compared.
+    /// The distance between the ranks' cores; nil unless distances are compared.
     let distance: String?
     let fit: NetworkFit?
     let reason: String?
@@ -139,7 +140,8 @@ struct CollectiveFit: Encodable {
     /// Fits the rows of one algorithm. In shared memory, `direct` counts as one message of the vector's size.
     init(of rows: [CollectiveRow], ports: PortSemantics, isOverMPI: Bool = false) {
         let (algorithm, workers) = (rows[0].algorithm, rows[0].workers)
-        // On real networks, buffers and changes of protocol make the middle sizes deviate from any straight line.
+        // Over MPI, fit only the smallest and largest sizes. On real networks, buffers and protocol switches make the
+        // middle sizes deviate from any straight line.
         let ends = rows.filter { $0.bytes <= max(256, rows[0].bytes) || 16 * $0.bytes >= rows[rows.count - 1].bytes }
         let rows = isOverMPI ? ends : rows
         let samples = rows.compactMap { row -> NetworkFit.Sample? in

@@ -18,7 +18,8 @@ struct DistanceOutline {
 
     var text: String {
         let operations = entries.grouped(by: \.name)
-        // Most operations have all sizes. A barrier and a mailbox of one slot have one size of their own.
+        // Take the sizes from the operation that has the most. A barrier and a one-slot mailbox each have only one
+        // size.
         let sizes = operations.map { $0.map(\.bytes).distinct }.max { $0.count < $1.count } ?? []
         let ends = [sizes.first, sizes.last].compactMap(\.self).distinct
         let others = operations.filter { !$0.contains { ends.contains($0.bytes) } }
@@ -29,7 +30,7 @@ struct DistanceOutline {
     private func table(at bytes: Int, _ operations: [[Entry]]) -> String {
         let lines = operations.map { $0.filter { $0.bytes == bytes } }.filter { !$0.isEmpty }
         let times = entries.map(\.distance).distinct.map { distance -> TableField<[Entry]> in
-            // With this prefix, five distances would not fit into 80 columns.
+            // Drop the prefix "smt-", so that five distances fit into 80 columns.
             .number(String(distance.trimmingPrefix("smt-"))) { line in
                 line.first { $0.distance == distance }.map { Quantity.seconds($0.seconds) } ?? "-"
             }

@@ -8,7 +8,7 @@ import Reporting
 struct MailboxOutline {
     /// The rows of each mailbox, by size.
     private let sweeps: [[MailboxRow]]
-    /// The mailbox of one slot has a size of its own, so it stands apart.
+    /// The row of the one-slot mailbox. It is kept separately, because it has only one size.
     private let oneSlot: MailboxRow?
 
     init(_ rows: [MailboxRow]) {

@@ -4,7 +4,7 @@ import Benchmarks
 import Platform
 import Reporting
 
-/// The batches of one row in one round.
+/// The measurements of one row in one round.
 struct MailboxRound {
     let messages: Int
     let seconds: [Double]
@@ -12,7 +12,7 @@ struct MailboxRound {
     let copyBytesPerSecond: Double
 }
 
-/// One way to pass messages, at one size and placement.
+/// The results for one way to pass messages, at one size and placement.
 struct MailboxRow: PlacedBenchRow {
     let mailbox: MailboxContest
     let bytes: Int
@@ -48,7 +48,7 @@ struct MailboxRow: PlacedBenchRow {
         ]
     }
 
-    /// Nil unless distances are compared.
+    /// This row as an entry of the table of distances; nil unless distances are compared.
     var entry: DistanceOutline.Entry? {
         distance.map { .init(name: mailbox.name, bytes: bytes, distance: $0, seconds: seconds.p50Seconds) }
     }

@@ -59,7 +59,7 @@ struct TensorComparison {
         let rows = measured.indices.flatMap { tensor in byCodec.map { $0[tensor] } }
         let choices = CodecChoices(totals, largestError: plan.given.maxError)
         let running = output.running()
-        // With a limit on the error, the worst tensors matter more than the speeds, and 80 columns hold only one.
+        // With an error limit, show the worst tensors instead of the speeds. There is no room for both in 80 columns.
         let showsWorst = plan.given.maxError != nil && measured.count > 1
         let showsRatio = totals.allSatisfy { $0.configuration.description.count <= 30 }
         let fields = showsWorst ? CodecTotal.errorFields(totals) : CodecTotal.tensorFields(showsRatio: showsRatio)
@@ -77,7 +77,8 @@ struct TensorComparison {
             ], console.environment(seed: plan.seed), running, stop: plan.stop)
     }
 
-    /// An error stays absent if a chunk does not fit into memory, or if the codec refuses it.
+    /// Measures each codec's error in a training step. The error stays nil if a chunk does not fit into memory, or if
+    /// the codec refuses it.
     private func addTrainingErrors(to totals: inout [CodecTotal], of tensors: [StoredTensor]) throws {
         let longest = TrainingError.longestPart(of: tensors, workers: WorkerCount.usual)
         guard longest.multiplied(by: 4 * CodecBench.vectorsPerWorker) <= availableMemoryBytes() ?? .max else { return }
@@ -104,8 +105,8 @@ struct TensorComparison {
             """.wrapped() + "\n"
     }
 
-    /// For each codec, its row for each tensor. A tensor whose numbers a codec refuses has no rows at all, so that the
-    /// totals stay comparable. Throws if this leaves no tensor.
+    /// Measures every codec on every tensor. If any codec refuses a tensor, that tensor is dropped for all codecs, so
+    /// that the totals stay comparable. Throws if this leaves no tensor.
     private func measure(on team: WorkerTeam) throws -> (rows: [[CodecRow]], unusable: [String]) {
         let bench = try CodecBench(count: largest, team: team)
         let counts = tensors.map(\.count)
@@ -143,7 +144,7 @@ struct TensorComparison {
 }
 
 extension Checkpoint {
-    /// The tensors that match `--tensors`, and the names of matching members that are no tensors.
+    /// The tensors that match `--tensors`, and the names of matching entries that are not tensors.
     func selection(matching pattern: String?) throws(InputError) -> (tensors: [StoredTensor], others: [String]) {
         guard let pattern else { return (tensors, otherMembers) }
         let names = try TensorPattern(pattern).select(from: tensors.map(\.name) + otherMembers, of: name)

@@ -7,7 +7,7 @@ import Platform
 import Reporting
 import Training
 
-/// Measures codec after codec at all sizes, and prints each row as soon as it is measured.
+/// Measures each codec at all sizes, and prints each row as soon as it is measured.
 struct VectorComparison {
     private let plan: CodecPlan
     private let input: CodecInput
@@ -19,7 +19,7 @@ struct VectorComparison {
     init(_ plan: CodecPlan, input: CodecInput) throws(InputError) {
         let given = plan.given
         let recorded = input.recordedCount.flatMap { plan.hasSizes ? nil : "\(4 * $0)" }
-        // One size is enough to choose a codec, and takes a tenth of the time.
+        // By default, measure only one size. That is enough to choose a codec, and takes a tenth of the time.
         let isSweep = plan.hasSizes || given.details != nil || given.json != nil || given.csv != nil
         let usual = isSweep ? ("1K", "64M") : ("4M", "4M")
         let sizes = try given.sizes(unit: 4, smallest: recorded ?? usual.0, largest: recorded ?? usual.1)
@@ -60,7 +60,7 @@ struct VectorComparison {
         if output.isDetailed { running?.show(table.rest + "\n" + TextTable(rows, CodecRow.errors).rendered()) }
         let totals = rows.filter { $0.bytes == largest }.map { CodecTotal([$0]) }
         let choices = CodecChoices(totals, largestError: plan.given.maxError)
-        // Advice needs all codecs.
+        // Give no advice after an interruption, because some codecs were not measured.
         let advice = plan.stop.isRequested ? "" : choices.text(of: "a vector of \(Quantity.bytes(largest))")
         running?.show(CodecTotal.copyLine(totals) + advice)
         try output.finish(

@@ -1,4 +1,4 @@
-// Shows what a codec makes of a few numbers, for `relaxed codecs CODEC --encode`. It runs on the main thread.
+// Shows how a codec encodes and decodes a few numbers, for `relaxed codecs CODEC --encode`. It runs on the main thread.
 
 import CommandOptions
 import Compression
@@ -12,10 +12,10 @@ struct EncodedExample: JSONRecord {
     private let values: [Float]
     private let message: [UInt8]
     private let decoded: [Float]
-    /// Nil if the codec has no knobs.
+    /// The quantization levels (the book's "knobs") of each bucket; nil if the codec has none.
     private let buckets: [KnobBucket]?
 
-    /// `numbers` are separated by commas.
+    /// Encodes and decodes `numbers`, a list separated by commas.
     init(_ numbers: String, codec name: String, seed: UInt64) throws(InputError) {
         let place = "\(Options.tools.encode)"
         let values = try numbers.split(separator: ",", omittingEmptySubsequences: false).map {

@@ -81,7 +81,7 @@ struct EncodedFile: JSONRecord {
             try TensorPattern($0).select(from: container.entries.map(\.name), of: file.name)
         }
         entries = container.entries.filter { names?.contains($0.name) ?? true }
-        // Wide elements come first, so that all are aligned.
+        // Put the tensors with the widest element type first, so that all tensors are aligned.
         let parts: [Part] = try entries.map { ($0, try Self.decoded($0, of: container)) }
             .sorted { $0.tensor.type.byteCount ?? 1 > $1.tensor.type.byteCount ?? 1 }
         let targets =
@@ -142,7 +142,8 @@ struct EncodedFile: JSONRecord {
         var tensors: [StoredTensor] { parts.map(\.tensor) }
     }
 
-    /// The shards that have one of `parts`. Their names follow that of the index, never a text in the container.
+    /// The shard files that contain at least one of `parts`. Their names are derived from the index file's name, and
+    /// never from text in the container.
     private static func shards(of parts: [Part], _ layout: CheckpointLayout, stem: Substring) -> [Target] {
         let groups = Dictionary(grouping: zip(parts, layout.shardNumbers(of: parts.map(\.entry.name))), by: \.1)
         func padded(_ number: Int) -> String {
@@ -161,8 +162,8 @@ struct EncodedFile: JSONRecord {
         return try CheckpointLayout(parsing: text, name: file.name)
     }
 
-    /// The tensor that an entry decodes to: float32, unless it was not encoded or had floats of 8 bits. Programs tell
-    /// quantised weights by that type.
+    /// The tensor that an entry decodes to. Its type is float32, unless the entry was not encoded or had 8-bit floats.
+    /// Those keep their type, because other programs recognise quantised weights by it.
     private static func decoded(_ entry: TensorContainer.Entry, of container: TensorContainer) throws -> StoredTensor {
         let own = TensorType(entry.type)
         let type = entry.codec == nil || own.byteFloat != nil ? own : .float32

@@ -78,7 +78,7 @@ struct DataConvertCommand: VerbCommand {
         }
     }
 
-    /// The columns and classes of the model or table at `path`.
+    /// Reads how the model or table at `path` numbers its columns and classes, so that the converted file can match it.
     private func numbering(of path: String, for input: DataInput, _ plan: inout DataPlan, _ team: WorkerTeam) throws
         -> (columns: ColumnMap, labels: LabelMap?)
     {
@@ -87,7 +87,7 @@ struct DataConvertCommand: VerbCommand {
                 at: "\(Options.tools.like)", found: "sparse rows in \(data)",
                 expected: "a table, because sparse rows have no categories")
         }
-        // Looking into a pipe would take its bytes.
+        // Check for a model only in a regular file. Peeking into a pipe would consume its bytes.
         if OutputPlan.isReplaceable(path), SavedModel.isModel(path),
             let saved = DataPreparation(of: try SavedModel(contentsOf: path))
         {
@@ -100,7 +100,7 @@ struct DataConvertCommand: VerbCommand {
                 expected: "a table with the columns of \(data)")
         }
         let file = try DataReader(plan, team: team).read(other, like: nil, for: .inspecting)
-        // The columns name the one with the labels, which new rows may lack.
+        // Forget the label option, because the column map already names the label column, and new rows may lack it.
         if file.rows.sparse != nil || plan.label == file.rows.dense?.labelName { plan.label = nil }
         let hasTexts = file.rows.dense?.classNames != nil
         return (file.columns, hasTexts ? try LabelMap(fitting: file, loss: .softmax, positive: nil) : nil)

@@ -1,5 +1,5 @@
-// Writes the identity of a run as records without `identity.version` have it, so that `--resume` finds their runs. The
-// main thread uses it.
+// Builds a run's identity in the old format, from before `identity.version`, so that `--resume` finds runs in old
+// records. The main thread uses it.
 
 import CommandOptions
 import Compression
@@ -9,7 +9,8 @@ import Platform
 import Training
 
 extension PreparedRun {
-    /// The options as they were typed, with the defaults that depend on the other runs or on the machine.
+    /// The old identity: the options as they were typed, plus the defaults that depend on the other runs or on the
+    /// machine.
     func formerIdentity(_ given: GivenOptions) -> RunIdentity {
         let ignored =
             [Options.run.seeds.facts, Options.run.jobs.facts, Options.data.test.facts, Options.data.cache.facts]

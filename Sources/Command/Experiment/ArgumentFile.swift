@@ -15,12 +15,12 @@ enum ArgumentFile {
         var isFromFile = false
     }
 
-    /// The time to parse a command line grows with the square of its length.
+    /// The maximum number of arguments. The time to parse a command line grows with the square of its length.
     private static let mostArguments = 500
     private static let mostBytes = 1 << 20
 
-    /// `words`, which begin with the verb, with the arguments of each `@FILE` in its place. An argument from a file is
-    /// left out if a later one sets the same thing.
+    /// Replaces each `@FILE` in `words` by the arguments in that file. `words` begins with the verb. An argument from a
+    /// file is dropped if a later argument sets the same thing.
     static func expanding(_ words: [String]) throws(InputError) -> [String] {
         guard let verb = words.first.flatMap(Verb.init), OptionGrid.verbs.contains(verb),
             words.contains(where: { $0.hasPrefix("@") })
@@ -33,7 +33,7 @@ enum ArgumentFile {
                 next = [Argument(subject: "", words: [word] + rest)]
                 rest = []
             } else if word.hasPrefix("@"), unsafe access(word, F_OK) != 0 {
-                // A data file whose name begins with @ stays data.
+                // If a file's own name begins with @, the check above leaves it to be read as data.
                 next = try read(String(word.dropFirst()))
             } else {
                 let takesValue = word.hasPrefix("--") && Options.named(String(word.dropFirst(2)))?.isFlag == false
@@ -65,12 +65,13 @@ enum ArgumentFile {
             }
             arguments.append(argument)
         }
-        // Without this, a file that a script has failed to fill would start a run on the bundled data.
+        // Refuse an empty file. Otherwise a file that a script failed to fill would start a run on the bundled data.
         if arguments.isEmpty { throw InputError(at: file.name, found: "no arguments", expected: expected) }
         return arguments
     }
 
-    /// The words of a line: none, the data, a flag, or an option and its value. Spaces within a value need no quotes.
+    /// Splits a line into words. A line has nothing, the data, a flag, or an option and its value. Spaces within a
+    /// value need no quotes.
     static func words(of line: Substring, at place: String) throws(InputError) -> [String] {
         func refusal(_ expected: String) -> InputError {
             InputError(at: place, found: TextLines.shown(line), expected: expected)
@@ -110,7 +111,8 @@ enum ArgumentFile {
         let parts = words.joined(separator: "=").split(separator: "=").map { String($0.drop { $0 == "-" }) }
         let isSweep = parts[0] == Options.run.sweep.facts.name && parts.count > 1
         let name = parts[isSweep ? 1 : 0]
-        // A swept name without hyphens can mean an algorithm's setting. It then leaves the option of that name alone.
+        // A swept name without hyphens may be a setting of an algorithm. It then does not override the option of the
+        // same name.
         if isSweep, !words.joined().contains("--" + name),
             Algorithm.builtIn.contains(where: { $0.facts.settings.contains { $0.key == name } })
         {

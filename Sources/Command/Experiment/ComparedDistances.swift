@@ -4,22 +4,22 @@ import CommandOptions
 import Platform
 import Reporting
 
-/// The distances that a command compares, and the number of workers that all of them get.
+/// The distances between cores that a command compares, and the number of workers that runs at each of them.
 struct ComparedDistances {
     /// The value of `--placement` that asks for the comparison.
     static let name = "distances"
     static let verbs: Set<Verb> = [.train, .staleness, .benchCollectives, .benchMailboxes]
 
-    /// From near to far, at least one.
+    /// The distances from near to far. There is at least one.
     let distances: [CPUDistance]
-    /// N, or the largest one of `--workers`.
+    /// The number of workers, or the largest count of `--workers`.
     let workers: Int
     private(set) var notes: [String] = []
 
     private static let place = "\(Options.run.placement) \(name)"
 
-    /// The distances at which `asked` workers fit. By default, N is the most that fit at all distances. Throws if there
-    /// is no distance.
+    /// Finds the distances at which `asked` workers fit. By default, N is the largest count that fits at all distances.
+    /// Throws if there is no such distance.
     init(workers asked: Int?, for verb: Verb, on machine: Topology) throws(InputError) {
         let present = CPUDistance.allCases.filter { $0.capacity(on: machine) > 0 }
         guard let most = present.map({ $0.capacity(on: machine) }).max(), asked != 1 else {
@@ -45,13 +45,15 @@ struct ComparedDistances {
     private static func defaultWorkers(for verb: Verb, fitting: Int) -> Int {
         switch verb {
         case .benchMailboxes: 2
-        // A parameter server needs a core of its own, and some collectives take extra steps unless N is a power of two.
+        // Take the largest power of two below the limit. A parameter server needs one more core, and some collectives
+        // take extra steps for other N.
         case .benchCollectives: Array(sequence(first: 2) { 2 * $0 }.prefix { $0 < fitting }).last ?? 2
         default: fitting
         }
     }
 
-    /// Takes `--placement distances` out of `texts`, the options by name, and puts N there. Nil without that option.
+    /// Removes `--placement distances` from `texts`, the options by name, and stores the worker count there. Returns
+    /// nil without that option.
     static func take(from texts: inout [String: String], for verb: Verb, beside axes: [SweepAxis]) throws(InputError)
         -> ComparedDistances?
     {
@@ -76,7 +78,7 @@ struct ComparedDistances {
 
     var axis: SweepAxis { SweepAxis(key: "\(Options.run.placement)", values: distances.map(\.rawValue)) }
 
-    /// The refusal of `--placement distances` where only one placement can be used.
+    /// The error for `--placement distances` in a command that can use only one placement.
     static var refusal: InputError {
         InputError(
             at: place,

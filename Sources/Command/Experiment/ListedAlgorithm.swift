@@ -13,8 +13,9 @@ struct ListedAlgorithm {
     let label: String
     private(set) var options: [(option: OptionFacts, value: String)] = []
 
-    /// A key means the algorithm's setting if there is one, otherwise the option. `--key` always means the option.
-    /// The algorithm gets the optimizer `outer` if it has an outer step.
+    /// Splits what the user typed into the algorithm's settings and its options. A key is a setting if the algorithm
+    /// has one of that name, and otherwise an option. `--key` is always an option. An algorithm with an outer step gets
+    /// the optimizer `outer`.
     init(_ typed: Algorithm, outer: String?, for verb: Verb) throws(InputError) {
         algorithm = typed
         if let outer, typed.facts.settings.contains(where: { $0.key == Self.outerKey }) {
@@ -22,7 +23,7 @@ struct ListedAlgorithm {
         }
         label = algorithm.description
         for entry in algorithm.tree.entries {
-            // The algorithm refuses a key that it does not know.
+            // Leave unknown keys in place, so that the algorithm reports them.
             guard !hasSetting(entry.key), let option = Options.named(key: entry.key), option.canVary(in: verb) else {
                 continue
             }
@@ -38,7 +39,7 @@ struct ListedAlgorithm {
 
     static let outerKey = "outer"
 
-    /// A setting whose value was typed apart from its algorithm.
+    /// Makes a setting from a key and a value that were typed separately from the algorithm, as in a sweep.
     static func entry(_ key: String, _ text: String) -> SettingTree.Entry {
         .init(key, SettingValue(parsing: text, Algorithm.syntax.parts[key]))
     }
@@ -52,14 +53,16 @@ struct ListedAlgorithm {
         case option(OptionFacts)
     }
 
-    /// What `axis` changes; nil if the algorithm has a value of its own, or no use for one. It then runs only once.
+    /// The setting or option that `axis` changes for this algorithm. Nil if the algorithm has its own value for it or
+    /// cannot use it; the algorithm then runs only once.
     func target(of axis: SweepAxis, in verb: Verb) -> Target? {
         if hasSetting(axis.key) { return algorithm.tree[axis.key] != nil ? nil : .setting(axis.key) }
         guard let option = axis.option, option.canVary(in: verb),
             !options.contains(where: { $0.option.name == option.name }),
             option.setting != .workers || !facts.isSerial
         else { return nil }
-        // The plan refuses an option that all compared algorithms must be able to use.
+        // Keep an option that all compared algorithms must support, so that the plan can report an algorithm that does
+        // not.
         let use = SettingUse.all.first { $0.setting == option.setting }
         return use.map { $0.isForAll || $0.suits(facts) } ?? true ? .option(option) : nil
     }

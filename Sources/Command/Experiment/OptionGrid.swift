@@ -13,13 +13,13 @@ struct OptionGrid {
     struct Variant {
         /// The options, each with a single value.
         let given: GivenOptions
-        /// The algorithms of --algorithm, without their options; nil without it.
+        /// The algorithms of --algorithm, without their options; nil if --algorithm was not given.
         var algorithms: [Algorithm]?
-        /// Nil if the variant has all algorithms of `given`, or the default ones.
+        /// Selects this variant's algorithm; nil if the variant has all algorithms of `given`, or the default ones.
         var focus: AlgorithmChoice.Focus?
         /// The algorithm as it was typed; nil without `focus`.
         var label: String?
-        /// The values of the axes that apply to the algorithm, by name.
+        /// The values of the swept settings that apply to the algorithm, by name.
         var swept: [String: String] = [:]
         /// The options that were typed for this algorithm only.
         var own: [String: String] = [:]
@@ -28,13 +28,13 @@ struct OptionGrid {
     static let verbs: Set<Verb> = [.train, .staleness]
     static let mostRuns = 100_000
 
-    /// At least one, by algorithm. The last axis changes fastest.
+    /// The variants, ordered by algorithm and then by swept value. The last swept setting changes fastest. Never empty.
     private(set) var variants: [Variant] = []
-    /// The names of the axes.
+    /// The names of the swept settings.
     let swept: [String]
-    /// Nil without `--placement distances`.
+    /// The distances to compare; nil without `--placement distances`.
     let compared: ComparedDistances?
-    /// Whether there is neither a sweep nor an option for one algorithm.
+    /// Whether the command has neither a sweep nor an option that applies to only one algorithm.
     let isSingleVariant: Bool
     private let verb: Verb
 
@@ -88,7 +88,7 @@ struct OptionGrid {
         }
     }
 
-    /// The options of the first variant. Those about output and seeds are the same in all.
+    /// The options of the first variant. The options about output and seeds are the same in all variants.
     var given: GivenOptions { variants[0].given }
 
     /// Throws if a command would make too many runs.
@@ -102,7 +102,7 @@ struct OptionGrid {
 
     private static func name(of axis: SweepAxis) -> String { axis.option?.name ?? axis.key }
 
-    /// The runs of one variant, as far as the options tell.
+    /// The number of runs per variant, as far as the options alone determine it.
     private func repeats(_ texts: [String: String]) throws(InputError) -> Int {
         let names = [Options.run.seed.facts, Options.run.seeds.facts, Options.run.workers.facts].flatMap(\.allNames)
         let given = try GivenOptions(texts.filter { names.contains($0.key) }, for: verb)
@@ -162,7 +162,7 @@ struct OptionGrid {
             for (option, value) in options { try Self.set(option, to: value, in: &texts) }
             // An algorithm with a step size of its own is not tuned.
             if typed.contains(where: { $0.option.setting == .stepSize }) { texts[Options.run.tune.facts.name] = nil }
-            // An algorithm's own length replaces the common one, in any unit.
+            // If the algorithm has its own run length, it replaces the common one, whether in epochs, rounds or steps.
             let lengths = [Options.run.epochs, Options.run.rounds, Options.run.steps].map(\.facts.name)
             let own = lengths.filter { name in typed.contains { $0.option.name == name } }
             for name in lengths where own.count == 1 && name != own[0] { texts[name] = nil }

@@ -34,7 +34,7 @@ struct SweepAxis {
         let values = SettingTree.items(of: list, semicolons: true).map { String($0.drop(while: \.isWhitespace)) }
         var seen: Set<String> = []
         for value in values {
-            // 1,024 is more likely one number than two.
+            // Refuse a value with a leading zero, because "1,024" is more likely one number than two.
             let isGroup = value.hasPrefix("0") && value.dropFirst().first?.isNumber == true
             if value.isEmpty || isGroup {
                 throw InputError(at: place, found: "\"\(list)\"", expected: "values separated by commas, such as 8,64")
@@ -46,7 +46,7 @@ struct SweepAxis {
         (self.key, self.values) = (key, values)
     }
 
-    /// Takes all axes out of `texts`, the options of a command line by name.
+    /// Removes all sweeps from `texts`, the options of a command line by name, and returns them.
     static func take(from texts: inout [String: String], for verb: Verb) throws(InputError) -> [SweepAxis] {
         let workers = Options.run.workers.facts
         var axes: [SweepAxis] = []
@@ -65,7 +65,8 @@ struct SweepAxis {
                 continue
             }
             if option.name == workers.name {
-                // `staleness` goes through its worker counts itself, because their defaults depend on the largest one.
+                // A list of worker counts is a sweep only for `train`. `staleness` iterates over the counts itself,
+                // because their defaults depend on the largest one.
                 guard verb == .train, list.contains(",") || list.wholeMatch(of: /\d+-(\d+|all)/) != nil else {
                     continue
                 }

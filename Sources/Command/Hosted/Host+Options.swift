@@ -12,12 +12,14 @@ import Training
 extension Host {
     private static let verbs: [Verb] = [.train, .staleness, .report]
 
-    /// The options that describe data or a built-in model, or that need runs side by side.
+    /// The options that a host's own problem cannot use. They describe data or a built-in model, or they run several
+    /// runs at once.
     private static let forBuiltInModels: Set<String> = Set(
         (Options.data.options + Options.model.options).map(\.facts.name)
             + [Options.files.modelIn.facts, Options.files.modelOut.facts, Options.run.jobs.facts].map(\.name))
 
-    /// The options that no host can use. A host resumes through RELAXED_PLAN, because it keeps the parameters.
+    /// The options that no host program can use. A host resumes through RELAXED_PLAN instead, because the host stores
+    /// the parameters.
     private static let forCommand = [Options.output.resume.facts, Options.clock.ranksPerProcess.facts]
 
     /// The version and the options as JSON; `relaxed.h` explains the keys.
@@ -96,7 +98,7 @@ extension Host {
             throw InputError(at: "\(option)", isForBuiltIn)
         }
         if given.stepSize == "theory" { throw InputError(at: "\(Options.run.stepSize) theory", isForBuiltIn) }
-        // A run cannot be cancelled while it chooses the rows of a minibatch.
+        // Refuse a huge minibatch, because a run cannot be cancelled while it draws the rows.
         if let rows = given.batchSize, rows > max(problem.rowCount, 1 << 20) {
             throw InputError(
                 at: "\(Options.run.batchSize)", found: "\(rows)", expected: "at most \(problem.rowCount), all rows")

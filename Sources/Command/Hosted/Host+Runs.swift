@@ -8,7 +8,8 @@ import Reporting
 import Training
 
 extension Host {
-    /// See RELAXED_PLAN. Returns the number of runs that the experiment need not make.
+    /// Sends the host the call RELAXED_PLAN (see relaxed.h). Returns the number of runs that the host has supplied or
+    /// skipped.
     func plan(_ experiment: Experiment, seeds: Int) throws -> Int {
         struct Answer: Decodable {
             let records: [RunRecord?]
@@ -32,18 +33,18 @@ extension Host {
         return planned.indices.count { answer.records[$0] != nil || answer.skipped.contains($0) }
     }
 
-    /// See RELAXED_FINISHED.
+    /// Tells the host that a run has finished, with the call RELAXED_FINISHED (see relaxed.h).
     func show(finished result: TrainingResult, _ index: Int) {
         guard let follower, let json = try? JSONOutput.text(of: result.record) else { return }
         _ = follower.ask(.finished(run: index, json: json, parameters: result.parameters), serial: problem?.serial ?? 0)
     }
 
-    /// The series of a record file, both as JSON.
+    /// Groups the runs of a record file into series. The argument and the result are JSON.
     package static func series(in record: String) throws -> String {
         try JSONOutput.text(of: NamedSeries.all(in: record))
     }
 
-    /// The summary of a list of records, both as JSON.
+    /// Summarises a list of records. The argument and the result are JSON.
     package static func summary(of records: String) throws -> String {
         try JSONOutput.text(of: RunSummary(of: RunRecords.decode(records) { (runs: [RunRecord]) in runs }))
     }

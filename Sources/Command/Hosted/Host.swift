@@ -1,4 +1,4 @@
-// Runs one command inside another program, and keeps what it would have printed. One thread runs the command, and any
+// Runs one command inside another program (the host), and captures its output. One thread runs the command, and any
 // thread may read the results.
 
 import ArgumentParser
@@ -14,7 +14,7 @@ package import Training
 /// The console of a command inside a host program. It leaves the streams, the signals and the BLAS of the process alone.
 package final class Host: Console {
     package enum Outcome: Sendable, Equatable {
-        /// Runs may have diverged: their records say so.
+        /// The command has finished. Some runs may have diverged, which their records show.
         case done
         case invalid(String)
         case failed(String)
@@ -22,7 +22,7 @@ package final class Host: Console {
 
     /// The result of one run.
     package struct Run: Sendable {
-        /// As JSON.
+        /// The run's record as JSON.
         package var record = ""
         package var parameters: [Float] = []
         /// See `HostRequest.serial`; 0 for a built-in model.
@@ -38,10 +38,10 @@ package final class Host: Console {
         package var loss: Double?
         /// The largest number of workers of a run in real time.
         package var threads = 0
-        /// The finished runs, and their file as JSON. Both are empty until no more runs follow.
+        /// The finished runs, and their record file as JSON. Both stay empty until the last run has ended.
         package var runs: [Run] = []
         package var records = ""
-        /// See RELAXED_ERROR_PLACE.
+        /// The option or file that the error is about (RELAXED_ERROR_PLACE in relaxed.h).
         package var errorPlace = ""
     }
 
@@ -49,14 +49,14 @@ package final class Host: Console {
     /// The problem that takes the place of the data; nil for a built-in model.
     let problem: HostedProblem?
     fileprivate let ownParts: HostedParts?
-    /// The way to a host that follows the runs.
+    /// The queue for calls to a host that follows the runs; nil for other hosts.
     let follower: RequestQueue?
     package let stop = StopRequest()
     private let reported = Locked(Report())
     /// The models of the finished runs, by the index of the run.
     private let models = Locked<[Int: Run]>([:])
 
-    /// `words` begin with the verb.
+    /// Prepares the command `words`, which begins with the verb.
     package init(_ words: [String], problem: HostedProblem?, parts: HostedParts? = nil, follower: RequestQueue? = nil) {
         self.follower = follower
         commandLine = ["relaxed"] + words
@@ -64,7 +64,8 @@ package final class Host: Console {
         ownParts = parts
     }
 
-    /// Whether the results include a run that was cancelled. Hosts that know nothing of parts expect only finished runs.
+    /// Whether the results include a run that was cancelled. Hosts that use the older interface, without parts, expect
+    /// only finished runs.
     var keepsAbandonedRun: Bool { ownParts != nil }
 
     var spansProcesses: Bool { Processes.isAsked(by: Array(commandLine.dropFirst())) }
@@ -96,7 +97,7 @@ package final class Host: Console {
             reported.withLock { $0.errorPlace = error is FabricError ? "ranks" : (error as? InputError)?.place ?? "" }
             return hasStarted && Relaxed.code(of: error) == 1 ? .failed(line) : .invalid(line)
         }
-        // The processes outlive the job, so the others must be told that no run follows.
+        // The other MPI processes outlive the job, so tell them that no more runs follow.
         if let group = Processes.group, group.isLeader {
             _ = try? group.broadcast(ControlMessage(PreparedRun.Place?.none))
         }
@@ -125,12 +126,12 @@ package final class Host: Console {
     func show(_ state: ProgressLine.State) {
         reported.withLock {
             ($0.activity, $0.loss) = (state.label, state.loss)
-            // A search for the step size, or a run that ends early, must not move the bar backwards.
+            // Never move the progress backwards, as a step size search or a run that ends early otherwise could.
             $0.fraction = max($0.fraction, min(1, state.fraction))
         }
     }
 
-    /// Passes an evaluation on, if the host has asked for them.
+    /// Sends an evaluation to the host, if the host has asked for evaluations.
     func show(_ point: TrainingPoint, of run: PreparedRun, _ index: Int) {
         struct Evaluated: Encodable {
             let run: Int
@@ -143,7 +144,7 @@ package final class Host: Console {
         problem.report(point: json)
     }
 
-    /// Call this right after a run, before the next one begins.
+    /// Stores the parameters of a finished run. Call this right after the run, before the next one begins.
     func keep(_ index: Int, _ parameters: [Float]) {
         let run = Run(parameters: parameters, serial: problem?.serial ?? 0)
         models.withLock { $0[index] = run }
@@ -162,8 +163,8 @@ package final class Host: Console {
 }
 
 extension Console {
-    /// Nil if the command has the process to itself.
+    /// The host that runs this command; nil if the command has the process to itself.
     var host: Host? { self as? Host }
-    /// What a host has added to the built-in optimizers, codecs, step sizes and algorithms.
+    /// The optimizers, codecs, step size schedules and algorithms that a host has added.
     var parts: HostedParts { host?.ownParts ?? HostedParts() }
 }

@@ -5,7 +5,7 @@ import Platform
 import Reporting
 
 extension Topology {
-    /// Describes the machine. `isDescribed` says that files describe it, and that this process runs on another one.
+    /// Describes the machine. `isDescribed` means that the description was read from files of another machine.
     func text(isDescribed: Bool) -> String {
         [summary(isDescribed: isDescribed), nodeTable, coreLines, cacheTable + lastCacheLine].joined(separator: "\n")
     }

@@ -33,7 +33,7 @@ struct CheckedVariant {
         return variants
     }
 
-    /// The options of a command without a sweep.
+    /// Checks the options of a command without a sweep.
     init(_ given: GivenOptions, data path: String?) throws(InputError) {
         try self.init(
             OptionGrid.Variant(given: given), data: path, purpose: .training, hasOtherVariants: false, isFirst: true)
@@ -152,7 +152,7 @@ extension GivenOptions {
         // By default, the launcher places the processes.
         let name = self.placement ?? (clockKind == .mpi ? "none" : "physical-first")
         let rule = try PlacementRule(parsing: name, otherNames: [ComparedDistances.name])
-        // A distance would make N depend on the machine, and change nothing else.
+        // Refuse a distance on the virtual clock. It would only make N depend on the machine.
         if case .distance = rule, clockKind == .virtual {
             throw InputError(
                 at: "\(Options.run.placement) \(rule)", "cannot be combined with \(Options.clock.clock) virtual")
@@ -160,7 +160,8 @@ extension GivenOptions {
         return rule
     }
 
-    /// Where `workers` workers are pinned, by default one on each usable core. Without `machine`, it reads this one.
+    /// Chooses the cores for `workers` workers, by default one worker on each usable core. Without `machine`, it reads
+    /// the topology of this machine.
     func place(workers: Int?, on machine: Topology? = nil) throws(InputError)
         -> (placement: Placement, notices: [String])
     {

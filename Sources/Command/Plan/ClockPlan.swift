@@ -53,12 +53,12 @@ extension GivenOptions {
     /// The links of --network; nil without it.
     private func links() throws(InputError) -> NetworkLinks? {
         guard let path = self.network else { return nil }
-        // Each run reads the file, and standard input can be read only once.
+        // Refuse standard input. It can be read only once, but each run reads the file.
         if path == "-" { throw InputError(at: "\(Options.clock.network)", "needs a file, not standard input") }
         return try NetworkLinks(reading: path == MeasuredNetwork.name ? MeasuredNetwork.path : path)
     }
 
-    /// The ranks up to the last one that --network names.
+    /// The number of ranks, up to the highest one that --network names.
     func ranksOfNetwork() throws(InputError) -> Int { try networkCost().links?.namedRanks.max().map { $0 + 1 } ?? 0 }
 
     /// The sizes of --gradient-megabytes and --model-megabytes; nil without them.

@@ -10,7 +10,8 @@ import Platform
 import Preparation
 
 extension DataPlan {
-    /// `hasAutomaticAlgorithm` is for the plain `train`, which asks for a good model unless options say how to train it.
+    /// Makes the plan from the options. `hasAutomaticAlgorithm` is true for `relaxed train` without `--algorithm`,
+    /// which chooses how to train a good model unless options say otherwise.
     ///
     /// Throws if an option is invalid, as far as this can be checked without data.
     init(_ given: GivenOptions, path: String?, hasAutomaticAlgorithm: Bool = false) throws(InputError) {

@@ -5,14 +5,14 @@ import Platform
 import Reporting
 import SwitchModel
 
-/// The file of a figure. The ending of its name selects the format, and standard output gets SVG.
+/// The output file of a figure. Its extension selects the format, and standard output gets SVG.
 struct FigureFile {
     private let path: String
-    /// Nil for CSV.
+    /// The drawing's format; nil for CSV.
     let format: Gnuplot.Format?
     private var option = "\(Options.output.out)"
 
-    /// Nil if the name has no known ending.
+    /// Returns nil if the name has no known extension.
     init?(named path: String) {
         let ending = path == "-" ? "svg" : path.contains(".") ? path.split(separator: ".").last?.lowercased() ?? "" : ""
         self.path = path
@@ -20,7 +20,7 @@ struct FigureFile {
         if format == nil && ending != "csv" { return nil }
     }
 
-    /// Throws if the name has no known ending.
+    /// Throws if the name has no known extension.
     init(_ path: String) throws(InputError) {
         guard let file = FigureFile(named: path) else {
             throw InputError(
@@ -30,7 +30,7 @@ struct FigureFile {
         self = file
     }
 
-    /// The file of --svg if its name asks for PDF or PNG; nil for all other names, which get SVG.
+    /// Makes the file of --svg if its name asks for PDF or PNG. Returns nil for all other names, which get SVG.
     init?(converting path: String) {
         guard let file = FigureFile(named: path), file.format == .pdf || file.format == .png else { return nil }
         self = file
@@ -64,7 +64,7 @@ struct FigureFile {
         try file.commit()
     }
 
-    /// Throws if `path` promises a well-known format that no page has.
+    /// Throws if the extension of `path` names a well-known format in which a page cannot be written.
     static func refuseOtherFormats(_ path: String) throws(InputError) {
         let endings = "doc docx xls xlsx ppt pptx odt ods odp rtf md json tsv jpg jpeg gif webp tif tiff eps ps".split(
             separator: " ")

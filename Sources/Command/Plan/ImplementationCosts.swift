@@ -8,14 +8,14 @@ struct ImplementationCosts {
     struct Line: JSONRecord {
         let implementation: Implementation
         let seconds: Double
-        /// Nil if `seconds` comes from a simulation.
+        /// The closed form as text; nil if `seconds` comes from a simulation.
         let formula: String?
 
         var json: JSONObject { ["algorithm": implementation, "exchangeSeconds": seconds, "formula": formula] }
     }
 
     let sizes: Implementation.Sizes
-    /// In the order of `Implementation.allCases`.
+    /// One line for each implementation, in the order of `Implementation.allCases`.
     let lines: [Line]
 
     init(_ sizes: Implementation.Sizes, workers: Int, over cost: NetworkCost) {

@@ -53,7 +53,7 @@ struct OutputPlan {
         if !skipsWriteCheck { named.compactMap(\.path).forEach(given.noteIfNamedAsCompressed) }
     }
 
-    /// The file of --json, if it can be replaced again and again; nil for standard output, a pipe or a device.
+    /// The file of --json, if it can be rewritten repeatedly; nil for standard output, a pipe or a device.
     var recordFile: String? { given.json.flatMap { Self.isReplaceable($0) ? $0 : nil } }
 
     static func isReplaceable(_ path: String) -> Bool {
@@ -93,9 +93,10 @@ struct OutputPlan {
         }
     }
 
-    /// How many events of a run to keep. It is the same for both files, so that neither changes the other.
+    /// The number of a run's events to keep. It is the same for --svg and --trace, so that asking for one file does not
+    /// change the other.
     var keptEvents: Int { given.svg != nil || given.trace != nil ? 100_000 : 0 }
-    /// A drawing of more events could not be read.
+    /// The maximum number of events in a drawing. More would be unreadable.
     private static let drawnEvents = 300
 
     /// Writes the timeline to --svg and --trace. `title` names the run. Ranks from `workers` on are servers.
@@ -128,7 +129,7 @@ struct OutputPlan {
         _ timeline: Timeline, title: String, to path: String, isRing: Bool = false, rank name: (Int) -> String
     ) throws {
         let end = timeline.end
-        // Sums of times have rounding errors.
+        // Allow a small tolerance, because sums of times have rounding errors.
         if let axisEnd = given.axisEnd, end > axisEnd * (1 + 1e-9) {
             note("the timeline ends after \(Options.files.axisEnd), so its axis ends at \(Quantity.seconds(end))")
         }
@@ -159,7 +160,8 @@ extension GivenOptions {
         if self.quiet == nil && !Processes.isFollower { console.note(Note(line)) }
     }
 
-    /// No output is compressed, and readers refuse a plain file whose name says otherwise.
+    /// Prints a note if `path` has the extension of a compressed file. Output is never compressed, and readers would
+    /// refuse a plain file with such a name.
     func noteIfNamedAsCompressed(_ path: String) {
         guard let named = FileCompression(name: path) else { return }
         note("\(path) will not be compressed; remove \(named.rawValue) from its name, and then run \(named) on it")
@@ -167,7 +169,8 @@ extension GivenOptions {
 }
 
 extension GivenOptions {
-    /// The files that the options read, and the files of options. --model-in is left out, because --model-out may replace it.
+    /// All files that the options read, including argument files. --model-in is left out, because --model-out may
+    /// replace it.
     var inputFiles: [String?] {
         let others = (OutputPlan.outputs + [Options.files.modelIn]).map(\.facts.name)
         let named: [String] = all.filter { !others.contains($0.option.name) }.flatMap { option, text in

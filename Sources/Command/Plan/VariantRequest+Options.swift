@@ -15,7 +15,7 @@ extension VariantRequest {
     private static let dataOptions = Set(Options.data.options.map(\.facts.name) + [Setting.objective.name])
     private static let modelOptions = Set(Options.model.options.map(\.facts.name))
 
-    /// Sets all that the options say about the runs. Throws for values that cannot be read or combined.
+    /// Fills the request from the options. Throws for values that cannot be parsed or combined.
     mutating func fill(from given: GivenOptions, _ output: OutputPlan) throws(InputError) {
         problem = console.host?.problem
         parts = console.parts
@@ -67,7 +67,7 @@ extension VariantRequest {
             }
             options.clock = try given.clockOptions(
                 workers: workers, computing: options.algorithm.facts.isSerial ? 1 : nil, seed: seed)
-            // Messages take as long as those of a model with this many parameters.
+            // With --as-parameters, messages take as long as those of a model with that many parameters.
             guard let priced = given.asParameters, let parameters else { return }
             try given.checkNetwork(scale: Double(priced) / Double(parameters))
             try options.clock.price(parameters, as: priced)

@@ -27,7 +27,8 @@ extension VerbCommand {
     /// Throws if an option has an invalid value or cannot be combined with another one.
     func check() throws { try arguments.check() }
 
-    /// Throws if other processes of `--clock mpi` run another command. Otherwise finds those that share its CPUs.
+    /// Coordinates with the other processes of `--clock mpi`. Throws if they run a different command, and otherwise
+    /// finds out which of them share this process's CPUs.
     func meetOtherProcesses() throws {
         guard let group = Processes.group else { return Processes.warnIfAlone(Self.verb) }
         try Processes.requireSameCommand(Self.verb, arguments.grid().variants.map(\.given))
@@ -93,7 +94,7 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
             })
     }
 
-    /// The names that ArgumentParser gets to see, each with its option.
+    /// The option names that are shown to ArgumentParser. The first attempt of `parsed` shows only the typed ones.
     private static var names: [(name: String, facts: OptionFacts)] {
         guard let typed = typedNames.get() else { return allNames }
         return allNames.filter { typed.contains($0.name) }
@@ -127,8 +128,9 @@ struct VerbArguments<Command: VerbCommand>: ParsableArguments, CustomReflectable
 }
 
 extension ParsableCommand {
-    /// The same as `parseAsRoot`, but faster. The time of ArgumentParser grows with the number of declared options, so
-    /// it first sees only those that the words name. If that fails, it sees all, because its errors suggest other names.
+    /// A faster `parseAsRoot`. ArgumentParser's time grows with the number of declared options, so the first attempt
+    /// declares only the options that occur in `words`. If that fails, the second declares all, so that errors can
+    /// suggest other names.
     static func parsed(_ words: [String]) throws -> any ParsableCommand {
         let names = words.filter { $0.hasPrefix("-") }.map { String($0.drop { $0 == "-" }.prefix { $0 != "=" }) }
         return try typedNames.withValue(Set(names)) { try? parseAsRoot(words) } ?? parseAsRoot(words)
@@ -138,7 +140,7 @@ extension ParsableCommand {
 /// The words that look like options, without their dashes, during the first attempt of `parsed`; otherwise nil.
 private let typedNames = TaskLocal<Set<String>?>(wrappedValue: nil)
 
-/// Whether the command writes a completion script, from which ArgumentParser would leave out hidden options.
+/// Whether the command writes a completion script. Options must not be hidden then, or ArgumentParser would omit them.
 private var writesCompletions: Bool {
     console.commandLine.dropFirst().first?.hasPrefix("--generate-completion") == true
 }

@@ -54,7 +54,7 @@ extension PredictCommand {
             throw InputError(at: "\(Options.tools.write) \(write)", "cannot be used with a model of ratings")
         }
         let reader = DataReader(plan, team: team)
-        // Line k of the predictions belongs to row k of the file.
+        // No row may be skipped when predictions are written, because line k must belong to row k of the file.
         let needsEveryRow = given.out != nil && given.top == nil
         let known = (model.users, model.items)
         let data = try reader.ratings(input, like: known, needsValues: false, needsEveryRow: needsEveryRow).dataset

@@ -9,10 +9,11 @@ import Prediction
 import Preparation
 
 extension PredictCommand {
-    /// Scores rows, which get the model's columns and classes. The model itself applies the scales, if floats can.
+    /// Scores the rows of `input`, mapped to the model's columns and classes. The feature scales are folded into the
+    /// model if float precision allows it.
     func predict(_ input: DataInput, by model: SavedModel, _ reader: DataReader) throws -> Prediction {
         guard let preparation = DataPreparation(of: model) else { preconditionFailure("a model of ratings") }
-        // Line k of the predictions belongs to row k of the file.
+        // No row may be skipped when predictions are written, because line k must belong to row k of the file.
         let file = try reader.read(input, like: preparation.columns, for: given.out == nil ? .inspecting : .predicting)
         for note in reader.notes + [file.rows.dense?.missingNote].compactMap(\.self) { given.note(note) }
         if file.rows.sparse?.countsFromZero == true {
@@ -35,8 +36,8 @@ extension PredictCommand {
         }
     }
 
-    /// The rows with their targets. If the labels are absent or do not suit the model, this throws, except with
-    /// `--out`: then it returns nil.
+    /// Returns the rows with their targets. If the labels are absent or do not suit the model, it returns nil with
+    /// `--out`, and throws otherwise.
     private func targets(
         of file: DataReader.File, for model: SavedModel, _ preparation: DataPreparation, positive: [String]?
     ) throws(InputError) -> StoredRows? {
@@ -61,7 +62,7 @@ extension PredictCommand {
         }
     }
 
-    /// The labels as `--out` gets them: the names of their classes, if the labels of the training data were texts.
+    /// The labels as they are written to `--out`. These are class names if the training labels were strings.
     private func names(of labels: [Label], _ encoding: TableEncoding?) -> [String] {
         let names = encoding?.classNames ?? []
         return labels.map { label in

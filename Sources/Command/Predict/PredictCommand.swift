@@ -36,7 +36,7 @@ struct PredictCommand: VerbCommand {
         let lossName: String?
         /// Nil if the rows have no labels, or labels that the model does not have.
         let evaluation: Evaluation?
-        /// For regression, in the squared unit of the targets.
+        /// The mean squared error of a regression, in the squared unit of the targets.
         var meanSquaredError: Double?
         /// The classes of a softmax, in the order of its scores.
         var classes: [String]?
@@ -52,10 +52,11 @@ struct PredictCommand: VerbCommand {
 
     private var writesCSV: Bool { given.out?.lowercased().hasSuffix(".csv") == true }
 
-    /// What stands between the numbers of a line. A regression with several outputs always has blanks.
+    /// The separator between the numbers of a line. A regression with several outputs always uses blanks.
     var separator: Unicode.Scalar { writesCSV ? "," : " " }
 
-    /// A name as `--out` gets it. In a CSV file it stays one field, and a spreadsheet does not calculate it.
+    /// Formats a name for `--out`. In a CSV file it is escaped, so that it stays one field and no spreadsheet reads it
+    /// as a formula.
     func field(_ name: String) -> String {
         writesCSV ? name.asCellText.quotedField : name
     }
@@ -69,7 +70,7 @@ struct PredictCommand: VerbCommand {
             throw InputError(
                 at: "\(Options.tools.write)", found: "probabilities for a \(loss) model", expected: "labels or scores")
         }
-        // To rank all items for each user takes far longer than to read.
+        // With --top, use all cores, because ranking all items for each user takes far longer than reading.
         let usual = given.top == nil ? try plan.readers(on: .ofThisMachine()) : nil
         let placement = try given.place(workers: workers ?? usual).placement
         let isRatings = if case .ratings = model { true } else { false }
@@ -101,7 +102,7 @@ struct PredictCommand: VerbCommand {
         output.showStages()
     }
 
-    /// In a CSV file, scores and probabilities stand below the names of their classes.
+    /// The header line of the output. In a CSV file it names the class of each score or probability.
     private func head(of found: Prediction) -> String {
         guard writesCSV, form != .labels, let names = found.classes ?? found.positiveClass.map({ [$0] }) else {
             return ""

@@ -10,7 +10,7 @@ enum MeasuredNetwork {
     /// The value of `--network` that stands for this network.
     static let name = "measured"
 
-    /// A network file in the user's folder for state, as the XDG base directories define it.
+    /// The path of the saved network file, in the user's XDG state folder.
     static var path: String {
         let environment = ProcessInfo.processInfo.environment
         let own = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
@@ -29,7 +29,7 @@ enum MeasuredNetwork {
 
     static func save(_ fit: NetworkFit) throws {
         let (latency, bandwidth) = texts(of: fit)
-        // If this fails, the write reports it.
+        // Ignore a failure here, because the following write then fails and reports it.
         try? FileManager.default.createDirectory(
             at: URL(fileURLWithPath: path).deletingLastPathComponent(), withIntermediateDirectories: true)
         try AtomicFile.write("between \(latency) \(bandwidth)\n", to: path, option: "\(Options.sweep.fit)")

@@ -15,8 +15,8 @@ enum Processes {
     /// Whether this is one of the processes after process 0.
     static var isFollower: Bool { group?.isLeader == false }
 
-    /// Warns if a launcher has started several processes of a verb that could use MPI, but does not. That is no error,
-    /// because a script may give each process options of its own.
+    /// Warns if a launcher has started several processes of a verb that could use MPI but does not. This is not an
+    /// error, because a script may give each process its own options.
     static func warnIfAlone(_ verb: Verb) {
         let count = Launcher.processCount()
         guard count > 1, Options.clock.clock.facts.verbs.contains(verb) else { return }
@@ -65,7 +65,7 @@ extension GivenOptions {
         return Processes.group.map { RankLayout($0, ranksPerProcess: self.ranksPerProcess ?? 1) }
     }
 
-    /// The places of this process's ranks in a run of `count` ranks. Nil if it has none.
+    /// The placement of this process's ranks in a run of `count` ranks; nil if it has no ranks.
     func place(ranks count: Int) throws(InputError) -> Placement? {
         guard let layout = processes else { return try place(workers: count).placement }
         let own = layout.ranks(among: count).count

@@ -14,12 +14,13 @@ struct CompoundExchange {
 
     let workers: Int
     let messageCount: Int
-    /// Makes the programs, which may take long if there are too many messages.
+    /// Makes the ranks' programs. This can be slow, so check the number of messages first.
     let programs: () -> any RankPrograms
     let closed: ClosedForm?
-    /// The size of what is exchanged, for the title.
+    /// The size of the exchanged data as text, for the title.
     let size: String
-    /// Keys of the record, and lines below the closed form. Call it after the number of messages has been checked.
+    /// Returns extra keys for the record, and the lines to print below the closed form. Call it after the number of
+    /// messages has been checked.
     let findings: () -> (json: JSONObject, text: String)
 
     /// The exchange that the options describe; nil for a single `Pattern` and for unknown names.

@@ -178,7 +178,7 @@ struct SimulateCommand: VerbCommand {
         try file.write(svg: timeline.machinesSVG(title: title, workers: workers))
     }
 
-    /// The largest number of messages that can be simulated. That already takes minutes.
+    /// The largest number of messages that can be simulated. This many already take minutes.
     static let mostMessages = 1_000_000_000
 
     /// The largest number of messages for which a timeline is printed. With more, it would be unreadable.

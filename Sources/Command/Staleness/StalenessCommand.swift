@@ -52,7 +52,7 @@ struct StalenessCommand: VerbCommand {
         try making.save()
         try output.writeCSV(StalenessRow.all(of: sorted.runs))
         if let path = given.stalenessOut { try StalenessFile.write(sorted, to: path) }
-        // This comes last, because it ends the process if the reader of standard output has closed it.
+        // End the display last, because it ends the process if the reader of standard output has closed the pipe.
         display.end(records, notes: making.notes.count)
         try making.end()
     }

@@ -20,13 +20,13 @@ final class StalenessDisplay {
     private let workers: [Int]
     /// The worker counts that the tables show.
     private let shown: Set<Int>
-    /// The number of runs in a line.
+    /// The number of runs per table line, one for each seed.
     private let seeds: Int
     /// Whether some worker counts exceed the cores.
     private let marksTurns: Bool
     private var table: StalenessTable?
     private var algorithm = ""
-    /// With `--details`: the lines of the table, which follows the details of all runs.
+    /// The table's lines, which `--details` holds back until the details of all runs are printed.
     private var heldBack = ""
     /// The seeds that have not been shown yet.
     private var pending: [RunRecord] = []
@@ -41,7 +41,7 @@ final class StalenessDisplay {
         shown = Set(isDetailed ? workers : Self.spread(over: workers))
     }
 
-    /// The first and the last of `counts`, and some at equal distances between them.
+    /// Picks evenly spaced elements of `counts`, including the first and the last.
     static func spread(over counts: [Int]) -> [Int] {
         if counts.count <= mostCounts { return counts }
         let stride = Double(counts.count - 1) / Double(mostCounts - 1)
@@ -74,7 +74,7 @@ final class StalenessDisplay {
                 running.show(TrainingTables.staleness(of: run))
             }
         }
-        // A serial algorithm has a single line, whatever counts the others have.
+        // Always show runs with one worker, because that is the only line of a serial algorithm.
         guard shown.contains(first.settings.workers) || first.settings.workers == 1 else { return }
         var batch = first.varied?[Setting.batchSize.name] == nil ? ", batch size \(first.settings.batchSize)" : ""
         if first.defaults?.hasAutomaticAlgorithm == true { batch = " as in relaxed train" }
@@ -90,7 +90,8 @@ final class StalenessDisplay {
         run.settings.options?[Options.run.epochs.facts.name] == nil ? ", \(run.settings.epochs) epochs" : ""
     }
 
-    /// Shows remarks, distributions and findings after all runs. `notes` lines of the screen have gone to notes.
+    /// Shows remarks, distributions and findings after all runs. `notes` is the number of screen lines that notes have
+    /// already used.
     func end(_ records: [RunRecord], notes: Int) {
         showPending()
         guard let running, let first = records.first else { return }
@@ -117,7 +118,8 @@ final class StalenessDisplay {
         running.end()
     }
 
-    /// The distributions and the findings, as fully as `room` lines allow, and whether all findings are among them.
+    /// Renders the distributions and the findings in at most `room` lines. `isWhole` says whether all findings are
+    /// included.
     private static func conclusions(on records: [RunRecord], in room: Int) -> (text: String, isWhole: Bool) {
         let (distributions, findings) = (TerminalDistributions(records), StalenessFindings(records))
         let choices = [findings.text, findings.shortText, ""].flatMap { text in
@@ -125,7 +127,7 @@ final class StalenessDisplay {
         }
         if let fitting = choices.first(where: { $0.text.count(where: \.isNewline) <= room }) { return fitting }
         let short = findings.shortText
-        // If the tables alone need more than a screen, nothing is gained by leaving the rest out.
+        // If the tables alone exceed a screen, show all findings, because omitting them would not make the output fit.
         if room < 0 { return choices[2] }
         return short.count(where: \.isNewline) <= room ? (short, short == findings.text) : ("", false)
     }

@@ -6,7 +6,8 @@ import Measurement
 import Platform
 import Training
 
-/// The console of a part. It keeps the part's record and notes, and shares the signals of the whole command.
+/// The console of a verb that runs as part of a survey. It captures the verb's record and notes, and shares the signals
+/// of the whole command.
 final class PartConsole: Console {
     let commandLine: [String]
     private let stop: StopRequest
@@ -28,7 +29,7 @@ final class PartConsole: Console {
                 try command.run()
             }
         } catch is ExitCode {
-            // The record says how the runs have ended.
+            // Ignore the exit code, because the record says how the runs have ended.
         }
         return (Array(try Data(contentsOf: URL(filePath: part.record))), part.notes.withLock { $0 })
     }

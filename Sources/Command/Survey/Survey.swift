@@ -8,15 +8,16 @@ import Platform
 import Reporting
 import Training
 
-/// Each part is a command of this program, which the record names, so that a user can repeat it alone.
+/// Runs the parts of a survey. Each part is an ordinary `relaxed` command. The record lists them, so that a user can
+/// repeat any one.
 struct Survey {
     private struct Part {
         let name: String
-        /// Its share of the budget. Time that a part does not need goes to the later ones.
+        /// The part's share of the time budget. Time that a part does not need goes to the later ones.
         let share: Double
-        /// The most repetitions, which follow as long as there is time.
+        /// The maximum number of rounds. Further rounds run only while there is time.
         var rounds = 1
-        /// The command for a round, if all rounds together may take so many seconds.
+        /// Returns the command for one round, given the `seconds` that all rounds together may take.
         let words: (_ seconds: Double, _ round: Int) -> [String]
     }
 
@@ -41,13 +42,13 @@ struct Survey {
         let rows = given.all.filter { $0.option.verbs.contains(.staleness) && !own.contains($0.option.name) }
             .map { "\($0.option)=\($0.text)" }
         func limit(_ seconds: Double) -> [String] { ["--max-seconds", Quantity.plain(max(1e-6, seconds), digits: 2)] }
-        // One pass over a long vector on every core can take a large part of a small budget.
+        // Use short vectors for a small budget, because one pass over a long vector on every core could use much of it.
         let largest = budget >= 20 ? "4M" : "16K"
         // Training comes first, so that unusable data are refused at once.
         parts = [
             Part(name: "training", share: 0.55, rounds: budget >= 20 ? 5 : 1) { seconds, round in
-                // A round has three runs for each count, and its controls take as long as two more. It leaves as much
-                // time again for evaluations.
+                // A round has three runs per worker count, plus control runs that take as long as two more. The time
+                // limit per run allows as much time again for evaluations.
                 ["staleness", "--algorithm", SurveyFacts.algorithms.joined(separator: ","), "--with-train"] + rows
                     + ["--workers", counts.map { "\($0)" }.joined(separator: ","), "--seed", "\(round + 1)"]
                     + limit(seconds / Double(6 * counts.count + 4)) + (data.map { ["--", $0] } ?? [])

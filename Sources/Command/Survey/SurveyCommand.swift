@@ -30,7 +30,7 @@ struct SurveyCommand: VerbCommand {
         var survey = try Survey(given, data: data, stop: stop)
         let measured = try survey.measure(output) { soFar in
             guard OutputPlan.isReplaceable(file) else { return }
-            // If this fails, so does the last write, which reports it.
+            // Ignore a failure here. The final write would fail in the same way, and it reports the error.
             try? AtomicFile.write(JSONOutput.text(of: HeadedRecord(environment: environment, body: soFar)), to: file)
         }
         if measured.isEmpty && !stop.isRequested {

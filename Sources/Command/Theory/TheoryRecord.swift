@@ -24,14 +24,14 @@ struct TheoryRecord: JSONRecord {
     /// The exchanges of the three implementations of section 2.1.2, if gradient and model have given sizes.
     var implementations: ImplementationCosts?
 
-    /// epsilon, the squared gradient norm to reach. The default is a hundredth of the squared gradient norm at x_1, or 0
-    /// if that is below `leastAccuracy`, because training then starts at a stationary point.
+    /// The squared gradient norm to reach, called epsilon. Default: a hundredth of its value at x_1. If that is below
+    /// `leastAccuracy`, training starts at a stationary point, and the default is 0.
     private var accuracy: Double {
         let hundredth = constants.places[0].gradientNormSquared / 100
         return givenAccuracy ?? (hundredth < Self.leastAccuracy ? 0 : hundredth)
     }
 
-    /// Each forecast has only the constants that its theorem needs. These are the constants of all forecasts.
+    /// The constants of all forecasts combined. Each forecast has only those that its theorem needs.
     private var constants: ProblemConstants {
         var all = forecasts[0].problem
         all.batchSize = batchSize

@@ -1,4 +1,4 @@
-// Computes the figures of a graph for the tables and the JSON record of `relaxed topology`. The main thread uses it.
+// Computes the metrics of a graph for the tables and the JSON record of `relaxed topology`. The main thread uses it.
 
 import Graphs
 import Platform
@@ -17,7 +17,7 @@ struct GraphFigures: JSONRecord {
     private let roundSeconds: Double
     /// The time of a ring AllReduce of vectors of the same size.
     private let allReduceSeconds: Double
-    /// Whether the JSON has W.
+    /// Whether the JSON includes the mixing matrix W.
     private let hasMatrices: Bool
 
     init(
@@ -88,7 +88,7 @@ struct GraphFigures: JSONRecord {
         return TextTable(lines, [.text("\(name), N = \(mixing.workers)") { $0.0 }, .number("") { $0.1 }])
     }
 
-    /// The comparison of several graphs: a short one with a note, or all figures.
+    /// A table that compares several graphs. It has all metrics with `isDetailed`, and otherwise a few and a note.
     static func comparison(_ graphs: [GraphFigures], isDetailed: Bool) -> String {
         guard let first = graphs.first else { return "" }
         let name = TableField<Self>.text("graph") { $0.name }

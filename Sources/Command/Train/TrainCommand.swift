@@ -42,7 +42,7 @@ struct TrainCommand: VerbCommand {
         if Processes.isFollower { return try plan.follow(stop: console.stopRequest()) }
         let series = plan.series
         let isList = series.count > 1 || seeds.count > 1 || !grid.swept.isEmpty
-        // A comparison says this next to its verdict.
+        // Warn about too few updates only for a single series. A comparison prints this warning with its verdict.
         let warning = series.count == 1 ? series[0].loaded.fewUpdates(in: series[0].runs[0]) : nil
         if let warning { plan.series[0].runs[0].origin.notes.append(warning) }
         let making = try ExperimentRun(grid, plans, plan, environment: environment) { groups in
@@ -65,8 +65,7 @@ struct TrainCommand: VerbCommand {
         try making.handOver(making.records)
         do { try making.save() } catch { failures.append(error) }
         do { try output.writeCSV(PointRow.all(of: making.records)) } catch { failures.append(error) }
-        // This comes after the files are written, because it ends the process if the reader of the tables has closed
-        // the pipe.
+        // End the display after the files are written, because it ends the process if the reader has closed the pipe.
         display.end(making.experiment)
         let restarts = making.experiment.series.lazy.compactMap { index, records in
             series[index].loaded.restartNote(series[index].runs[0], records[0])

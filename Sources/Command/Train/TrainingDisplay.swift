@@ -25,7 +25,7 @@ final class TrainingDisplay {
     /// The number of seeds per algorithm.
     private let seeds: Int
     private let kind: ComparisonTable.Kind
-    /// The table that fits the runs. It is made when the first figures are known.
+    /// The table for these runs. It is created when the first results are known.
     private var evaluationTable: EvaluationTable?
     private var comparison: ComparisonTable?
     private var seedsTable: SeedsTable?
@@ -91,7 +91,7 @@ final class TrainingDisplay {
     /// Call this after each run.
     func show(_ record: RunRecord) {
         records.append(record)
-        // A comparison waits for its verdict.
+        // With several algorithms, nothing is shown until all have run and the verdict is known.
         if algorithms.count == 1 { showLine(record) }
     }
 
@@ -153,7 +153,8 @@ final class TrainingDisplay {
         running.end()
     }
 
-    /// The notes on single runs would repeat for each point of a sweep, and the network may be what is swept.
+    /// The note below a sweep's table. It replaces the notes on single runs, which would repeat for each point. It
+    /// names no network, because the network may be swept.
     private var sweepNote: String {
         runs.allSatisfy(\.options.clock.kind.isModel) ? "seconds are those of a modelled network\n" : ""
     }
