@@ -219,7 +219,9 @@ package struct ExperimentPlan {
         }
         guard let factor = result?.factor.rounded(), factor >= 4 else { return }
         add(
-            ["small steps hide what staleness costs; \(Setting.stepSize) pilot takes \(Int(factor)) x auto"],
+            [
+                "small steps hide what staleness costs; \(Setting.stepSize) pilot takes steps \(Int(factor)) times as large"
+            ],
             to: series.indices)
     }
 

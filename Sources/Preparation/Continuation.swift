@@ -58,7 +58,7 @@ package struct Continuation: Sendable {
     package var stepNote: String {
         stepShare == 1
             ? "\(reason), so the step size is that of a new model"
-            : "\(reason), so the step size is \(Quantity.number(stepShare, digits: 2)) x the pilot's; "
+            : "\(reason), so the step size is \(Quantity.number(stepShare, digits: 2)) times that of a new model; "
                 + "\(Setting.stepSize) sets another"
     }
 }

@@ -85,8 +85,8 @@ package final class DataReader {
                     at: input.path, found: "a feature 0", expected: "features from 1, as in the training data")
             }
             if purpose == .training, let count, rows.featureCount > count {
-                let new = Quantity.plural(rows.featureCount - count, "feature")
-                add(["new, and left out because a network keeps its inputs: the last \(new)"], on: rows.name)
+                let new = Quantity.last(rows.featureCount - count, "feature")
+                add(["new, and left out because a network keeps its inputs: \(new)"], on: rows.name)
             }
             let dense = try rows.asDense(columns: count, hasLabels: hasLabels)
             columns = .denseFeatures(fromZero: fromZero, count: dense.columnCount)

@@ -157,8 +157,8 @@ package struct StartingModel {
                 expected: "at most \(count), because the model \(path) was trained on \(columns.source)")
         }
         if rows.featureCount < count {
-            let absent = Quantity.plural(count - rows.featureCount, "feature")
-            reader.add(["not in this file, and kept in the model: the last \(absent)"], on: rows.name)
+            let absent = Quantity.last(count - rows.featureCount, "feature")
+            reader.add(["not in this file, and kept in the model: \(absent)"], on: rows.name)
         }
         if input.format == .csv, let hashed = columns.encoding?.hashedFeatures {
             let features = Quantity.plural(hashed, "feature")

@@ -37,9 +37,10 @@ package enum StalenessRemarks {
                 && staleness.all.mean < 0.75 * Double(record.settings.workers - 1)
         }
         guard let least = limited.map(\.settings.workers).min() else { return nil }
+        let hasReadSetting = limited.contains { $0.settings.algorithm.prefix { $0 != ":" } == "asgd" }
         return "from N = \(least) on, the modelled server's ports limit tau, because workers queue before they read; "
-            + "\(freePorts) removes this limit, and "
-            + "asgd:read=asked makes them read before they queue"
+            + "\(freePorts) removes this limit"
+            + (hasReadSetting ? ", and asgd:read=asked makes them read before they queue" : "")
     }
 
     /// A line for each algorithm whose step size a search or a pilot has found, with the step size at each N.
