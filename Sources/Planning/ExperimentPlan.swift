@@ -11,21 +11,21 @@ package import Training
 
 /// All runs of an experiment, with their data and with the notes on them.
 package struct ExperimentPlan {
-    /// The seeds of one algorithm at one point of the sweep, with the variant that they come from.
+    /// The runs of one algorithm at one point of the sweep, one per seed, with their variant.
     package typealias Series = (loaded: LoadedVariant, runs: [PreparedRun])
 
     package let machine: Topology
     /// The threads that have read the data.
     package let team: WorkerTeam
-    /// Empty in the processes after process 0, which `follow`.
+    /// With MPI, only process 0 has series. The other processes call `follow`.
     package var series: [Series] = []
-    /// Lines for the head of the output: the reason for the number of workers, or how processes divide them.
+    /// Text for the top of the output: why N was chosen, or how the workers are divided among MPI processes.
     package private(set) var head = ""
     /// Whether some runs in real time have more workers than cores.
     package private(set) var takesTurns = false
     private var variants: [LoadedVariant]
 
-    /// Reads the data, and checks all runs. They get the defaults that those in the record `resumed` have had.
+    /// Reads the data and checks all runs. If `resumed` names a record, the runs get the same defaults as its runs had.
     package init(_ requests: [VariantRequest], resuming resumed: String?) throws {
         let (first, machine) = (requests[0], try Topology.ofThisMachine())
         if first.clock == .mpi { Blocks.limitThreads(to: WorkerCount.usual) }
@@ -53,10 +53,11 @@ package struct ExperimentPlan {
         try plan(for: bases[0])
     }
 
-    /// The notes on all runs, each once.
+    /// The notes on all runs, without duplicates.
     package var notes: [Note] { series.flatMap { $0.runs[0].origin.notes }.distinct }
 
-    /// The workers of a single variant read, if the user has chosen them.
+    /// Places the threads that read the data. If the user gave N for a single training variant, its workers do the
+    /// reading.
     private static func readerPlacement(of request: VariantRequest, on machine: Topology) throws(InputError)
         -> Placement
     {
@@ -69,7 +70,7 @@ package struct ExperimentPlan {
             request.problem == nil ? request.data.readers(on: machine) : 1, for: request, on: machine)
     }
 
-    /// Places threads that only read or evaluate. Processes take few, because they may share their machine.
+    /// Places threads that only read or evaluate. An MPI process uses few of them, because it may share its machine.
     private static func helperPlacement(_ count: Int, for request: VariantRequest, on machine: Topology)
         throws(InputError)
         -> Placement
@@ -94,14 +95,14 @@ package struct ExperimentPlan {
             rowNotes[request.keys.rows] = dataNotes
             let runNotes =
                 try request.purpose == .staleness ? addStalenessRuns(of: loaded) : addTrainingRuns(of: loaded, &lines)
-            // A limit on the cores has lowered the default.
+            // If a limit on the usable cores has lowered the default N, tell the user.
             let isLimitedByCores =
                 request.workers == nil && !request.clock.hasWorkersElsewhere && loaded.hasCoresOfThisMachine
                 && machine.defaultWorkerCount < machine.usableCoreCount
             let limits = isLimitedByCores ? try Placement(request.placement, on: machine).notices : []
             add((machine.notices + limits + dataNotes + runNotes).distinct, to: first..<series.count)
         }
-        // A table of several variants shows the workers if they differ.
+        // If the variants differ in N, the table shows N and this line is omitted.
         head =
             Set(lines.filter { !$0.isEmpty }).count == 1 || variants[0].request.clock == .mpi
             ? lines.last { !$0.isEmpty } ?? "" : ""
@@ -128,11 +129,11 @@ package struct ExperimentPlan {
         return try loaded.series(workers: workers, team: placement)
     }
 
-    /// Adds the runs of `train`, and a line on their workers. Returns the notes on them.
+    /// Adds the runs of `train`, and appends a line that explains N to `lines`. Returns the notes on the runs.
     private mutating func addTrainingRuns(of loaded: LoadedVariant, _ lines: inout [String]) throws -> [String] {
         let (workers, runsByAlgorithm) = try loaded.chooseWorkers { try runs(of: loaded, workers: $0) }
         series += runsByAlgorithm.map { (loaded, $0) }
-        // A trial explains its own choice.
+        // If a timing trial chose N, the trial prints its own explanation.
         let isUsed = runsByAlgorithm.contains { $0[0].workerChoice == nil && !$0[0].options.algorithm.facts.isSerial }
         let line = workers.reason.map {
             "N      \(Quantity.plural(workers.count, "worker")), \($0); \(Setting.workers) sets N\n"
@@ -187,7 +188,7 @@ package struct ExperimentPlan {
         return notes + (hasFewRows ? ["with under 1,000 rows each, workers may barely overlap, which lowers tau"] : [])
     }
 
-    /// Removes the points of a sweep that repeat an earlier one, such as `1e-2` after `0.01`, and says so.
+    /// Removes the points of a sweep that repeat an earlier one, such as `1e-2` after `0.01`, and adds a note on each.
     private mutating func removeDuplicateRuns() {
         var (firstSwept, notes) = ([String: [RunIdentity: [String: String]]](), [String]())
         series.removeAll { _, runs in
@@ -202,7 +203,8 @@ package struct ExperimentPlan {
         add(notes.distinct, to: 0..<1)
     }
 
-    /// Adds a note if a pilot finds that the default step size is far too small, which hides what staleness costs.
+    /// Adds a note if a pilot search finds that the default step size is far too small. Such small steps hide the harm
+    /// that staleness does.
     package mutating func noteSmallSteps() throws {
         let request = variants[0].request
         guard request.stepSizeChoice == nil, request.tuning == nil, request.parts.isEmpty, request.modelIn == nil,
@@ -225,10 +227,11 @@ package struct ExperimentPlan {
             to: series.indices)
     }
 
-    /// Takes part in each run that process 0 begins, until it has no more. Only for the other processes.
+    /// The main loop of MPI processes other than process 0: joins each run that process 0 starts, until there are no
+    /// more.
     package func follow(stop: StopRequest) throws {
         var (known, key) = ([PreparedRun](), (0, 0))
-        // If this fails, process 0 has ended, or it reports the error.
+        // Errors are ignored here: either process 0 has ended, or it reports the error itself.
         while var message = try? variants[0].request.processes?.group.receive(from: 0),
             let next = message.take(PreparedRun.Place?.self)
         {

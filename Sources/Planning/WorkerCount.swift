@@ -10,11 +10,12 @@ internal import Training
 
 /// The default number of workers of `train`.
 package struct WorkerCount {
-    /// More workers make fewer or staler updates from the same rows, so a larger machine would give a poorer model.
+    /// The usual upper limit of the default N. More workers make fewer or staler updates from the same rows, so without
+    /// a limit a larger machine would train a worse model.
     package static let usual = 8
 
     var count: Int
-    /// Nil if the user has chosen the count, or if another line of the output explains it.
+    /// Why this count was chosen; nil if the user gave it, or if another line of the output explains it.
     var reason: String?
 
     /// The default counts of `staleness`: 1, 2, the other powers of two below the number of cores, and all cores.
@@ -24,25 +25,26 @@ package struct WorkerCount {
 }
 
 extension LoadedVariant {
-    /// The length of a list of CPUs, or the workers that fit at a distance; nil for a placement that may use all CPUs.
+    /// The number of CPUs that the placement selects, by a list or by a distance; nil if it may use all CPUs.
     private var listedCPUs: Int? {
         request.placement.hasOwnCPUs ? request.placement.defaultWorkerCount(on: machine) : nil
     }
 
-    /// The cores that the workers can use. The virtual clock has the same number on every machine.
+    /// The number of cores that the workers can use. In virtual time it is fixed, so that all machines get the same
+    /// result.
     var cores: Int { listedCPUs ?? (request.clock == .virtual && !basis.isVersion03 ? WorkerCount.usual : basis.cores) }
 
     /// False if the defaults follow a resumed record from a machine with another number of cores.
     var hasCoresOfThisMachine: Bool { basis.cores == machine.defaultWorkerCount }
 
-    /// `most` workers, or fewer if a worker would not have the rows of a minibatch.
+    /// Returns `most`, or a smaller worker count if there are too few rows to give each worker a minibatch.
     private func limitedByRows(_ most: Int) -> Int {
         var defaults = request.defaults(on: kind)
         if let rows = automatic?.globalBatchSize { defaults.batchSize = request.batchSize ?? max(1, rows / most) }
         return defaults.workers(of: algorithms, rows: rows.rowCount, most: most)
     }
 
-    /// The cores among which a trial may choose N for algorithms in shared memory. Nil if something else decides N.
+    /// The upper limit for a timing trial that chooses N for a shared-memory algorithm; nil if N is decided otherwise.
     var coresToChooseFrom: Int? {
         let isUnconstrained =
             request.workers == nil && request.purpose == .training && listedCPUs == nil && groups == nil
@@ -52,7 +54,7 @@ extension LoadedVariant {
             ? limitedByRows(request.problem == nil || basis.isVersion03 ? cores : min(cores, WorkerCount.usual)) : nil
     }
 
-    /// The first rule that applies decides.
+    /// The default N, with the reason for it. The first rule that applies decides.
     private func preferredWorkerCount() throws -> WorkerCount {
         if let listedCPUs { return WorkerCount(count: listedCPUs, reason: "one for each CPU of the placement") }
         var preferred = WorkerCount(
@@ -78,7 +80,7 @@ extension LoadedVariant {
             ? WorkerCount(count: fitting, reason: "because there are too few rows for \(preferred.count)") : preferred
     }
 
-    /// Whether a setting is about several workers, so that it would do nothing with one.
+    /// Whether the user gave a setting that would have no effect with a single worker.
     private var needsSeveralWorkers: Bool {
         let exchange = request.commonOptions.exchange
         return request.clock != .native || request.data.partition != nil || exchange.collective != nil
@@ -86,7 +88,8 @@ extension LoadedVariant {
             || exchange.aggregate != nil || exchange.layerwise != nil
     }
 
-    /// N and the checked runs. If the settings refuse the default N, as a graph or a rank can, another N takes its place.
+    /// Returns N and the checked runs. If the default N is invalid for the settings, such as a graph, other counts are
+    /// tried.
     func chooseWorkers(_ prepare: (_ workers: Int) throws -> [[PreparedRun]]) throws -> (WorkerCount, [[PreparedRun]]) {
         if let count = try request.workers?.first ?? groups?.count ?? request.processes.map(mostWorkers) {
             return (WorkerCount(count: count), try prepare(count))
@@ -103,10 +106,10 @@ extension LoadedVariant {
         }
     }
 
-    /// Fewer workers come first, and a worker for each core last.
+    /// The worker counts to try if `preferred` is invalid: smaller ones, then larger ones, and finally one per core.
     private func alternatives(to preferred: Int) -> [Int] {
         let (most, first) = (256, checkError(workers: preferred))
-        // More workers cannot help if there is too little memory, or if the refusal is not about N.
+        // More workers cannot help if memory is short, or if the error does not depend on N.
         let needsMore = first != nil && first != checkError(workers: most)
         let others =
             Array(stride(from: min(preferred - 1, WorkerCount.usual), through: 2, by: -1))
@@ -116,20 +119,20 @@ extension LoadedVariant {
         }
     }
 
-    /// A quick check that takes no pass over the rows.
+    /// The error that N `workers` would cause, or nil. This check is quick, because it does not read the rows.
     private func checkError(workers: Int) -> InputError? {
         do { _ = try ranks(workers: workers) } catch { return error }
         return nil
     }
 
-    /// The most ranks that an algorithm needs for N `workers`.
+    /// The largest number of ranks, servers included, that any of the algorithms needs for N `workers`.
     private func ranks(workers: Int) throws(InputError) -> Int {
         try runOptions(workers: workers).map { options throws(InputError) in
             try TrainingRun.rankCount(problem: rows.problem, workers: workers, options: options) ?? workers
         }.max() ?? workers
     }
 
-    /// As many workers as fit into the processes next to the servers of the algorithms.
+    /// The largest worker count that fits into the MPI processes and leaves room for the servers.
     func mostWorkers(in layout: RankLayout) throws -> Int {
         let all = layout.capacity
         // Some algorithms refuse N = `all` but accept N - 1, which they need anyway because of their server.

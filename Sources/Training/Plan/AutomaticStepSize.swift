@@ -1,28 +1,29 @@
-// Gives the step size `auto` its value for a problem, an algorithm and N workers. The coordinator's thread uses it.
+// Computes the step size `auto` for a problem, an algorithm and N workers. The coordinator's thread uses it.
 
 public import Measurement
 internal import Platform
 internal import SwitchModel
 
-/// What the step size `auto` has to know about the steps of an algorithm.
+/// The properties of an algorithm's steps that affect the step size `auto`.
 struct StepFacts {
-    /// The algorithm's own value, which replaces that of the problem.
+    /// The algorithm's own value for `auto`, which overrides the problem's value.
     var ownSize: Double?
-    /// The mean tau of workers with cores of their own; nil if the algorithm never has stale gradients.
+    /// The expected mean tau if each worker has its own core; nil if the algorithm never has stale gradients.
     var staleness: Double?
-    /// The rows whose mean a step follows, if the algorithm otherwise has the step size of single rows.
+    /// The number of rows that a step averages, for an algorithm that would otherwise get the step size for single
+    /// rows.
     var rowsInMean: Int?
-    /// How many times the curvature of a network with the squared loss counts, if state or messages repeat a step that
-    /// has overshot. `Bench/default-steps` checks it.
+    /// A safety factor on the curvature of a neural network with the squared loss. Algorithms need it if their state or
+    /// their messages repeat a step that has overshot. `Bench/default-steps` checks the values.
     var curvatureFactor: Double?
 }
 
-/// An algorithm whose steps differ from plain ones in a way that changes the step size `auto`.
+/// An algorithm that needs a different step size `auto` than plain SGD does.
 protocol AdjustsAutomaticStep {
     func stepFacts(workers: Int) throws(InputError) -> StepFacts
 }
 
-/// A step size with a number for `auto`.
+/// A step size in which `auto` has been replaced by a number.
 struct ResolvedStepSize {
     var size: StepSize
     /// Why `auto` is smaller than usual; nil if it is not.
@@ -30,8 +31,8 @@ struct ResolvedStepSize {
 }
 
 extension RunPlan {
-    /// The step size with a number for `auto`: a base value, or the smallest limit that is below it. `staleness`
-    /// overrides the tau that the algorithm expects.
+    /// Replaces `auto` by a number: the problem's base value, lowered if curvature or staleness would make it unstable.
+    /// `staleness` overrides the tau that the algorithm expects.
     func resolvedStepSize(
         of algorithm: (any TrainingAlgorithm)? = nil, staleness: Double? = nil
     ) throws(InputError) -> ResolvedStepSize {
@@ -39,13 +40,15 @@ extension RunPlan {
         let steps = try (algorithm as? any AdjustsAutomaticStep)?.stepFacts(workers: workers) ?? StepFacts()
         let (network, weight) = (try capabilities.networkCurvature?(), try largestWeightOfStep(of: algorithm))
         let decay = options.stepRule.optimizer.facts.decouplesWeightDecay ? 0 : options.stepRule.appliedWeightDecay
-        /// A worker with many rows takes longer steps, and weight decay counts as part of the curvature.
+        /// Shrinks a step size to allow for weight decay, which adds to the curvature, and for workers whose steps are
+        /// weighted up because they have many rows.
         func scaled(_ size: Double) -> Double { decay > 0 ? 1 / (1 / (size / weight) + decay) : size / weight }
         let own = steps.ownSize ?? options.stepRule.optimizer.facts.stepSize
         let base = own ?? usualStepSize(rowsInMean: steps.rowsInMean)
         var (size, reason) = (scaled(base), RunRecord.StepLimit?.none)
 
-        /// With the squared loss, a step beyond 2 / curvature overshoots, and that enlarges the next one.
+        /// The limit for the squared loss: a step size above 2 / curvature overshoots, and each overshoot enlarges the
+        /// next.
         func overshoot() throws(InputError) -> (Double, RunRecord.StepLimit)? {
             guard own == nil else { return nil }
             let curvature =
@@ -55,12 +58,13 @@ extension RunPlan {
             guard base * curvature > 2 else { return nil }
             return (scaled(2 / curvature), .init(unlimitedStepSize: base, curvature: curvature, expectedStaleness: 0))
         }
-        /// With a constant delay tau, steps along a direction of curvature L oscillate and grow from gamma L tau = pi / 2 on.
+        /// The limit for stale gradients. With a constant delay tau and curvature L, SGD diverges when gamma L tau
+        /// exceeds pi / 2.
         func delay() throws(InputError) -> (Double, RunRecord.StepLimit)? {
             let tau = staleness ?? steps.staleness ?? 0
-            // This is at most 1 / L, so small delays need no estimate of L.
+            // The problem's automatic step size is at most 1 / L, so small delays are safe without an estimate of L.
             var safe = problem.automaticStepSize
-            // In a network, the overshoot on long rows adds to that of the delay.
+            // In a neural network, rows with a large norm cause overshoot, too, in addition to the delay.
             if let network {
                 safe = 1 / (max(1 / safe, network.ofAllRows) + self.curvature(of: steps, network) / max(1, tau))
             }
@@ -80,7 +84,8 @@ extension RunPlan {
             size: try options.stepSize.resolved(automatic: size, for: problem.summary.train.name), limit: reason)
     }
 
-    /// The curvature that the steepest row gives its minibatch, with a third more for the other rows; 0 if gradients are bounded.
+    /// The curvature of a minibatch that contains the steepest row: that row's share, plus a third for the other rows.
+    /// It is 0 if gradients are bounded.
     private func curvatureOfSteepestMinibatch(_ rowsInMean: Int?) throws(InputError) -> Double {
         let facts = options.algorithm.facts
         if facts.automaticStep == .forGradients && !facts.options.contains(.batchSize) { return 0 }
@@ -89,8 +94,8 @@ extension RunPlan {
         return try (capabilities.steepestRow?() ?? 0) * 4 / 3 / Double(max(rows, rowsInMean ?? 1))
     }
 
-    /// The curvature that the steps of a network with the squared loss meet. It counts twice if
-    /// workers race, because a delay of one step already halves the stable step size.
+    /// The effective curvature for the steps of a neural network with the squared loss. It is doubled for asynchronous
+    /// workers, because a delay of one step already halves the stable step size.
     private func curvature(of steps: StepFacts, _ curvature: NetworkCurvature) -> Double {
         let (facts, type) = (options.algorithm.facts, options.algorithm.type)
         let sharesModel =
@@ -101,7 +106,8 @@ extension RunPlan {
             * curvature.ofSteps(batchSize: batch, rowsOfModel: problem.rowCount / (sharesModel ? 1 : workers))
     }
 
-    /// The mean of B rows allows B times the step of one row, up to the step of the whole gradient.
+    /// The step size `auto` before any limits. Averaging B rows allows B times the step size for one row, but no more
+    /// than the step size for the full gradient.
     private func usualStepSize(rowsInMean: Int?) -> Double {
         let usual = stepSizeOfProblem
         return rowsInMean.map { max(usual, min(usual * Double($0), problem.automaticStepSize)) } ?? usual
@@ -110,7 +116,8 @@ extension RunPlan {
     /// The problem's `auto` for the kind of steps that the algorithm makes.
     private var stepSizeOfProblem: Double {
         let facts = options.algorithm.facts
-        // A network's step size suits the usual batch. With noisier gradients, models that nobody waits for diverge.
+        // A neural network's step size assumes the usual batch size. With smaller batches, asynchronously averaged
+        // models would diverge.
         if facts.evaluates == .windows, capabilities.layers?.parameters.count ?? 1 > 1 {
             return problem.automaticStepSize * options.shareOfUsualBatch
         }
@@ -118,7 +125,7 @@ extension RunPlan {
         if facts.stepsAlongRows, let problem = capabilities.inPlace, problem.canStepInPlace {
             return problem.automaticInPlaceStepSize
         }
-        // A network's step size suits 64 rows. With single rows it would diverge, or learn nothing.
+        // A neural network's step size assumes batches of 64 rows. With single rows it would diverge, or learn nothing.
         if facts.stepsAlongRows, capabilities.inPlace != nil {
             return problem.automaticStepSize * min(1, Double(options.batchSize) / 64)
         }
@@ -134,10 +141,10 @@ extension RunRecord {
         public let unlimitedStepSize: Double
         /// The estimated largest eigenvalue of the objective's second derivative.
         public let curvature: Double
-        /// The mean tau that was expected; 0 if the limit is that of the problem's curvature.
+        /// The expected mean tau; 0 if the step size was lowered because of the curvature alone.
         public let expectedStaleness: Double
 
-        /// `isAssumed` says that the curvature is only the inverse of the step size `auto`.
+        /// The entry for the record. `isAssumed` means that the curvature was not estimated, but taken as 1 / `auto`.
         func figure(isAssumed: Bool) -> AlgorithmFigure {
             let ofProblem: FigureText = """
                 this problem needs a smaller step than the usual \(.number(unlimitedStepSize, digits: 3)): \

@@ -9,9 +9,10 @@ internal import Objectives
 /// many rows as training does, which takes 0.18 of the training time. The measured ratio is 0.2 to 0.45, and 0.5 for
 /// softmax regression, with all threads at work.
 struct EvaluationBudget {
-    /// Runs with fewer epochs and no test rows are evaluated on a sample: the last pass, over all rows, already takes a fifth of the time.
+    /// Runs with fewer epochs and no test rows are evaluated on a sample, because the final evaluation on all rows
+    /// already uses up the budget.
     private static let fewEpochs = 5
-    /// With fewer rows, a sample says little, and a pass over all rows takes no noticeable time.
+    /// Smaller data sets are not sampled: a sample would be too noisy, and a full pass takes no noticeable time.
     static let fewRows = 8_192
     /// A pass with fewer multiplications takes less than 0.1 ms, so every epoch can be evaluated.
     private static let smallPass = 100_000.0

@@ -13,9 +13,10 @@ enum ExecutionMode {
 }
 
 extension RunPlan {
-    /// Some algorithms can either share memory or exchange messages. Unless their `sharesMemory` decides, they exchange messages on dense rows, under
-    /// modelled clocks, and if steps need vectors of their own, as with momentum. They also do so with several workers
-    /// or with `--partition`.
+    /// Decides whether the workers share memory or exchange messages.
+    ///
+    /// If an algorithm supports both, its `sharesMemory` decides. If that is nil, it uses messages with several
+    /// workers, `--partition`, dense rows, a modelled clock, or steps that need extra vectors, such as momentum.
     func executionMode(of algorithm: any TrainingAlgorithm) -> ExecutionMode {
         let sender = algorithm as? any MessageAlgorithm
         let inPlace = capabilities.inPlace ?? (sender == nil ? GradientProblem(problem) : nil)
@@ -30,7 +31,8 @@ extension RunPlan {
         return .byMessages(sender)
     }
 
-    /// Whether an algorithm on single rows has to exchange messages instead, because of the run's options.
+    /// Whether the run's options force an algorithm that works on single rows to exchange messages instead of sharing
+    /// memory.
     var rulesOutSingleRowsInPlace: Bool {
         options.batchSize > 1 || options.partitioning != nil || options.exchange.collective != nil
             || options.clock.sendsMessages || !options.stepRule.isPlain || !reducerSettings.isEmpty
@@ -45,7 +47,8 @@ extension RunPlan {
         return algorithm.ranks(workers: workers)
     }
 
-    /// The algorithm, and the bytes that it has laid out. Throws if it does not support the run.
+    /// Creates the algorithm, and returns it with the bytes that it has reserved. Throws if it does not support the
+    /// run.
     func makeAlgorithm() throws(InputError) -> (made: any TrainingAlgorithm, bytes: Int) {
         if capabilities.inPlace?.canStepInPlace != true,
             let other = (options.algorithm.type as? any SharedAlgorithm.Type)?.withoutRowSteps
@@ -61,7 +64,8 @@ extension RunPlan {
         return try fitting { () throws(InputError) in try options.algorithm.make(for: self) }
     }
 
-    /// Calls `body`, which makes buffers of this run without touching them. Throws if they do not fit into memory.
+    /// Calls `body`, which reserves buffers for this run without touching them. Returns its result and the reserved
+    /// bytes. Throws if they do not fit into memory.
     func fitting<Made>(
         _ body: () throws(InputError) -> Made
     ) throws(InputError) -> (made: Made, bytes: Int) {

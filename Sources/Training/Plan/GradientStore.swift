@@ -1,18 +1,18 @@
-// Chooses how a worker stores the gradients that are not applied yet. Any thread may use it.
+// Chooses how a worker stores gradients until they are applied. Any thread may use it.
 
-/// The form in which gradients wait for their update.
+/// The format in which a gradient is stored until it is applied.
 enum GradientStore: Sendable {
     /// One derivative for each row of a linear model.
     case derivatives(LinearProblem)
-    /// The values at the coordinates of a minibatch's rows.
+    /// Sparse values, only at the coordinates that the rows of a minibatch touch.
     case coordinates(any SparseRowProblem)
-    /// d floats.
+    /// Dense vectors with one float per parameter.
     case vectors
 }
 
 extension RunPlan {
-    /// The store for gradients on their way to servers that can apply them coordinate by coordinate. Clipping needs the
-    /// norm of a whole vector, an optimizer changes every coordinate, and messages are whole vectors.
+    /// The format for gradients that are sent to `servers`. It is sparse where possible. Dense vectors are needed for
+    /// clipping, for optimizers that change every coordinate, and for messages.
     func gradientStore(for servers: ModelServers) -> GradientStore {
         if options.stepRule.needsOptimizer { return .vectors }
         if let linear = capabilities.linear, hasLockedWindows, options.stepRule.clipNorm == nil {
@@ -21,7 +21,8 @@ extension RunPlan {
         return servers.isSingleWindow ? sparseRows.map(GradientStore.coordinates) ?? .vectors : .vectors
     }
 
-    /// The problem, if each gradient in `store` is that of one rating, and no probe needs the numbers of the rows.
+    /// The ratings problem, if each gradient in `store` comes from a single rating and there is no `GradientProbe`; nil
+    /// otherwise.
     func singleRatings(in store: GradientStore) -> RatingsProblem? {
         guard case .coordinates(let problem) = store, options.batchSize == 1, options.gradientProbe == nil else {
             return nil
@@ -29,15 +30,16 @@ extension RunPlan {
         return problem as? RatingsProblem
     }
 
-    /// The store for gradients that their own worker holds back.
+    /// The format for gradients that a worker delays on purpose.
     var storeOfDelayedGradients: GradientStore {
         guard let sparseRows, !options.stepRule.needsOptimizer else { return .vectors }
         if let linear = capabilities.linear, options.batchSize == 1 { return .derivatives(linear) }
         return .coordinates(sparseRows)
     }
 
-    /// The problem, if `SparseGradients` can compute its gradients and takes less memory than vectors. Computations are
-    /// timed with whole vectors, and larger minibatches are summed in double precision.
+    /// The problem, if `SparseGradients` can compute its gradients in less memory than dense vectors take. It cannot be
+    /// used for compute traces, which time dense vectors, or for large minibatches, which are summed in double
+    /// precision.
     private var sparseRows: (any SparseRowProblem)? {
         guard let problem = capabilities.sparseRows, problem.hasSparseGradients, options.stepRule.clipNorm == nil,
             !options.keepsComputeTrace, !options.clock.sendsMessages, !keepsRoundingErrors, options.batchSize <= 1_024,
@@ -46,7 +48,8 @@ extension RunPlan {
         return problem
     }
 
-    /// Whether steps contain a multiple of x, from a penalty or weight decay, so that workers keep rounding errors.
+    /// Whether workers carry rounding errors over to the next step. They do if a penalty or weight decay adds a
+    /// multiple of x to each step.
     var keepsRoundingErrors: Bool {
         !options.algorithm.facts.evaluates.countsUpdates
             && (problem.hasPenalty || options.stepRule.appliedWeightDecay > 0)

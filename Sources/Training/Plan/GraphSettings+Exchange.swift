@@ -1,4 +1,4 @@
-// Chooses how the switch model prices a round on a graph. Any thread may use it.
+// Describes a round of communication on a graph, so that the switch model can predict its time. Any thread may use it.
 
 internal import Graphs
 internal import SwitchModel
@@ -7,7 +7,8 @@ extension GraphSettings {
     /// A round in which each rank sends `elements` floats to its targets. Only the ring has a closed form.
     static func shape(of graph: any Graph, elements: Int) -> ExchangeShape {
         let (ranks, bytes) = (0..<graph.workers, 4 * elements)
-        // The ring of two has one edge, but the pattern always sends two messages.
+        // A ring of two workers has only one edge, so it does not match the ring pattern, which always sends two
+        // messages.
         let hasPattern = graph is Ring && graph.workers != 2
         var shape =
             hasPattern

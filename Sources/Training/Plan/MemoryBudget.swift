@@ -5,11 +5,13 @@ internal import Messaging
 internal import Platform
 internal import SwitchModel
 
-/// The arrays, logs and messages in flight that a run of ranks needs besides its buffers.
+/// Estimates the memory that a run of ranks needs in addition to its buffers: temporary arrays, logs and messages in
+/// flight.
 struct MemoryBudget {
     let plan: RankPlan
 
-    /// Adds them to the `MemoryCount`, and calls `layOut` for the buffers. Throws if all that does not fit into memory.
+    /// Adds the estimate to `MemoryCount`, and calls `layOut` to reserve the buffers. Throws if the total does not fit
+    /// into memory.
     func count<Made>(evaluators: Int, _ layOut: () throws(InputError) -> Made) throws(InputError) -> Made {
         try MemoryCount.reserve(Fabric.reservedBytes(ranks: plan.rankCount, clock: plan.run.options.clock.kind))
         try countLogs()
@@ -19,7 +21,8 @@ struct MemoryBudget {
             try MemoryCount.add(all.bytes)
             return try layOut()
         } catch  where error.place == "memory" {
-            // The count has stopped at the first buffer that does not fit. The refusal should name the whole need.
+            // Counting stopped at the first buffer that did not fit. Estimate the rest, so that the error gives the
+            // total.
             MemoryCount.note(before - MemoryCount.bytes)
             let workers = plan.localRanks.clamped(to: 0..<plan.run.workers).count
             if let bytes = try? bytesOfWorker() { all.add(bytes, times: workers) }
@@ -28,7 +31,7 @@ struct MemoryBudget {
         }
     }
 
-    /// The buffers of one worker. Rank 0 may have more than the others.
+    /// The bytes of one worker's buffers. It measures the last local worker, because rank 0 may have extra buffers.
     private func bytesOfWorker() throws(InputError) -> Int {
         let (before, rank) = (MemoryCount.bytes, min(plan.run.workers, plan.localRanks.upperBound) - 1)
         let worker = try RankWorker(
@@ -44,14 +47,14 @@ struct MemoryBudget {
         let isVirtual = options.clock.kind.isVirtual
         var all = MemoryEstimate()
         all.add(WorkerTeam.threadBytes, times: (isVirtual ? 0 : ranks) + evaluators)
-        // Together, the workers' traces have as many entries as a segment has updates, or as many as fit.
+        // The traces of all workers together have one entry per update of a segment, up to a limit.
         let traced = plan.recording.traceCapacity.multiplied(by: 8 * plan.run.workers)
         all.add(min(traced, UpdateOrder.mostBytes))
         // x_0, the model that is kept and its copy, and the gradient of an evaluation in double precision.
         all.add(options.gradientNorm == .never ? 12 : 20, times: d)
         if options.algorithm.facts.evaluates.isMean && options.clock.evaluatesHere {
-            // The sum, and each worker's model. Under the virtual clock, also the models of all evaluations that the
-            // slowest worker has not reached yet.
+            // The sum of the models, and a copy of each worker's model. In virtual time, fast workers also keep a copy
+            // for each evaluation that the slowest worker has not reached yet.
             let segments = max(1, options.evaluationsPerEpoch)
             let segment = max(1, plan.steps.segmentLength(perEpoch: segments))
             let apart =
@@ -77,8 +80,8 @@ struct MemoryBudget {
         return all
     }
 
-    /// Counts the logs that the run was asked for: an entry for every update or computation, until the end. Throws an
-    /// error that names their options if the logs alone do not fit.
+    /// Counts the memory of the requested logs, which keep an entry for every update or computation until the run ends.
+    /// If the logs alone do not fit, the error names their options.
     private func countLogs() throws(InputError) {
         let options = plan.run.options
         let updates = plan.steps.total
@@ -86,12 +89,12 @@ struct MemoryBudget {
         let isWindow = plan.steps.areUpdates
         let entry = MemoryLayout<UpdateLogEntry>.stride
         if let order = options.replay {
-            // The places of each worker's updates, in growing arrays.
+            // The indices of each worker's updates, in growing arrays.
             logs.add(12 + (options.keepsUpdateLog ? entry : 0), times: order.updates.count)
         } else if isWindow && (options.keepsUpdateLog || options.recordsOrder) {
             let windows = max(1, plan.chunks.count)
             let entries = updates.multiplied(by: windows * plan.steps.gradients)
-            // The entries of each worker, all of them together, and a sorted copy. Growing arrays take another half.
+            // Three copies: per worker, merged, and sorted. The spare capacity of growing arrays adds another half.
             logs.add(entry * 7 / 2, times: entries)
             // The order itself, its bytes, and lines of text.
             if options.recordsOrder { logs.add(24, times: entries) }

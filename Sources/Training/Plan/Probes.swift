@@ -1,29 +1,32 @@
-// Places the evaluations that find the moment at which a run reaches a loss. Any thread may use these plain values.
+// Schedules probes: extra evaluations that find out when a run reaches a given loss. Any thread may use these plain
+// values.
 
 internal import Messaging
 
-/// What a run needs probes for: evaluations of the loss alone, between the usual ones.
+/// The reason why a run makes probes. A probe evaluates only the loss, between two regular evaluations.
 package enum Probing: Sendable {
     case off
     /// To stop at the target, if there is one.
     case forTarget
     /// To rank step sizes by the time to a target, for which a few probes suffice.
     case forTrial
-    /// To find the time to a loss that is known only afterwards.
+    /// To compute speed-ups, which compare the times to a loss that is only chosen after all runs.
     case forSpeedUp
 }
 
-/// The probes of a run of ranks. Each ends a segment of its own.
+/// The probes of a run of ranks. Each probe splits a regular segment in two.
 struct Probes: Sendable {
     private var all: [(segment: Int, step: Int)] = []
 
     init() {}
 
-    /// Adds increasing `steps` to `count` usual segments, which end as `end` says.
+    /// Inserts probes at the increasing `steps` into `count` regular segments. `end` returns the step at which a
+    /// regular segment ends.
     init(at steps: [Int], among count: Int, end: (_ segment: Int) -> Int) {
         func segment(of step: Int) -> Int { Self.first(below: count) { end($0) >= step } }
         for wanted in steps {
-            // A usual segment may end without an evaluation, so a probe does not rely on it.
+            // A regular segment may end without an evaluation. So a probe that falls on its end is moved one step
+            // earlier.
             guard let step = [wanted, wanted - 1].first(where: { end(segment(of: $0)) != $0 }),
                 step > all.last?.step ?? 0
             else { continue }
@@ -33,7 +36,8 @@ struct Probes: Sendable {
 
     var count: Int { all.count }
 
-    /// The usual segment that `segment` is a part of, and the step at which a probe ends it, if one does.
+    /// Returns the regular segment that contains `segment`, and the step of the probe that ends `segment`, if there is
+    /// one.
     func place(of segment: Int) -> (usual: Int, probe: Int?) {
         let before = Self.first(below: count) { all[$0].segment >= segment }
         return (segment - before, before < count && all[before].segment == segment ? all[before].step : nil)
@@ -50,33 +54,35 @@ struct Probes: Sendable {
 }
 
 extension RunPlan {
-    /// A host that follows a run is told of every evaluation, so its probes are ordinary points.
+    /// Whether probes are recorded as regular points. They are if a host program asks to be told of every evaluation.
     var showsProbes: Bool { capabilities.host?.facts.reportsPoints == true }
 
     private var probing: Probing {
-        // A recorded order has the ends of the segments, and early stopping counts points.
+        // Probes would change the segments that a recorded order stores, and the points that early stopping counts.
         let isFixed = options.recordsOrder || options.replay != nil || showsProbes && options.patience != nil
         if isFixed || options.evaluationsPerEpoch == 0 { return .off }
         if options.probing == .off || options.probing == .forTrial { return options.probing }
         return options.hasTarget ? .forTarget : options.probing == .forSpeedUp ? .forSpeedUp : .off
     }
 
-    /// How often probes halve the first segment on a real clock. Pauses would change the tau of several workers. But one
-    /// worker has none, and it may reach the loss at which runs are compared within its first segment.
+    /// How many times probes halve the first segment on a real clock. This is only done with one worker, which may
+    /// reach the common target loss within that segment. With several workers, the pauses would change tau.
     var halvingsOfFirstSegment: Int {
         guard probing == .forSpeedUp, workers == 1, !options.clock.sendsMessages else { return 0 }
         // A host's evaluations may be slow, so it gets probes only if a time limit may end the other runs early.
         return options.maxSeconds != nil || options.mostComparedWorkers > 1 && !capabilities.isHosted ? 5 : 0
     }
 
-    /// The steps after which a run of `total` steps has probes. In virtual time they do not depend on the usual evaluations.
+    /// The steps after which a run of `total` steps makes probes. In virtual time they do not depend on the regular
+    /// evaluations.
     func probedSteps(total: Int, firstSegment: Int) -> [Int] {
         guard options.clock.kind.isVirtual, probing != .off else {
             return (0..<halvingsOfFirstSegment).reversed().map { firstSegment >> ($0 + 1) }
         }
         let parts = probing == .forTrial ? 4 : 25
         let steps = sequence(first: 1) { $0 + max(1, $0 / parts) }.prefix { $0 < total }
-        // One worker's last loss is reached late, unless a time limit has ended its run.
+        // The target loss of a speed-up is reached late, so early probes are skipped, unless a time limit can shorten
+        // the runs.
         return steps.filter { probing != .forSpeedUp || options.maxSeconds != nil || $0 >= total / 32 }
     }
 }

@@ -1,9 +1,9 @@
-// Says what the kind of clock means for the ranks of a run. Any thread may use these plain values.
+// Derives the behaviour of ranks from the kind of clock. Any thread may use these plain values.
 
 internal import Messaging
 internal import Platform
 
-/// What the ranks of a run need to know about its clock.
+/// The properties of a run's clock that its ranks need.
 struct RankClock: Sendable {
     private let options: ClockOptions
     /// Whether each rank has a thread. Otherwise one thread runs all of them, and real time means nothing.
@@ -12,7 +12,7 @@ struct RankClock: Sendable {
     let cutsWaitsShort: Bool
     /// Whether access to a window is a message. Otherwise workers access it in place.
     let sendsWindows: Bool
-    /// The time that a minibatch is charged; nil if it has to be measured first.
+    /// The time that the clock charges for a minibatch; nil if it has to be measured first.
     let compute: ComputeTime?
 
     init(_ options: ClockOptions) {
@@ -20,7 +20,7 @@ struct RankClock: Sendable {
         hasThreads = !options.kind.isVirtual
         cutsWaitsShort = options.kind.isModel && hasThreads
         sendsWindows = options.sendsMessages
-        // A trace has seconds, as factors on one second.
+        // A trace gives times in seconds, so they act as factors on a base time of one second.
         compute =
             if options.straggler.isTrace {
                 ComputeTime(seconds: 1)
@@ -50,7 +50,7 @@ struct ComputeTime: Sendable {
 }
 
 extension TrainingOptions {
-    /// Whether each evaluation waits for the slowest of clients that otherwise never wait.
+    /// Whether evaluations would disturb asynchronous clients, by making all of them wait for the slowest.
     var pausesDelayClients: Bool {
         algorithm.type is any FederatedAlgorithm.Type && algorithm.facts.evaluates.countsUpdates
             && !clock.kind.isVirtual && evaluationsPerEpoch > 0

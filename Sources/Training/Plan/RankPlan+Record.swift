@@ -1,4 +1,4 @@
-// Says in the record what the options of a run of ranks were, and what follows from them. The coordinator's thread uses it.
+// Builds the part of the record that describes how ranks exchange messages. The coordinator's thread uses it.
 
 internal import Collectives
 internal import Measurement
@@ -47,7 +47,7 @@ extension RankPlan {
 
     /// How many of the workers' own models are evaluated after the run, and on which rows.
     ///
-    /// If no evaluations were requested, these are only as many as a tenth of the training time allows: see
+    /// With the default evaluation schedule, the count is limited to about a tenth of the training time: see
     /// `EvaluationBudget`.
     var ownModelEvaluations: (count: Int, figures: EvaluationFigures) {
         let options = run.options
@@ -59,8 +59,8 @@ extension RankPlan {
 }
 
 extension RunPlan {
-    /// The switch model's view of a step; nil under the native clock. If the time of coding is measured, `coding` has
-    /// what the ranks have measured.
+    /// The switch model's prediction for a step; nil under the native clock. If codec times are measured, `coding` has
+    /// the ranks' measurements.
     func pricing(
         _ shape: ExchangeShape, ranks: Int, computeSeconds: Double, coding: [CodingTotals] = []
     ) -> StepPricing? {

@@ -5,16 +5,16 @@ internal import Messaging
 internal import Platform
 internal import SwitchModel
 
-/// The parts of a run whose workers exchange messages.
+/// The plan of a run whose workers exchange messages: its algorithm, ranks, steps, clock and recording.
 final class RankPlan: Sendable {
     let run: RunPlan
     let algorithm: any MessageAlgorithm
     /// The same algorithm, if its workers push gradients to a server.
     let gradientServer: (any GradientServerAlgorithm)?
-    /// The same algorithm, if its work has to be counted.
+    /// The same algorithm, if its progress is measured by counting its gradients.
     let counting: (any CountingAlgorithm)?
     var submitting: (any SubmittingAlgorithm)? { algorithm as? any SubmittingAlgorithm }
-    /// The clients and the server of the algorithm, if its steps are their rounds.
+    /// The algorithm's server and clients, if it is federated.
     let federation: Federation?
     /// Whether a step is a round of a server and its clients.
     let hasRounds: Bool
@@ -25,7 +25,7 @@ final class RankPlan: Sendable {
     let rankCount: Int
     /// The processes among which the ranks are divided; nil for this process alone.
     let processes: RankLayout?
-    /// Where the run's model lives.
+    /// Where to find the model that is evaluated.
     let modelSource: any EvaluatedModelSource.Type
     /// The chunks of the model, one for each window of a server; empty without such windows.
     let chunks: [ModelChunk]
@@ -37,7 +37,8 @@ final class RankPlan: Sendable {
     private let workerFloats: Int
     /// Nil if all workers start from x_0.
     let startSpread: StartSpread?
-    /// Algorithms of other packages may read x_0 in `prepare`. Ours do not, so x can stay untouched until the run fits.
+    /// Whether x must hold the initial model before `prepare`, as algorithms from other packages may expect. Built-in
+    /// algorithms do not, so x stays untouched until the run is known to fit into memory.
     let preparesAtStart: Bool
 
     /// Throws if the ranks do not fit into the processes, or if a step would take hours on the wall clock.
@@ -80,12 +81,12 @@ final class RankPlan: Sendable {
         try checkWait(computeSeconds: options.clock.computeSeconds)
     }
 
-    /// The length of a rank's x and gradient. Clients borrow theirs.
+    /// The length of a rank's x and gradient. It is 0 for federated clients, which borrow these buffers.
     func floats(isServer: Bool) -> Int { federation != nil && !isServer ? 0 : workerFloats }
 
-    /// Counted rows: those of all gradients that were begun, and those that went into the model.
+    /// Counts of rows: `begun` covers all gradients that were started, and `visited` only those that reached the model.
     typealias Work = (begun: Int, visited: Int)
-    /// What the other processes have reported.
+    /// The row counts that the other processes have reported.
     let workElsewhere = Locked<[Int: Work]>([:])
 
     var ownWork: Work {
@@ -95,12 +96,12 @@ final class RankPlan: Sendable {
 
     var work: Work { workElsewhere.withLock { $0.values.reduce(ownWork) { ($0.0 + $1.0, $0.1 + $1.1) } } }
 
-    /// The rows that went into the model, which has made `count` steps.
+    /// The number of rows that have contributed to the model after `count` steps.
     func visitedRows(after count: UInt64) -> Double {
         counting == nil && federation == nil ? Double(count) * steps.rows : Double(work.visited)
     }
 
-    /// `bytes` as the clock has charged them with --as-parameters; nil without that.
+    /// Scales `bytes` to the model size that `--as-parameters` simulates; nil without that option.
     func priced(_ bytes: Int) -> Double? {
         let (clock, fixed) = (run.options.clock, counting?.count.fixedBytes ?? 0)
         return clock.pricedParameters.map { _ in Double(bytes - fixed) * clock.messageScale + Double(fixed) }

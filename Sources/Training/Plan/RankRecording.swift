@@ -7,20 +7,22 @@ internal import SwitchModel
 
 /// What the ranks of a run record about their updates.
 struct RankRecording: Sendable {
-    /// Whether they record staleness.
+    /// Whether the ranks record staleness.
     let isOn: Bool
-    /// False on modelled clocks: there a rank waits in the middle of its computations, and other threads record its updates.
+    /// Whether the ranks detect that the kernel interrupted them. They cannot on a modelled clock, where a rank waits
+    /// in the middle of a computation and other threads record its updates.
     let seesInterruptions: Bool
-    /// Whether it also counts as an interruption if a thread went to sleep. A fair lock keeps a sleeper's turn, so a sleeper
-    /// falls behind only if it gets its core back late. Under a mutex and across processes, sleep is a usual way to wait.
+    /// Whether a thread that went to sleep counts as interrupted. A fair lock keeps a sleeping thread's turn, so the
+    /// thread only falls behind if it wakes late. With a mutex and across processes, sleeping is a normal way to wait.
     let countsSleep: Bool
-    /// N.
+    /// N, the number of workers.
     let workers: Int
-    /// Whether they time some waits for the lock of a window.
+    /// Whether the ranks time a sample of their waits for a window's lock.
     let samplesLockWaits: Bool
     /// Whether the times of reads and updates come from the switch model.
     let hasModelledTimes: Bool
-    /// Whether they log each update, and whether the run returns this log and the order that follows from it.
+    /// Whether the ranks log each update. The next two say whether the run returns this log, and the order of the
+    /// updates.
     let keepsLog: Bool
     let returnsLog: Bool
     let returnsOrder: Bool
@@ -30,16 +32,16 @@ struct RankRecording: Sendable {
     let timedComputations: Int
     /// Whether steps are discarded if their modelled delay was cut short.
     let discardsSteps: Bool
-    /// How many updates of a segment a worker can record at each window, to reconstruct the order of all updates; 0 if
-    /// no update can be delayed, or if a delay has no single author.
+    /// How many updates a worker can record per segment and window, to reconstruct the order of all updates. It is 0 if
+    /// no update can be stale, or if staleness cannot be attributed to single workers.
     let traceCapacity: Int
-    /// Whether no gradient can be stale, because there is one worker that holds none back.
+    /// Whether no gradient can be stale, because there is only one worker and it does not delay its gradients.
     let isAlone: Bool
-    /// Whether staleness depends on time alone. It does not with prescribed delays, and with gradients that a worker
-    /// holds back itself.
+    /// Whether staleness comes from timing alone, so that its causes can be analysed. This is false with prescribed
+    /// delays, and if a worker delays its own gradients.
     let hasCauses: Bool
-    /// If a server waits for its clients, they record no staleness. They then share this empty recorder, because 10,000 of
-    /// their own would take 160 MB.
+    /// The clients of a synchronous server record no staleness, so they share this empty recorder. With one recorder
+    /// each, 10,000 clients would take 160 MB.
     let unused: StalenessRecorder?
 
     init(
@@ -57,7 +59,7 @@ struct RankRecording: Sendable {
         (returnsLog, returnsOrder) = (options.keepsUpdateLog, options.recordsOrder)
         keepsLog = returnsLog || returnsOrder
         keptEvents = options.keptEvents
-        // The reader refuses longer traces. A replay wraps around when it reaches the end of the trace.
+        // Longer traces could not be read back. A replay wraps around when it reaches the end of the trace.
         timedComputations = options.keepsComputeTrace ? ComputeTrace.mostPerRank(of: run.workers) : 0
         discardsSteps = clock.kind.isModel && !clock.kind.isVirtual && !steps.areUpdates
         isAlone = run.workers == 1 && !facts.isSerial && !holdsBack

@@ -1,20 +1,20 @@
-// Decides once what kind of run this is. The coordinator's thread uses it.
+// Makes all decisions about a run before it starts. The coordinator's thread uses it.
 
 internal import Datasets
 internal import Messaging
 internal import Platform
 internal import SwitchModel
 
-/// Everything that is decided about a run before it takes memory. The code that runs it calls these parts, and asks no
-/// questions about options, clocks or types.
+/// All decisions about a run, made before it allocates memory. The code that executes the run only uses the parts
+/// chosen here, and does not branch on options, clocks or types.
 struct ResolvedPlan {
-    /// What the algorithm knows about the run. The rows are in their final places.
+    /// The run as its algorithm sees it. The rows have already been shuffled, if necessary.
     let run: RunPlan
     let step: ResolvedStepSize
     let workers: Workers
     /// Seconds spent moving the rows to a random order; nil if they were not moved.
     let shuffleSeconds: Double?
-    /// The bytes that the algorithm has laid out when it was built.
+    /// The bytes that the algorithm reserved when it was created.
     private let algorithmBytes: Int
 
     /// The workers, with the algorithm that they run.
@@ -34,7 +34,8 @@ struct ResolvedPlan {
         }
     }
 
-    /// Whether more passes can be made. They would call a host's code, or need other processes.
+    /// Whether a `StalenessStudy` can make extra passes. It cannot for replays, or if they would need a host program or
+    /// other processes.
     private var mayBeStudied: Bool {
         !run.capabilities.isHosted && run.options.clock.processes == nil && run.options.replay == nil
     }
@@ -42,13 +43,14 @@ struct ResolvedPlan {
     /// Whether a pass can measure the gradient error.
     var comparesGradients: Bool { mayBeStudied && (algorithm as? any GradientComparing)?.comparesGradients == true }
 
-    /// The algorithm, if controls can show where its workers spend their time. A slow worker would hide that.
+    /// The algorithm, if control runs can show where its workers spend their time. Nil with stragglers, which would
+    /// dominate the time.
     var sharingOneModel: (any SharingOneModel)? {
         mayBeStudied && run.workers > 1 && run.options.clock.straggler == .none
             ? algorithm as? any SharingOneModel : nil
     }
 
-    /// What a host is told before the run.
+    /// The call that tells a host program that the run begins.
     var beginning: HostCall {
         let (options, facts) = (run.options, run.options.algorithm.facts)
         let hasClients = updatesAreRounds || options.algorithm.type is any FederatedAlgorithm.Type
@@ -59,13 +61,13 @@ struct ResolvedPlan {
 
     /// Checks the options, builds the algorithm and chooses the parts of the run. Throws if the run cannot work.
     ///
-    /// With a `team`, the plan is for a real run: the team moves the rows, and processes agree with each other. Without
-    /// one, the plan only shows whether the run could start.
+    /// With a `team`, the plan is for a real run: the team shuffles the rows, and MPI processes agree on their
+    /// defaults. Without one, the plan only shows whether the run could start.
     static func resolve(
         _ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions, team: WorkerTeam? = nil
     ) throws(InputError) -> ResolvedPlan {
         let asked = try RunPlan.checked(problem, workers: workers, options)
-        // Moving many rows is slow, so a plan without the move first shows that the run can start.
+        // Shuffling many rows is slow, so check first that the run can start.
         if let team, asked.movedBytes >= 1 << 26 {
             _ = try check(problem, workers: workers, options).layOut(team: team, ranks: nil, stop: StopRequest())
         }
@@ -84,7 +86,7 @@ struct ResolvedPlan {
             try run.refuseSettingsInSteps()
         }
         if options.startParameters != nil { _ = try run.startParameters() }
-        // The step size comes from the rows in their original order, so that moving them cannot change it.
+        // The step size is computed from the rows in their original order, so that shuffling cannot change it.
         var step = try asked.resolvedStepSize(of: algorithm)
         if team != nil { (run, step.size) = try run.agreeing(on: step.size) }
         if shuffleSeconds != nil && asked.releasesRows { asked.releaseRows(except: []) }
@@ -94,7 +96,7 @@ struct ResolvedPlan {
             algorithmBytes: bytes)
     }
 
-    /// The plan of a run that will be laid out, but not made.
+    /// A plan that is only used to check a run and its memory, not to execute it.
     static func check(_ problem: any MinibatchProblem, workers: Int, _ options: TrainingOptions) throws(InputError)
         -> ResolvedPlan
     {

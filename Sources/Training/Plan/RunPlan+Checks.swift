@@ -22,7 +22,7 @@ extension RunPlan {
         ).varyingOrder()
     }
 
-    /// Throws if computation times are requested of steps that are too short to be timed one by one.
+    /// Throws if `--compute-trace` is given, but the steps are too short to be timed individually.
     func refuseComputeTrace(inSharedMemory: Bool) throws(InputError) {
         let isLinear = capabilities.linear != nil
         guard options.keepsComputeTrace, inSharedMemory || isLinear && options.algorithm.facts.evaluates == .window
@@ -33,7 +33,7 @@ extension RunPlan {
             expected: (isLinear ? "dense rows, or " : "") + Algorithm.namesThatTimeAnyRows.joined(separator: ", "))
     }
 
-    /// For a run in shared memory, whose workers count rows and not steps: throws if an option counts steps.
+    /// Throws if an option is given in steps. Call this for runs in shared memory, whose workers count rows instead.
     func refuseSettingsInSteps() throws(InputError) {
         guard let setting = options.settingInSteps else { return }
         let value = setting == .stepSize ? "\(options.stepSize) with " : ""
@@ -53,8 +53,8 @@ extension RunPlan {
             expected: "an algorithm with one server whose updates are atomic")
     }
 
-    /// Throws if the problem has no steps in place, or if the clock is modelled. Both cases require an algorithm that
-    /// exchanges messages.
+    /// Throws if the algorithm cannot run in shared memory: if the problem cannot update its model in place, or if the
+    /// clock is modelled.
     ///
     /// With `isLinear`, also throws unless the problem is a linear model with one output on sparse rows. Without
     /// `stepsAlongRows`, hidden layers are accepted.
@@ -75,7 +75,7 @@ extension RunPlan {
         try requireNativeClock(for: facts)
     }
 
-    /// Throws unless the clock is virtual. Only that clock runs all ranks on one thread, and finds their deadlocks.
+    /// Throws unless a host program's algorithm can run on this clock: virtual time, or MPI without injected faults.
     func requireClockOfHosts() throws(InputError) {
         if options.clock.kind.isVirtual { return }
         guard options.clock.processes != nil else {

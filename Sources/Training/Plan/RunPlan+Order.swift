@@ -20,13 +20,13 @@ extension RunPlan {
         return RunPlan(problem: varied, workers: workers, options: options)
     }
 
-    /// Makes a new schedule follow the run's `orderVariant`.
+    /// Applies the run's `orderVariant` to a newly created schedule.
     func vary(_ schedule: RowSchedule) {
         schedule.reversesOddEpochs = options.orderVariant == .flipFlop
         schedule.distribution = capabilities.rowDistribution
     }
 
-    /// Throws if rows are drawn by importance. For algorithms that cannot weight their gradients.
+    /// Throws if rows are drawn by importance sampling. Algorithms that cannot weight their gradients call this.
     func refuseImportance() throws(InputError) {
         guard options.orderVariant == .importance else { return }
         throw InputError(

@@ -1,4 +1,4 @@
-// Divides the rows as `--partition` says, and decides how much each worker counts. The coordinator's thread uses it.
+// Divides the rows as `--partition` says, and decides the weight of each worker. The coordinator's thread uses it.
 
 internal import Datasets
 internal import Measurement
@@ -25,8 +25,8 @@ extension RunPlan {
         return try RowGroups(column: column, floats: problem.values(ofColumn: column))
     }
 
-    /// The largest factor by which a worker's weight lengthens a step of a model. It is 1 if the sizes are about equal,
-    /// if steps follow the mean gradient, or if the weights apply to the average of the models.
+    /// The largest factor by which weighting a worker by its rows scales its steps. It is 1 if the workers have about
+    /// equally many rows, if steps use the mean gradient, or if the weights are applied when models are averaged.
     func largestWeightOfStep(of algorithm: (any TrainingAlgorithm)?) throws(InputError) -> Double {
         guard options.partition?.hasUnequalSizes == true, options.algorithm.facts.evaluates != .rank0,
             !options.stepRule.optimizer.facts.isAdaptive,
@@ -36,8 +36,8 @@ extension RunPlan {
         return (0..<workers).map(partitions.weight(of:)).max() ?? 1
     }
 
-    /// Whether workers of very different sizes count the same, because a robust rule compares their vectors. Scaled by
-    /// their rows, the vectors of the largest workers would look like lies.
+    /// Whether all workers get the same weight although their row counts differ. A robust aggregation rule needs this,
+    /// because it would mistake the scaled vectors of large workers for an attack.
     fileprivate var hasEqualVotes: Bool {
         options.partition?.hasUnequalSizes == true && options.algorithm.facts.canUse(.aggregate)
             && options.exchange.aggregate ?? .mean != .mean
@@ -62,12 +62,12 @@ extension TrainingRun {
         guard case .byMessages(let algorithm) = plan.executionMode(of: try options.algorithm.make(for: plan)),
             !algorithm.exchange.weighsModels
         else { return nil }
-        // Adam divides a worker's own gradient by its size, and so removes the weight.
+        // Adam normalises each worker's gradient, which cancels the worker's weight.
         let optimizer = options.stepRule.optimizer.facts
         if optimizer.isAdaptive && options.algorithm.facts.optimizesOwnGradient {
             return "in \(options.algorithm.name) with \(Setting.optimizer) \(optimizer.name) \(effect)"
         }
-        // A model that trains alone approaches the minimum of its own rows, whatever the weight of its steps.
+        // During many local steps, a model approaches the minimum of its own rows, however its steps are weighted.
         guard algorithm.exchange.period > 1 else { return nil }
         return "in \(options.algorithm.name) \(effect), unless the step size is small"
     }

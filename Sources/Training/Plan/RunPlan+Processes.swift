@@ -27,8 +27,8 @@ extension RunPlan {
         }
     }
 
-    /// Returns this plan and its step size as all processes have agreed on them. Files of their own can give them
-    /// different automatic values. Throws if they have read different models, graphs or faults.
+    /// Returns the plan and the step size that all processes agree on. Their defaults can differ if each reads its own
+    /// file. Throws if they have read different models, graphs or faults.
     func agreeing(on stepSize: StepSize) throws(InputError) -> (RunPlan, StepSize) {
         guard let group = options.clock.processes?.group else { return (self, stepSize) }
         try requireSame(try startParameters(), "other initial parameters", "\(Setting.modelIn)", in: group)
@@ -69,7 +69,7 @@ extension RunPlan {
 
     // MARK: A file for each process
 
-    /// The files of the processes that run workers; nil if all processes read the same file.
+    /// The sizes of the files of the processes that run workers; nil if all processes read the same file.
     private var usedFiles: ArraySlice<ProblemSummary.Rows>? {
         options.clock.processes.flatMap { options.files?.prefix($0.process(of: workers - 1) + 1) }
     }
@@ -85,11 +85,11 @@ extension RunPlan {
     /// M, the number of training rows of all processes together.
     var rowCount: Int { usedFiles == nil ? problem.rowCount : trainingRows.rows }
 
-    /// Each process's share of the training rows, without the last processes if they run no workers.
+    /// Each process's share of the training rows. Processes that run no workers are omitted.
     var sharesOfFiles: [Double]? { usedFiles?.map { Double($0.rows) / Double(rowCount) } }
 
-    /// N times a worker's share of all rows, on average over the workers of its process. Nil if all processes read the
-    /// same file.
+    /// The weight of a worker: N times its share of all rows, where the workers of a process get equal shares. Nil if
+    /// all processes read the same file.
     func weightOfFile(worker: Int) -> Double? {
         guard let layout = options.clock.processes, let usedFiles else { return nil }
         let process = layout.process(of: worker)
@@ -117,7 +117,7 @@ extension RunPlan {
         options.isOnlyRun && options.files == nil && !options.clock.evaluatesHere
     }
 
-    /// Frees the memory pages that hold no row of `samplers`. Their rows must never be read again.
+    /// Frees the memory pages that hold no row of `samplers`. The freed rows must never be read again.
     func releaseRows(except samplers: [RowSampler]) {
         guard let release = capabilities.releaseRows, !samplers.contains(where: \.drawsFromAllRows) else { return }
         var isKept = [Bool](repeating: false, count: problem.rowCount)

@@ -7,9 +7,10 @@ public import Platform
 internal import SwitchModel
 
 extension RunPlan {
-    /// The reducer that the options ask for, as far as the algorithm can use them.
+    /// The reducer that the options select. Options that the algorithm does not support are ignored.
     ///
-    /// With `needsServers`, it has one server or a chunk on each worker, so that it can `reduceToServers`.
+    /// With `needsServers`, the collective is a single or sharded parameter server, so that `reduceToServers` can be
+    /// used.
     func reducer(needsServers: Bool = false) throws(InputError) -> any Reducer {
         let facts = options.algorithm.facts
         let exchange = options.exchange
@@ -41,7 +42,7 @@ extension RunPlan {
             guard facts.options.contains(.denseMessages), problem.hasSparseGradients, !exchange.sendsZeros,
                 let collective = CompressedCollective(rawValue: plain.name)
             else { return plain }
-            // This codec loses nothing.
+            // This codec is lossless.
             return try CompressedMean(
                 CodecConfiguration(parsing: "nonzeros"), by: collective, hasFeedback: false, for: self)
         }
@@ -53,19 +54,21 @@ extension RunPlan {
         return try WeightedMean(count: problem.parameterCount)
     }
 
-    /// The settings that ask for another reducer than the plain sum.
+    /// The given settings that select a reducer other than the plain sum.
     var reducerSettings: [Setting] {
         let exchange = options.exchange
         return [exchange.codec.map { _ in .codec }, exchange.layerwise?.setting, exchange.robustSetting]
             .compactMap(\.self).filter(options.algorithm.facts.canUse)
     }
 
-    /// The reducer for rounds of local steps. An algorithm of another package may have its own use for a codec.
+    /// The reducer for averaging models after local steps. It ignores the codec unless the algorithm declares what it
+    /// averages, because an algorithm from another package may apply the codec itself.
     func reducerOfRounds() throws(InputError) -> any Reducer {
         options.algorithm.facts.averaged == nil ? try plainSum() : try reducer()
     }
 
-    /// The plain sum by the collective that the options name. The default and the errors are those of `allReduce`.
+    /// An uncompressed sum through the collective that the options name. See `allReduce` for the default and the
+    /// errors.
     func plainSum() throws(InputError) -> PlainSum {
         let hierarchy = try Hierarchy(
             parsing: options.exchange.collective ?? "", workers: workers, links: options.clock.kind.cost?.links,
@@ -74,25 +77,26 @@ extension RunPlan {
         return PlainSum(.flat(try allReduce()), for: self)
     }
 
-    /// The codec of the options, for an algorithm that also works without one. A biased codec gets error feedback,
-    /// unless the algorithm compresses whole models, whose errors do not add up.
+    /// The compressed mean for an algorithm whose codec is optional. A biased codec gets error feedback, unless the
+    /// algorithm compresses whole models, whose errors do not accumulate.
     private func chosen(_ codec: CodecConfiguration) throws(InputError) -> CompressedMean {
         let isBiased = try !codec.makeCodec(count: problem.parameterCount).isUnbiased
         return try compressedMean(codec, hasFeedback: isBiased && options.algorithm.facts.averaged != nil)
     }
 
-    /// The codec of the options, or else the one that `standard` names.
+    /// The codec in the options. Default: the codec named `standard`.
     func codec(default standard: String) throws(InputError) -> CodecConfiguration {
         if let codec = options.exchange.codec { codec } else { try CodecConfiguration(parsing: standard) }
     }
 
-    /// `codec` with the shapes of the model's tensors; nil if it has no use for them.
+    /// `codec`, configured with the shapes of the model's tensors; nil if it does not use shapes.
     func layered(_ codec: CodecConfiguration) throws(InputError) -> CodecConfiguration? {
         try codec.layered(problem.parameterShapes)
     }
 
-    /// The mean through `codec`, by the collective that the options name. Default: the first of `collectives`, or `natural`
-    /// for a codec that uses the layers. If they name another one, the error ends with `insteadOfOthers`.
+    /// A mean that compresses with `codec` and uses the collective in the options. Default: the first of `collectives`,
+    /// or `natural` for a codec that uses tensor shapes. If the collective is not supported, `insteadOfOthers` is
+    /// appended to the error.
     func compressedMean(
         _ codec: CodecConfiguration, by collectives: [CompressedCollective] = CompressedCollective.allCases,
         insteadOfOthers: String = "", hasFeedback: Bool
@@ -127,8 +131,8 @@ extension RunPlan {
 
     /// The AllReduce algorithm that `--collective` names.
     ///
-    /// Default: the one in shared memory or, on a modelled clock and across processes, the ring. Throws if there is no collective with that
-    /// name, and for the one in shared memory on a modelled clock.
+    /// Default: `direct` in shared memory, and the ring on a modelled clock or across processes. Throws if the name is
+    /// unknown, or if `direct` is requested on a modelled clock.
     public func allReduce() throws(InputError) -> AllReduceAlgorithm {
         let isModel = options.clock.kind.isModel
         let sharesMemory = !isModel && options.clock.processes == nil

@@ -1,11 +1,12 @@
-// Gives the workers of a run their rows, and the buffers for gradients of them. The coordinator's thread uses it.
+// Creates each worker's row sampler and gradient buffers. The coordinator's thread uses it.
 
 internal import Datasets
 internal import Measurement
 internal import Platform
 
 extension RunPlan {
-    /// One worker's buffers for gradients of up to `batchSize` rows, counted as the problem states.
+    /// Creates one worker's buffers for gradients of up to `batchSize` rows. They count at least as much memory as the
+    /// problem declares.
     func makeGradients(batchSize: Int) throws(InputError) -> any MinibatchGradients {
         let stated = Int(min(0x1p60, problem.gradientBytes(batchSize: batchSize)))
         return try MemoryCount.counting(atLeast: stated) { () throws(InputError) in
@@ -13,7 +14,8 @@ extension RunPlan {
         }
     }
 
-    /// The evaluator of a run of ranks. `hasPartitions` says that the run measures how much their rows differ.
+    /// Creates the evaluator for a run of ranks. With `hasPartitions` it also needs a gradient buffer, to measure how
+    /// much the partitions differ.
     func makeEvaluator(team: WorkerTeam, hasPartitions: Bool) throws(InputError) -> any ProblemEvaluator {
         let withGradient = hasPartitions || options.gradientNorm != .never
         let stated = problem.evaluatorBytes(workers: team.count, withGradient: withGradient)
@@ -27,7 +29,7 @@ extension RunPlan {
     /// Whether a worker skips the rows at the end of a pass that do not fill a minibatch.
     var dropsLastRows: Bool { capabilities.host?.facts.dropsLast ?? false }
 
-    /// The sampler of a worker. `rows` are those of `partitions`.
+    /// The row sampler of a worker. `rows` is the result of `partitions()`.
     func sampler(_ rows: RowPartitions?, worker: Int) throws(InputError) -> RowSampler {
         let partitions = partitionCount
         // Asynchronous workers visit their rows as `sgd` does.
@@ -64,6 +66,6 @@ extension RunPlan {
 }
 
 extension MinibatchGradients {
-    /// These buffers, if a host program computes the gradients. It has to be told which minibatch comes next.
+    /// Self, if a host program computes the gradients; nil otherwise. The host must be told which minibatch comes next.
     var hosted: HostedGradients? { self as? HostedGradients }
 }

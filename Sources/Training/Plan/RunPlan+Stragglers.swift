@@ -15,7 +15,8 @@ extension RunPlan {
         (options.keptEvents > 0 || hasStragglers) && options.algorithm.type is any LoggedAlgorithm.Type
     }
 
-    /// What slows the thread of `rank` down; nil if it keeps its speed, or if a modelled clock charges the time instead.
+    /// The slowdown for the thread of `rank`; nil if it is no straggler, or if a modelled clock charges the extra time
+    /// instead.
     func slowdown(of rank: Int, _ log: ThreadLog) -> Slowdown? {
         let straggler = options.clock.straggler
         guard !options.clock.sendsMessages, rank < workers, !straggler.mayShorten, straggler.affects(rank) else {
@@ -24,7 +25,8 @@ extension RunPlan {
         return Slowdown(log) { straggler.factor(rank: rank, step: $0) }
     }
 
-    /// Throws if real threads cannot follow the straggler model, or if the algorithm has neither stragglers nor a timeline.
+    /// Throws if real threads cannot follow the straggler model, or if the algorithm does not support the requested
+    /// stragglers or timeline.
     func checkThreads(_ mode: ExecutionMode) throws(InputError) {
         guard options.clock.isStrict else { return }
         let straggler = options.clock.straggler

@@ -4,10 +4,10 @@ internal import Datasets
 internal import Measurement
 internal import Platform
 
-/// What an algorithm knows about its run when it is created.
+/// The problem, the worker count and the options of a run. An algorithm receives this when it is created.
 public struct RunPlan: Sendable {
-    /// The contents take hundreds of bytes with dozens of references, and many types store a plan. Code that copies and
-    /// destroys them in each of these types would be a quarter of this module.
+    /// The fields are boxed to keep the binary small. They hold dozens of references, and many types store a plan.
+    /// Without the box, the code that copies and destroys them would make up a quarter of this module.
     private final class Contents: Sendable {
         let problem: any MinibatchProblem
         let capabilities: ProblemCapabilities
@@ -75,8 +75,8 @@ public struct RunPlan: Sendable {
         return bytes < 1 << 26 || bytes < (availableMemoryBytes() ?? .max) / 2 ? bytes : 0
     }
 
-    /// The run with its rows moved to their random order in memory, if the order is `shuffleOnce`. Blocks of neighbours then contain the same rows as
-    /// before, but are faster to read.
+    /// If the order is `shuffleOnce`, returns the run with its rows physically shuffled. Workers then visit the same
+    /// rows as before, but read them sequentially, which is faster.
     func movingRows(team: WorkerTeam) throws(InputError) -> RunPlan {
         guard movedBytes > 0 else { return self }
         var options = options

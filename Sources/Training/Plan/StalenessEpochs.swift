@@ -3,10 +3,11 @@
 internal import Measurement
 
 extension MinibatchProblem {
-    /// The number of epochs, at least `usual`, in which each of N workers makes enough updates for a steady distribution of tau.
+    /// The number of epochs, at least `usual`, in which each of N workers makes enough updates for a stable
+    /// distribution of tau.
     ///
-    /// Enough is 200,000 values of rows, and at least 1,000 updates. With few rows it stops at 40 epochs: workers overlap
-    /// so little in such short epochs that more of them would not help.
+    /// Each worker should process 200,000 feature values and make at least 1,000 updates. The limit is 40 epochs: if
+    /// there are so few rows, workers barely overlap within an epoch, and more epochs would not help.
     package func epochsForStaleness(workers: Int, batchSize: Int, usual: Int) -> Int {
         let valuesPerRow =
             capabilities.isHosted ? Double(parameterCount) : max(1, Double(summary.train.nonzeros) / Double(rowCount))

@@ -1,27 +1,29 @@
-// Says what a step of a run of ranks is, and how many there are. Any thread may use these plain values.
+// Counts the steps of a run of ranks, and divides them into segments. Any thread may use these plain values.
 
 internal import Platform
 
-/// The steps of a run.
+/// The number and size of a run's steps, and the segments between its evaluations.
 struct StepCounts: Sendable {
     /// Whether a step is one update of a window; otherwise it is an iteration of all workers, or a round of clients.
     let areUpdates: Bool
-    /// The number of minibatch gradients or clients' changes in a step, and of their rows.
+    /// The number of minibatch gradients or client updates in one step. `rows` is their total number of rows.
     let gradients: Int
     let rows: Double
-    /// The whole number of steps that comes closest to an epoch. Evaluations and step sizes follow it.
+    /// The steps per epoch, rounded to a whole number. Evaluations and step size schedules use it.
     let perEpoch: Int
     let total: Int
-    /// The number of steps in which each worker computes one minibatch, on average. It converts `TrainingOptions.steps`.
+    /// The number of steps in which each worker computes one minibatch, on average. This is the unit of
+    /// `TrainingOptions.steps`.
     let perMinibatch: Double
     /// The steps between two evaluations, at least 1; nil if evaluations follow the epochs.
     let perEvaluation: Double?
     private(set) var probes = Probes()
 
-    /// The epochs of `perEpoch` steps that the run begins.
+    /// The number of epochs, counting a partial last one.
     var epochs: Int { (total - 1) / perEpoch + 1 }
 
-    /// The number of segments that the run begins, if an epoch has `segments`, at most `perEpoch`.
+    /// The number of segments in the run, counting a partial last one. `segments` is the number per epoch, at most
+    /// `perEpoch`.
     func segmentCount(perEpoch segments: Int) -> Int { usualCount(perEpoch: segments) + probes.count }
 
     private func usualCount(perEpoch segments: Int) -> Int {
@@ -94,7 +96,7 @@ extension RunPlan {
             perEvaluation: options.stepsPerEvaluation.map { max(1, Double($0) * perMinibatch) })
     }
 
-    /// The epochs that the rounds or steps of the options begin; without either, the epochs of the options.
+    /// The number of epochs in the run. If its length is given in rounds or steps, a partial epoch counts as one.
     func epochsOfRounds() throws(InputError) -> Int {
         guard options.steps != nil || options.rounds != nil && options.algorithm.facts.takesRounds,
             case .byMessages(let algorithm) = executionMode(of: try makeAlgorithm().made)
@@ -104,7 +106,8 @@ extension RunPlan {
         return max(1, Int(min(1e9, (epochs - 1e-9).rounded(.up))))
     }
 
-    /// The rows that an epoch visits. Clients that drop their last rows do so in each round instead.
+    /// The number of rows that an epoch visits. Federated clients drop incomplete minibatches per round, so that is not
+    /// counted here.
     private func rowsPerEpoch(of algorithm: any MessageAlgorithm) -> Double {
         guard dropsLastRows, !(algorithm is any FederatedAlgorithm) else { return Double(rowCount) }
         let rowsOfAll = workers.multiplied(by: options.batchSize)

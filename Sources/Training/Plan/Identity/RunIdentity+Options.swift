@@ -1,6 +1,7 @@
-// Finds what the options contribute to the identity of a run. Any thread may use it.
+// Adds the options to the identity of a run. Any thread may use it.
 //
-// A new option that can change a result needs a line here. `RunIdentityTests` fails until it has been decided.
+// Every new option that can change a result must be added here. `RunIdentityTests` fails until a new option is either
+// added or listed as irrelevant.
 
 internal import Collectives
 internal import Compression
@@ -50,12 +51,13 @@ extension RunIdentity {
         self[.earlyStop] = options.patience.map { "\($0)" }
     }
 
-    /// Evaluations decide which points a record has, and where a stop rule ends the run.
+    /// Adds the options about evaluation. They matter because they decide which points a record has, and where a stop
+    /// rule ends the run.
     private mutating func add(measurementsOf options: TrainingOptions) {
         self[.trainLoss] = options.trainLoss == .ends ? nil : options.trainLoss.rawValue
         self[.gradientNorm] = options.gradientNorm == .never ? nil : options.gradientNorm.rawValue
         self[.evaluateEvery] = options.stepsPerEvaluation.map { "\($0)" }
-        // These settings switch the default schedule off, too.
+        // Each of these settings also turns off the default evaluation schedule.
         let others: [Setting] = [.targetLoss, "target-accuracy", .earlyStop, .trainLoss, .gradientNorm, .evaluateEvery]
         let isImplied = options.limitsEvaluation || others.contains { self[$0] != nil }
         self[.evaluationsPerEpoch] =
@@ -72,7 +74,8 @@ extension RunIdentity {
 
     private mutating func add(_ rule: StepRule) {
         let facts = rule.optimizer.facts
-        // `momentum` replaces a default of the optimizer.
+        // If `--momentum` is given, it overrides a default of the optimizer, so settings that equal their defaults must
+        // be kept.
         let optimizer = rule.optimizer.tree.identity { _ in rule.momentum == 0 ? facts.settings : [] }.description
         self[.optimizer] = optimizer == OptimizerConfiguration.sgd.description ? nil : optimizer
         self[.momentum] = RunIdentity.number(unlessZero: rule.momentum)

@@ -1,4 +1,5 @@
-// Gives parts and numbers the form that an identity has, in which equal values are equal. Any thread may use it.
+// Converts settings and numbers to a canonical form, so that different spellings give the same identity. Any thread may
+// use it.
 
 internal import Compression
 internal import Datasets
@@ -7,10 +8,11 @@ package import Measurement
 internal import Platform
 
 extension RunIdentity {
-    /// Stands for a file, whose checksum is under the key `files`.
+    /// The placeholder for a file name. The file's checksum is stored under the key `files`.
     static let file = "FILE"
 
-    /// The number with 13 digits, so that the rounding of a unit, as in `1000us`, makes no difference.
+    /// Formats a number with 13 significant digits, so that rounding errors from units, as in `1000us`, make no
+    /// difference.
     package static func number(_ value: Double) -> String {
         let scale = pow(10, 12 - floor(log10(abs(value))))
         let rounded = scale.isNormal ? (value * scale).rounded() / scale : value
@@ -24,7 +26,7 @@ extension RunIdentity {
         String(unsafe values.withUnsafeBytes { unsafe Checksum.of($0) }, radix: 16)
     }
 
-    /// Nil if the file cannot be read. The part that needs it reports that.
+    /// The checksum of a file; nil if it cannot be read. The code that needs the file reports that error.
     package static func checksum(ofFile path: String) -> String? {
         (try? InputFiles.contents(of: path, expected: "")).map { checksum(of: $0.bytes) }
     }
@@ -50,9 +52,9 @@ extension RunIdentity {
 
 extension Algorithm {
     func identity(among kinds: [OptimizerKind]) -> SettingTree {
-        // The defaults of a host's algorithm can change from one job to the next.
+        // Include the defaults of a host program's algorithm, because they can change from one job to the next.
         if let hosted { return hosted.completed(tree).identity { _ in [] } }
-        // Another outer optimizer has other defaults.
+        // A different outer optimizer has different defaults, so in that case no setting is dropped as a default.
         let values = values
         let hasOwnOuterStep = facts.settings.contains {
             (OuterStep.optimizerKeys + ["outer-step"]).contains($0.key) && values[$0.key] != $0.standard
@@ -62,7 +64,8 @@ extension Algorithm {
 }
 
 extension SettingTree {
-    /// The tree with sorted settings, without those that have their default among `known`, and without spellings and paths.
+    /// The canonical form of the tree: settings are sorted, defaults from `known` are dropped, numbers are normalised
+    /// and paths are replaced.
     func identity(_ known: (_ name: String) -> [SettingFacts]) -> SettingTree {
         let defaults = known(name).map { Entry($0.key, $0.standard.map { SettingValue(parsing: $0).identity }) }
         var tree = self

@@ -1,4 +1,4 @@
-// Finds what a problem contributes to the identity of a run. Any thread may use it.
+// Adds the problem to the identity of a run. Any thread may use it.
 
 internal import Datasets
 package import Measurement
@@ -8,7 +8,8 @@ internal import Platform
 extension RunIdentity {
     /// The identity of `problem`: its objective, its model and its rows. `groups` is the checksum of the rows' groups.
     ///
-    /// The checksum of the rows takes a pass over them. Leave it out if no other rows can be compared with them.
+    /// The checksum of the rows takes a pass over them. Turn it off if the run will not be compared with runs on other
+    /// data.
     package init(of problem: any MinibatchProblem, groups: UInt64 = 0, checksRows: Bool = true) {
         self.init()
         let summary = problem.summary
@@ -30,7 +31,7 @@ extension RunIdentity {
             self[.factors] = "\(problem.shape.factors)"
         default:
             self["problem"] = problem.capabilities.host?.facts.fingerprint
-            // A problem of another program may have no checksum.
+            // A host program's problem may have no checksum, so its size is included, too.
             self["size"] = "\(problem.rowCount) + \(summary.test?.rows ?? 0) rows, \(problem.parameterCount) parameters"
         }
         guard checksRows else { return }

@@ -4,7 +4,8 @@ internal import Compression
 internal import Graphs
 public import Platform
 
-/// An algorithm's facts, and its initialiser, which refuses unsupported runs. `SharedAlgorithm` and `MessageAlgorithm` add the training loop.
+/// An algorithm: its description, and an initialiser that rejects unsupported runs. `SharedAlgorithm` and
+/// `MessageAlgorithm` add the training loop.
 public protocol TrainingAlgorithm: Sendable {
     static var facts: AlgorithmFacts { get }
 
@@ -21,7 +22,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
     package var tree: SettingTree { didSet { description = tree.description } }
     /// The algorithm as written on the command line.
     public private(set) var description: String
-    /// The program and the facts, if the algorithm is a host's.
+    /// The definition of the algorithm, if it comes from a host program.
     private(set) var hosted: HostedAlgorithm.Program?
 
     /// The algorithms that come with the library, in the order of the book.
@@ -76,8 +77,8 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         LARS.self,
     ]
 
-    /// Names of the algorithms that can record computation times on any data. The other algorithms with
-    /// `--compute-trace` cannot do so on sparse rows, because steps along these are too short to be timed one by one.
+    /// The algorithms that support `--compute-trace` on any data. The others do not on sparse rows, where steps are too
+    /// short to be timed individually.
     public static var namesThatTimeAnyRows: [String] {
         builtIn.filter { type in
             let facts = type.facts
@@ -102,7 +103,8 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         self.hosted = hosted
     }
 
-    /// The parts within an algorithm. The command also takes a codec and an optimizer there, as its options.
+    /// The syntax of nested settings, such as a topology. The command also accepts a codec and an optimizer inside an
+    /// algorithm.
     package static let syntax: SettingSyntax = {
         let optimizers = SettingSyntax(
             keys: OptimizerKind.builtIn.reduce(into: [:]) { $0[$1.facts.name] = $1.facts.settings.map(\.key) })
@@ -132,7 +134,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         self.init(type, tree)
     }
 
-    /// Names that papers and other programs use for algorithms and codecs, in lower case without hyphens, and what they are called here.
+    /// Maps names from papers and other programs to the names used here. The keys are in lower case, without hyphens.
     private static let namesElsewhere = [
         "allreduce": "gradient-aggregation", "ddp": "gradient-aggregation", "syncsgd": "gradient-aggregation",
         "async": "asgd", "downpour": "asgd", "parameterserver": "asgd", "gossip": "dsgd", "dpsgd": "dsgd",
@@ -155,7 +157,7 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         }
     }
 
-    /// Reads a list of built-in algorithms and of those in `own`, which has them by the names in the list.
+    /// Parses a list of algorithms. Names are looked up in `own` first, and then among the built-in algorithms.
     package static func list(parsing text: String, adding own: [String: Algorithm]) throws(InputError) -> [Algorithm] {
         try SettingTree.items(of: text).map { text throws(InputError) in
             let tree = SettingTree(parsing: text, syntax)
@@ -184,8 +186,8 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         }
     }
 
-    /// The tree in which an outer optimizer with settings also has those that stand elsewhere and that only it knows, as
-    /// `beta1` in `diloco:outer=adam:beta2=0.9,period=4,beta1=0.8`.
+    /// The settings, with those that belong to the outer optimizer moved into it. For example, `beta1` moves into
+    /// `adam` in `diloco:outer=adam:beta2=0.9,period=4,beta1=0.8`.
     func settled(among kinds: [OptimizerKind]) -> SettingTree {
         var tree = tree
         for key in OuterStep.optimizerKeys where hosted == nil {
@@ -200,7 +202,8 @@ public struct Algorithm: Sendable, CustomStringConvertible {
         return tree
     }
 
-    /// Creates the algorithm for one run; throws if it does not support the run. `other` is a type that takes its place.
+    /// Creates the algorithm for one run; throws if it does not support the run. If `other` is given, that type is
+    /// created instead.
     func make(as other: (any TrainingAlgorithm.Type)? = nil, for plan: RunPlan) throws(InputError)
         -> any TrainingAlgorithm
     {

@@ -42,10 +42,10 @@ public struct AlgorithmFacts: Sendable {
     /// The update rule in one line, which `relaxed algorithms NAME` prints.
     public private(set) var rule: String?
 
-    /// Whether workers weight their rows by the size of the problem, so that a process cannot have only some of them.
+    /// Whether every process needs all rows, because workers weight their rows by the size of the whole problem.
     private(set) var needsAllRows = false
 
-    /// What the algorithm passes to its reducer, if it takes every reducer that suits such vectors.
+    /// The kind of vectors that the algorithm averages, if it accepts any reducer for that kind; nil otherwise.
     private(set) var averaged: AveragedVectors?
 
     /// The same facts for an algorithm that averages `vectors`.
@@ -59,8 +59,8 @@ public struct AlgorithmFacts: Sendable {
     /// and robust rules.
     public func averagingModels() -> Self { averaging(.rounds) }
 
-    /// Whether a worker's optimizer gets the worker's own gradient, instead of a mean or an estimate of it. Default:
-    /// whether the workers' models can differ.
+    /// Whether a worker's optimizer gets that worker's own gradient, instead of the mean gradient or an estimate of the
+    /// mean. Default: true if the workers' models can differ.
     private(set) var optimizesOwnGradient: Bool
 
     /// The same facts with another `optimizesOwnGradient`.
@@ -117,8 +117,9 @@ public enum EvaluatedParameters: Sendable {
     case rank0
     /// The mean of the workers' x.
     case mean
-    /// The server's window `parameters`, or the windows of all its chunks. The server is rank N if the algorithm has more ranks than workers,
-    /// otherwise rank 0. An update counts when it reaches the last window.
+    /// The model in the server's window `parameters`, or in several windows if it is split into chunks. The server is
+    /// rank N if the algorithm has more ranks than workers, otherwise rank 0. An update counts when it reaches the last
+    /// window.
     case window
     /// The mean of the windows `parameters`, one per worker. Workers count their updates with `Communicator.countUpdate`.
     case windows
@@ -129,7 +130,7 @@ public enum EvaluatedParameters: Sendable {
     public var isMean: Bool { self == .mean || self == .windows }
 }
 
-/// What the step size `auto` is chosen for.
+/// The kind of steps for which the step size `auto` is computed.
 @_documentation(visibility: internal)
 public enum AutomaticStep: Sendable {
     /// Steps along gradients of many rows, at most 1/L: see `MinibatchProblem.automaticStepSize`.

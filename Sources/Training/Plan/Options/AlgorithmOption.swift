@@ -22,7 +22,7 @@ public enum AlgorithmOption: Sendable, CaseIterable {
     /// The algorithm continues when messages are lost or workers stop: see `AlgorithmFacts.underFaults`.
     case faults
 
-    /// The setting that this stands for.
+    /// The `Setting` that corresponds to this option.
     public var setting: Setting {
         switch self {
         case .collective: .collective
@@ -62,6 +62,6 @@ extension Set<AlgorithmOption> {
         .momentum, .nesterov, .weightDecay, .clipGradient, .warmUp, .batchSize, .partition, .computeTrace,
     ]
 
-    /// The options of an algorithm that leaves its steps to the run's optimizer.
+    /// The options of an algorithm that uses the run's optimizer for its steps.
     static let optimizer: Self = [.momentum, .nesterov, .weightDecay]
 }

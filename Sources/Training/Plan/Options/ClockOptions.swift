@@ -12,15 +12,15 @@ public struct ClockOptions: Sendable {
     public var computeSeconds: Double?
     /// Whether `computeSeconds` was measured by an earlier run.
     public var computeWasMeasured = false
-    /// Slow workers. The native clock ignores a model that can shorten a computation.
+    /// Which workers are slow. The native clock ignores straggler models that would speed a computation up.
     public var straggler: Straggler = .none
-    /// Whether a run refuses a straggler or a timeline that its threads cannot have. Otherwise it ignores them.
+    /// Whether unsupported stragglers or timelines cause an error. Otherwise they are ignored.
     package var isStrict = false
-    /// The time that coding takes on a modelled clock.
+    /// The time that a modelled clock charges for encoding and decoding.
     public var codecTime: CodecTime = .none
     /// The seconds that a modelled clock charges for fetching the model and a minibatch (Figures 2.1 to 2.3).
     public var fetchSeconds = 0.0
-    /// The seconds that it charges for updating all parameters.
+    /// The seconds that a modelled clock charges for updating all parameters.
     public var updateSeconds = 0.0
     /// The clock charges messages and their coding as if the model had this many parameters; nil for the actual number.
     public private(set) var pricedParameters: Int?
@@ -33,7 +33,8 @@ public struct ClockOptions: Sendable {
     var sendsMessages: Bool { kind.isModel || processes != nil }
     /// Whether this process evaluates the model. Of several processes, only process 0 does.
     var evaluatesHere: Bool { processes?.group.isLeader ?? true }
-    /// The threads of a run that starts its own; nil for one on each core, as virtual workers need none.
+    /// The number of threads to start if the caller supplies none. Nil means one per core, because virtual workers need
+    /// no threads of their own.
     func evaluators(workers: Int) -> Int? { kind.isVirtual ? nil : workers }
     /// The value of `--clock`.
     var name: String { processes == nil ? kind.name : "mpi" }
@@ -78,9 +79,11 @@ public struct ClockOptions: Sendable {
     private static let longestWaitSeconds = 3_600.0
 
     /// Throws if an iteration of N workers would take more than an hour on the wall clock on average, which is surely a
-    /// mistake. Messages of varying length only count with their latency, and exchanges without a pattern do not count.
+    /// mistake. The estimate counts only the latency of variable-length messages, and ignores exchanges without a
+    /// pattern.
     ///
-    /// Workers compute at the same time, but if there are fewer `ranks`, each of them computes for several workers.
+    /// Workers compute in parallel. If there are fewer `ranks` than workers, each rank computes for several workers in
+    /// turn.
     func checkWait(_ shape: ExchangeShape, workers: Int, ranks: Int) throws(InputError) {
         guard case .wall(let network) = kind else { return }
         let cost = network.slowest

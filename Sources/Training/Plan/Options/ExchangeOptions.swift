@@ -18,7 +18,7 @@ public struct ExchangeOptions: Sendable {
     public var sendsZeros = false
     /// How a server combines the workers' vectors; nil for their mean, by any collective.
     public var aggregate: AggregationRule?
-    /// What some workers send instead of their vectors; nil if all are honest.
+    /// The attack of the Byzantine workers; nil if all workers are honest.
     public var attack: ByzantineAttack?
     /// When the layers of a gradient are exchanged one by one; nil to exchange it as a whole.
     public var layerwise: Layerwise?
@@ -33,10 +33,10 @@ public struct ExchangeOptions: Sendable {
         var setting: Setting { self == .overlapping ? .overlap : .layerwise }
     }
 
-    /// The setting that asks for a server which sees each worker's vector; nil if none does.
+    /// The setting that requires a server to see each worker's vector separately; nil if there is none.
     var robustSetting: Setting? { attack != nil ? .byzantine : aggregate != nil ? .aggregate : nil }
 
-    /// What tables say about such a server; nil without one.
+    /// A note for tables on the aggregation rule and the attack; nil without either.
     var robustNote: String? { robustSetting.map { _ in (aggregate ?? .mean).note(against: attack) } }
 
     public init() {}

@@ -1,13 +1,13 @@
-// Says what follows from the place of the model in a host's algorithm. Any thread may use these plain values.
+// Defines where a host program's algorithm keeps its model. Any thread may use these plain values.
 
-/// Where the model of a host's algorithm lives. The order is that of `relaxed_home`.
+/// Where a host program's algorithm keeps its model. The cases are in the order of `relaxed_home` in relaxed.h.
 package enum HostedModelLocation: Sendable, CaseIterable {
     case mean, rankZero, window, server
 
     var evaluates: EvaluatedParameters { self == .mean ? .mean : self == .window ? .window : .rank0 }
     var hasOwnModels: Bool { self == .mean }
     var hasWindow: Bool { self == .window }
-    /// Whether a server runs a program, and takes the steps.
+    /// Whether the server runs a loop of the host program, and makes the steps.
     var hasServerProgram: Bool { self == .server }
     var hasServer: Bool { hasWindow || hasServerProgram }
 

@@ -56,7 +56,7 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
     /// The weight decay of the settings; nil if they have none.
     var weightDecay: Double? { values[Self.weightDecaySetting.key]?.number }
 
-    /// The same with one more setting. Throws if it is given already, or if its value is invalid.
+    /// A copy with one more setting. Throws if the setting is already given, or if its value is invalid.
     func adding(_ key: String, _ value: String) throws(InputError) -> Self {
         guard values[key] == nil else {
             throw InputError(at: place, found: "\(key) of \(facts.name) twice", expected: "each setting once")
@@ -66,7 +66,8 @@ public struct OptimizerConfiguration: Sendable, Equatable, CustomStringConvertib
         return copy
     }
 
-    /// The same with `value` for a setting, if the optimizer has this setting and it is not given.
+    /// A copy in which `key` defaults to `value`. Nothing changes if the setting is already given, or if the optimizer
+    /// lacks it.
     func withDefault(_ key: String, _ value: String) -> Self {
         var copy = self
         if values[key] == nil && facts.hasSetting(key) { copy.values[key] = SettingValue(parsing: value) }

@@ -4,7 +4,7 @@ public import Datasets
 internal import Measurement
 internal import Messaging
 
-/// How a problem holds its rows, as far as defaults depend on that. Models of other programs count as dense.
+/// The kind of data, for choosing defaults. The models of host programs count as dense.
 package enum RowKind: Sendable {
     case sparse, dense, ratings
 
@@ -20,7 +20,7 @@ package enum RowKind: Sendable {
 package struct RunDefaults: Sendable {
     private let kind: RowKind
     private let compared: [Algorithm]
-    /// What the user has chosen instead.
+    /// Values that the user has given, which override the defaults.
     package var batchSize, epochs: Int?
     package var order: RowOrder?
     package var keepsStepSize = false
@@ -29,12 +29,12 @@ package struct RunDefaults: Sendable {
 
     package var usualEpochs: Int { kind == .ratings ? 20 : 5 }
 
-    /// The batch size if there are enough rows.
+    /// The batch size, before it is reduced for lack of rows.
     package func batchSize(of algorithm: Algorithm) -> Int { batchSize ?? algorithm.facts.batchSize(among: compared) }
     private func order(of algorithm: Algorithm) -> RowOrder { order ?? algorithm.facts.order(for: kind) }
 
-    /// `most` workers, or fewer if a worker would not have the rows of a minibatch. Two remain, so that a
-    /// parallel algorithm stays parallel.
+    /// Returns `most`, or a smaller worker count if there are too few rows to give each worker a minibatch. It does not
+    /// go below two for that reason, so that a parallel algorithm stays parallel.
     package func workers(of algorithms: [Algorithm], rows: Int, most: Int) -> Int {
         let needed = algorithms.map { max(batchSize(of: $0), $0.facts.isDataParallel ? order(of: $0).rowsPerBlock : 1) }
         return min(most, rows, max(2, rows / (needed.max() ?? 1)))
@@ -59,7 +59,8 @@ package struct RunDefaults: Sendable {
         options.usualStepSize = options.stepSize
     }
 
-    /// Local steps visit many rows in an update, so the usual epochs would give each client only a few uploads.
+    /// Sets enough rounds to measure staleness. With local steps, one update covers many rows, so the usual epochs
+    /// would give each client only a few uploads.
     package func lengthenForStaleness(_ options: inout TrainingOptions, workers: Int) {
         guard epochs == nil, options.steps == nil, options.algorithm.hosted == nil,
             options.algorithm.facts.evaluates.countsUpdates
@@ -67,7 +68,8 @@ package struct RunDefaults: Sendable {
         options.rounds = options.rounds ?? max(200, 2 * workers)
     }
 
-    /// Sets what follows from the length of the run, once its steps or rounds are converted to epochs.
+    /// Sets the defaults that depend on the length of the run. Call this after steps or rounds have been converted to
+    /// epochs.
     static func complete(_ options: inout TrainingOptions, for problem: any MinibatchProblem) {
         if options.steps != nil, options.replay == nil, let usual = options.epochsOfStepSize.take() {
             options.stepSize = options.stepSize.stretched(from: usual, to: options.epochs)
@@ -84,7 +86,8 @@ package struct RunDefaults: Sendable {
                 startsAtZero: options.startParameters == nil && problem.startsAtZero)
             options.epochsPerEvaluation = budget.epochsPerEvaluation
             if options.probing == .forSpeedUp, options.mostComparedWorkers > 1, !problem.capabilities.isHosted {
-                // Five evaluations time the loss. Workers pause after each epoch anyway, so these do not change tau.
+                // Evaluate about five times, to find when a loss is reached. Workers pause after each epoch anyway, so
+                // this does not change tau.
                 options.epochsPerEvaluation = min(budget.epochsPerEvaluation, max(1, options.epochs / 5))
             }
             options.trainLoss = budget.trainLoss
@@ -96,9 +99,10 @@ package struct RunDefaults: Sendable {
 }
 
 extension TrainingOptions {
-    /// The options that `relaxed train` has by default for this algorithm, this problem and N `workers`.
+    /// The default options of `relaxed train` for this algorithm, this problem and N `workers`.
     ///
-    /// Other defaults follow `batchSize` and `epochs`, and the algorithms that are `compared`, so give these here.
+    /// Pass `batchSize`, `epochs` and the `compared` algorithms here instead of setting them later, because other
+    /// defaults depend on them.
     public init(
         _ algorithm: Algorithm, for problem: any MinibatchProblem, workers: Int, batchSize: Int? = nil,
         epochs: Int? = nil, compared: [Algorithm] = []
@@ -119,8 +123,9 @@ extension AlgorithmFacts {
     /// Whether each update uses a single row by default.
     var stepsAlongRows: Bool { automaticStep == .forRows && batchSize == 1 }
 
-    /// The default batch size when `algorithms` are compared. If some are data-parallel, all use the largest batch size of those, so that their updates use
-    /// equally many rows. Otherwise, and for algorithms without `--batch-size`, it is the algorithm's own default.
+    /// The default batch size in a comparison of `algorithms`. If any are data-parallel, all use the largest batch size
+    /// among those, so that the comparison is fair. Otherwise, and for algorithms without `--batch-size`, it is the
+    /// algorithm's own default.
     public func batchSize(among algorithms: [Algorithm]) -> Int {
         guard options.contains(.batchSize) else { return batchSize }
         return algorithms.filter(\.facts.isDataParallel).map(\.facts.batchSize).max() ?? batchSize
@@ -130,7 +135,7 @@ extension AlgorithmFacts {
     public func stepSize(on format: DataFormat) -> StepSize { stepSize(for: RowKind(format)) }
 
     package func stepSize(for kind: RowKind) -> StepSize {
-        // An algorithm declares a number because `auto` does not suit it.
+        // If an algorithm has a fixed default step size, `auto` does not suit it.
         if stepSize.start != nil { return stepSize }
         if kind == .ratings { return StepSize(nil, decay: 0.9) }
         // Steps along minibatches of dense rows need no decay.

@@ -5,9 +5,9 @@ package import Platform
 
 /// The length, ranks and memory of a run that has passed all checks.
 package struct RunNeeds: Sendable {
-    /// The epochs of the run, or those that its rounds begin.
+    /// The number of epochs. If the length is given in rounds, a partial epoch counts as one.
     package let epochs: Int
-    /// The workers and servers.
+    /// The number of workers and servers.
     package let ranks: Int
     /// The threads that the ranks need. Nil for algorithms in shared memory, for replays and under the virtual clock.
     package let rankThreads: Int?
@@ -15,14 +15,15 @@ package struct RunNeeds: Sendable {
     package let collective: String?
     /// The bytes that the run takes in addition to its problem.
     package let bytes: Int
-    /// The first step size, with a number for `auto`.
+    /// The initial step size, with `auto` resolved to a number.
     package let stepSize: Double
     /// The updates or rounds that the run is to make; nil if they are not known in advance.
     package private(set) var updates: Int?
     /// Whether the workers change one model in shared memory.
     package private(set) var isInPlace = false
 
-    /// Throws what `TrainingRun.init` would throw, but touches no memory. `evaluators` threads evaluate.
+    /// Throws the same errors as `TrainingRun.init`, without touching any memory. `evaluators` is the number of threads
+    /// that evaluate.
     package init(problem: any MinibatchProblem, workers: Int, evaluators: Int, options: TrainingOptions)
         throws(InputError)
     {

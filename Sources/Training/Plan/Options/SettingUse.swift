@@ -21,16 +21,17 @@ package struct SettingUse: Sendable {
             .collective, .codec, .errorFeedback, .allowBias, .denseMessages, .batchSize, .stalenessEvery,
         ]
         return AlgorithmOption.allCases.map { SettingUse($0.setting, with: [$0], isForAll: !forSome.contains($0)) } + [
-            // Algorithms with Nesterov momentum leave their steps to the run's optimizer.
+            // An algorithm that supports Nesterov momentum uses the run's optimizer, so it supports any optimizer.
             SettingUse(.optimizer, with: [.nesterov], isForAll: true),
-            // Algorithms with a clock are ranks, which count their steps.
+            // An algorithm that supports `--clock` runs as ranks, and ranks can count steps.
             SettingUse(.steps, with: [.clock], isForAll: true),
             SettingUse(.evaluateEvery, with: [.clock], isForAll: true),
             SettingUse(.warmUpSteps, with: [.warmUp], isForAll: true),
             SettingUse(.replay, with: [.recordOrder], isForAll: true),
             SettingUse(.measureCost, with: [.stalenessEvery], isForAll: false),
             SettingUse(.codecTime, with: [.codec, .denseMessages], isForAll: false),
-            // A comparison would be unfair if only some algorithms paid for these stages, had liars or started apart.
+            // A comparison would be unfair if these settings, such as extra costs or Byzantine workers, applied to only
+            // some algorithms.
             SettingUse(.fetchTime, isForAll: true),
             SettingUse(.updateTime, isForAll: true),
             SettingUse(.byzantine, isForAll: true),
@@ -60,11 +61,11 @@ extension Setting {
     static let warmUpSteps = Setting("warm-up-steps")
 }
 
-/// What an algorithm averages. This decides which reducers make sense for it.
+/// The kind of vectors that an algorithm averages. This decides which reducers it can use.
 enum AveragedVectors {
     /// The workers' minibatch gradients, as `RankWorker.computeGradient` makes them.
     case gradients
-    /// Parts of a gradient that only mean something as a sum, so that no rule could tell a wrong one.
+    /// Parts of a gradient that are only meaningful as a sum, so a robust rule cannot detect a wrong one.
     case terms
     /// Models after several local steps.
     case rounds
@@ -87,8 +88,9 @@ extension AlgorithmFacts {
     /// Whether the length of a run can be given in rounds.
     var takesRounds: Bool { averaged == .rounds || ownSettings.contains(.rounds) }
 
-    /// Whether `setting` applies to this algorithm in a comparison. It goes to the algorithms that need it most, and the
-    /// others are their baselines: `csgd` before `model-aggregation`, and that before `local-sgd`.
+    /// Whether `setting` applies to this algorithm in a comparison. It applies only to the algorithms that depend on it
+    /// most, and the others serve as baselines. For a codec, `csgd` takes priority over `model-aggregation`, and that
+    /// over `local-sgd`.
     package func takes(_ setting: Setting, among compared: [Algorithm]) -> Bool {
         compared.allSatisfy { $0.facts.need(for: setting) <= need(for: setting) }
     }

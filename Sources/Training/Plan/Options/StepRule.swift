@@ -16,7 +16,7 @@ public struct StepRule: Sendable {
     public var clipNorm: Double?
     /// Epochs in which the step size grows linearly from 0 to its schedule, at least 0.
     public var warmUpEpochs = 0.0
-    /// The same in the unit of `TrainingOptions.steps`. `warmUpEpochs` must then be 0.
+    /// The length of the warm-up in the unit of `TrainingOptions.steps`. If it is set, `warmUpEpochs` must be 0.
     public var warmUpSteps = 0
 
     public init() {}
@@ -42,7 +42,7 @@ public struct StepRule: Sendable {
     ) throws(InputError) {
         optimizer = if let text { try OptimizerConfiguration(parsing: text, of: kinds) } else { .sgd }
         self.momentum = momentum ?? 0
-        // A `momentum` of 0 would leave the optimizer's default.
+        // Set an explicit 0 in the optimizer, because `self.momentum == 0` means that the optimizer's default applies.
         if momentum == 0 && optimizer != .sgd { optimizer = optimizer.withDefault("momentum", "0") }
     }
 
@@ -57,7 +57,7 @@ public struct StepRule: Sendable {
                 keepsRoundingErrors: keepsRoundingErrors))
     }
 
-    /// What the record says about an optimizer other than `sgd`, and about a warm-up in steps.
+    /// The record's entries for an optimizer other than `sgd`, and for a warm-up in steps.
     func figures(of algorithm: AlgorithmFacts) -> [AlgorithmFigure] {
         var figures: [AlgorithmFigure] = []
         if optimizer != .sgd && algorithm.canUse(.optimizer) {
@@ -70,7 +70,8 @@ public struct StepRule: Sendable {
 }
 
 extension OptimizerFacts {
-    /// Says that weight decay is an L2 term, if the optimizer rescales that term, so that the difference matters.
+    /// A remark for adaptive optimizers that treat weight decay as an L2 term, which they then rescale; nil for all
+    /// others.
     var remarkOnWeightDecay: FigureText? {
         isAdaptive && !decouplesWeightDecay
             ? "weight decay with \(name) is an L2 term of the gradient; the optimizer adamw decouples it" : nil

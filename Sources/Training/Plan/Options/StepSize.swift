@@ -21,9 +21,9 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     public struct Annealing: Sendable, Equatable, CustomStringConvertible {
         private enum Curve: String { case cosine, linear }
         private let curve: Curve
-        /// From 0 to 1.
+        /// The factor at the end of the run, from 0 to 1.
         public let floor: Double
-        /// A host's factor for each step, which takes the place of the curve.
+        /// A host program's schedule, which replaces the curve.
         private(set) var hosted: HostedSchedule?
 
         init(_ hosted: HostedSchedule) {
@@ -51,7 +51,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 
         public var description: String { hosted?.name ?? curve.rawValue + (floor > 0 ? "(\(floor))" : "") }
 
-        /// The factor when the share `progress` of the steps after the warm-up is made.
+        /// The factor at `progress`, which runs from 0 at the end of the warm-up to 1 at the end of the run.
         func factor(at progress: Double) -> Double {
             let progress = min(1, max(0, progress))
             return floor + (1 - floor) * (curve == .cosine ? (1 + cos(.pi * progress)) / 2 : 1 - progress)
@@ -65,7 +65,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     public var power: Power
     /// The factor on t, at least 0.
     public var growth: Double
-    /// Nil if gamma does not depend on the length of the run. Algorithms that only work in shared memory refuse it.
+    /// The annealing over the whole run, or nil for none. Algorithms that only work in shared memory do not support it.
     public var annealing: Annealing?
 
     /// A schedule that falls from `start` by `annealing`.
@@ -99,14 +99,14 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
         return copy
     }
 
-    /// A positive number with four digits.
+    /// Rounds a positive number to four significant digits.
     package static func rounded(_ value: Double) -> Double {
         let scale = pow(10, 3 - floor(log10(value)))
         return (value * scale).rounded() / scale
     }
 
-    /// The schedule for a run of `epochs` epochs, if this one suits `usual` epochs. A longer run decays more slowly, so
-    /// that it ends with about the same step size. Otherwise its later epochs would not move the model.
+    /// Adapts a schedule for `usual` epochs to a run of `epochs` epochs. A longer run decays more slowly, so that it
+    /// ends with about the same step size. Otherwise its later epochs would not move the model.
     package func stretched(from usual: Int, to epochs: Int) -> StepSize {
         guard epochs > usual, decay < 1 else { return self }
         let loss = 1 - pow(decay, Double(usual) / Double(epochs))
@@ -130,7 +130,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
     /// Parses the forms above. Throws an error at `--step-size` for any other text.
     public init(parsing text: String) throws(InputError) { try self.init(parsing: text, calling: "auto") }
 
-    /// Parses a schedule in which `word` stands for a number that is not known yet.
+    /// Parses a schedule in which `word`, such as `auto`, is a placeholder for the initial step size.
     package init(parsing text: String, calling word: String) throws(InputError) {
         func refuse() -> InputError {
             InputError(
@@ -178,7 +178,7 @@ public struct StepSize: Sendable, Equatable, CustomStringConvertible {
 
     public var description: String { description(calling: "auto") }
 
-    /// The schedule with `word` in the place of a number that is not known yet.
+    /// The schedule as text, with `word` as the placeholder if the initial step size is not known yet.
     package func description(calling word: String) -> String {
         if start == 1, let name = annealing?.hosted?.name { return name }
         let head = (start.map { "\($0)" } ?? word) + (annealing.map { "*\($0)" } ?? "")

@@ -1,4 +1,4 @@
-// Turns the options of a run into those of a trial, a pilot or a control. Any thread may use it.
+// Derives the options of a tuning trial, a pilot or a control run from those of a run. Any thread may use it.
 
 internal import Datasets
 internal import Messaging
@@ -6,11 +6,12 @@ package import Platform
 internal import SwitchModel
 
 extension TrainingOptions {
-    /// The fewest evaluations of a trial. Without a target, they only show whether the loss has risen on the way.
+    /// The minimum number of evaluations in a trial. Without a target, they only need to show whether the loss ever
+    /// rose.
     private var evaluationsOfTrial: Int { hasTarget ? 24 : 6 }
 
-    /// The same training without stop rules, and with the training loss at enough points to show its shape. Evaluations
-    /// that were asked for more often stay.
+    /// The options for a tuning trial: no stop rules, and enough evaluations of the training loss to show its curve. If
+    /// the user asked for more evaluations, they are kept.
     package func watchingAllTheWay(on problem: any MinibatchProblem) -> TrainingOptions {
         var trial = self
         trial.probing = hasTarget ? .forTrial : .off
@@ -24,7 +25,7 @@ extension TrainingOptions {
         // A target is defined on all rows.
         trial.samplesTrainingRows =
             problem.rowCount >= EvaluationBudget.fewRows && (!hasTarget || problem.summary.test != nil)
-        // A model of the user's own is evaluated by code whose cost is unknown.
+        // A host program's model gets fewer evaluations, because their cost is unknown.
         let wanted = evaluationsOfTrial / (problem.capabilities.isHosted ? 3 : 1)
         if let steps, evaluationsPerEpoch <= 1 {
             trial.stepsPerEvaluation = min(stepsPerEvaluation ?? steps, max(1, steps / wanted))
@@ -58,8 +59,8 @@ extension TrainingOptions {
         return pass
     }
 
-    /// The same steps for a pilot on a sample of the rows: in at most `mostEpochs`, without measurements, and with a
-    /// result that depends neither on the run's seed nor on the machine.
+    /// The options for a pilot on a sample of the rows. It makes the same steps for at most `mostEpochs` and measures
+    /// nothing. Its result depends neither on the run's seed nor on the machine.
     package func forPilot(mostEpochs: Int, sendsMessages: Bool) throws(InputError) -> TrainingOptions {
         var trial = TrainingOptions(algorithm)
         trial.batchSize = batchSize

@@ -9,8 +9,8 @@ public import Platform
 @_documentation(visibility: internal)
 public enum StalenessRecording: Sendable, Equatable {
     case off
-    /// Stamps one update in `every` under Hogwild. The default is 127 in long runs of short updates, otherwise 1. Under ASGD every update is
-    /// recorded.
+    /// Under Hogwild, records time stamps for one update in `every`. Default: 127 in long runs of short updates,
+    /// otherwise 1. ASGD always records every update.
     case sampled(every: Int?)
     /// Records every update. Under Hogwild, all updates then take longer by the same amount.
     case exact
@@ -30,7 +30,7 @@ public enum RecordingCost: Sendable {
     case always
 }
 
-/// At which evaluations to compute a figure that takes a pass over all training rows.
+/// When to compute a metric that takes a pass over all training rows.
 @_documentation(visibility: internal)
 public enum EvaluationTimes: String, CaseIterable, Sendable {
     case every
@@ -41,7 +41,8 @@ public enum EvaluationTimes: String, CaseIterable, Sendable {
     case never
 }
 
-/// The models of a control. All their pages are touched before it is timed.
+/// The models that the workers use in a control run of `StalenessStudy`. All their pages are touched before timing
+/// starts.
 enum ControlModels: Sendable {
     case shared
     /// Each worker has a model of its own, which is never merged.
@@ -52,39 +53,44 @@ enum ControlModels: Sendable {
 public struct TrainingOptions: Sendable {
     public var algorithm = Algorithm(Hogwild.self)
     public var epochs = 5
-    /// For algorithms with local steps: the number of averages or steps of the server. It replaces `epochs`.
+    /// For algorithms with local steps: the number of rounds, each of which ends with an average or a server step. It
+    /// replaces `epochs`.
     public var rounds: Int?
-    /// T: the run ends after N T minibatches, T for each worker on average. It replaces `epochs`, and excludes `rounds`.
+    /// The length of the run in minibatches per worker, on average. It replaces `epochs`, and cannot be combined with
+    /// `rounds`.
     ///
-    /// Like `stepsPerEvaluation` and `StepRule.warmUpSteps`, it is rounded to whole updates or rounds. Algorithms that only
-    /// work in shared memory refuse all three.
+    /// Like `stepsPerEvaluation` and `StepRule.warmUpSteps`, it is rounded to whole updates or rounds. Algorithms that
+    /// only work in shared memory support none of the three.
     public var steps: Int?
     /// B, the number of rows per gradient of one worker; gd and sgd ignore it.
     public var batchSize = 1
-    /// B divided by the algorithm's usual batch size, if a front end has lowered this default for lack of rows.
+    /// B divided by the algorithm's usual batch size. It is below 1 if the default was lowered for lack of rows.
     package var shareOfUsualBatch = 1.0
     public var order: RowOrder = .shuffleOnce
-    /// A variant of the row order. If it is not nil, its base takes the place of `order`.
+    /// A variant of the row order. If set, its base order overrides `order`.
     public var orderVariant: OrderVariant?
     /// How the rows are divided among workers that exchange messages; nil for chunks spread evenly over the data, so that workers have similar rows.
     public var partition: PartitionRule?
-    /// `partition` with workers of about equal size.
+    /// A simpler view of `partition`. Setting it gives all workers about the same number of rows.
     public var partitioning: Partitioning? {
         get { partition?.base }
         set { partition = newValue.map { PartitionRule($0) } }
     }
-    /// The groups of `by:COLUMN`, if a front end has read them. By default they come from the problem's column.
+    /// The row groups of `by:COLUMN`, if the caller has already read them. By default they come from the problem's
+    /// column.
     package var rowGroups: RowGroups?
     public var stepSize = StepSize(nil)
-    /// The epochs that `stepSize` suits, if it is a default. It decays more slowly if `steps` take more epochs.
+    /// If `stepSize` is a default: the number of epochs that it was chosen for. Its decay is slowed if `steps` makes
+    /// the run longer.
     package var epochsOfStepSize: Int?
-    /// The step size that `RunDefaults` has chosen, if it has.
+    /// The default step size that `RunDefaults` chose; nil if it chose none.
     package var usualStepSize: StepSize?
     /// The initial parameters, with the intercept of a linear model last; nil for the problem's own.
     public var startParameters: [Float]?
-    /// dsgd: gives each worker a random first model, at this distance from their mean; nil for equal models. Above 0.
+    /// For dsgd: gives each worker a random initial model at this distance (above 0) from the mean model. Nil for equal
+    /// models.
     public var startSpread: Double?
-    /// gd: whether to halve each step until the loss decreases enough.
+    /// For gd: whether to use a line search, which halves each step until the loss decreases enough.
     public var searchesLine = false
     public var seed: UInt64 = 1
     /// Evaluations per epoch. With 0, only the initial and the final model are evaluated, and no rule stops the run by its loss.
@@ -95,7 +101,7 @@ public struct TrainingOptions: Sendable {
     /// `evaluationsPerEpoch` of at most 1.
     public var stepsPerEvaluation: Int?
 
-    /// Whether the model is evaluated after `count` segments, if more follow.
+    /// Whether the model is evaluated after `count` segments, assuming that the run continues.
     func isEvaluated(afterSegments count: Int) -> Bool {
         switch evaluationsPerEpoch {
         case 0: false
@@ -125,19 +131,22 @@ public struct TrainingOptions: Sendable {
     /// Whether measuring staleness is the purpose of the run. `hogwild` then defaults to one shared model, because
     /// replicas have no tau.
     public var needsStaleness = false
-    /// Whether `hogwild` and `buckwild` count tau only while all workers train, and not while some start or have finished.
+    /// Whether `hogwild` and `buckwild` count tau only while all workers train, ignoring the time in which some are
+    /// starting or have finished.
     package var countsStalenessTogether = false
-    /// The largest number of workers among the runs that this one is compared with. All of them record staleness by the method that suits it.
+    /// The largest N among the runs that this one is compared with. All of them record staleness with the method chosen
+    /// for that N.
     package var mostComparedWorkers = 1
-    /// Whether the run only measures the speed of its steps. It then leaves the rows where they are, and makes no other passes over them.
+    /// Whether the run only measures the speed of its steps. It then does not shuffle the rows, and makes no other
+    /// passes over them.
     var isTrial = false
-    /// Whether the run is only laid out, to check that it could start.
+    /// Whether the run is only set up to check that it could start.
     var isCheck = false
     /// The layout of `hogwild` that was chosen together with the number of workers; nil if an estimate is to choose it.
     var chosenLayout: ChosenLayout?
-    /// Gets the gradients of sampled updates, in the pass of `StalenessStudy` that measures the gradient error.
+    /// Receives the gradients of sampled updates, when `StalenessStudy` measures the gradient error.
     var gradientProbe: GradientProbe?
-    /// The models that the workers of `hogwild` train in a control of `StalenessStudy`; nil in other runs.
+    /// The models that the workers of `hogwild` train in a control run of `StalenessStudy`; nil in other runs.
     var controlModels: ControlModels?
     /// With `staleness == .exact`, whether to also apply the default method to the same updates, for comparison.
     @_spi(Bench) public var comparesStalenessMethods = false
@@ -166,7 +175,7 @@ public struct TrainingOptions: Sendable {
     package var files: [ProblemSummary.Rows]?
     /// Whether nothing but this run reads the rows. A process may then free the rows of other processes.
     package var isOnlyRun = false
-    /// See the folder `Deprecated`.
+    /// Options of earlier releases. See the folder `Deprecated`.
     var former = FormerOptions()
 
     public init() {}
@@ -179,7 +188,7 @@ public struct TrainingOptions: Sendable {
         stepSize = algorithm.facts.stepSize
     }
 
-    /// Whether a host's code decides what the step size does.
+    /// Whether a host program's code applies the step size, and so might ignore it.
     package var hasHostedSteps: Bool { algorithm.hosted != nil || stepRule.optimizer.facts.ownStepSize != nil }
 
     package var hasTarget: Bool { targetLoss != nil || targetAccuracy != nil }
@@ -193,7 +202,7 @@ public struct TrainingOptions: Sendable {
 
     /// B, or 1 if the algorithm has no batch size.
     var rowsPerUpdate: Int { algorithm.facts.options.contains(.batchSize) ? batchSize : 1 }
-    /// Whether workers without a lock stamp their updates to measure staleness.
+    /// Whether lock-free workers record time stamps of their updates, to measure staleness.
     var stampsUpdates: Bool { algorithm.facts.options.contains(.stalenessEvery) && staleness != .off }
 
     /// Reads `startSpread` from `equal` or `spread:R`.
@@ -206,7 +215,8 @@ public struct TrainingOptions: Sendable {
         return radius
     }
 
-    /// The first of the settings that count steps, which only ranks can follow; nil if none is given.
+    /// The first given setting that is measured in steps; nil if there is none. Only algorithms that exchange messages
+    /// support these.
     var settingInSteps: Setting? {
         if steps != nil { return .steps }
         if stepsPerEvaluation != nil { return .evaluateEvery }
@@ -214,7 +224,7 @@ public struct TrainingOptions: Sendable {
         return stepSize.annealing != nil ? .stepSize : nil
     }
 
-    /// What the record says about the settings in steps, and about the optimizer.
+    /// The record's entries for the settings that are measured in steps, and for the optimizer.
     var figuresOfSteps: [AlgorithmFigure] {
         let counts = [("steps", steps), ("stepsPerEvaluation", stepsPerEvaluation)]
         return counts.compactMap { name, count in count.map { AlgorithmFigure(name, $0) } }

@@ -6,7 +6,7 @@ internal import Platform
 extension RunRecord {
     /// How the number of workers was chosen.
     public struct WorkerChoice: Codable, Sendable, Equatable {
-        /// The speed of one worker count in the trial, or by the estimate.
+        /// The measured or estimated speed of one worker count.
         public struct Trial: Codable, Sendable, Equatable {
             public let workers: Int
             /// The layout of `hogwild`; nil if it was not chosen together with the workers.
@@ -26,7 +26,7 @@ extension RunRecord {
         /// How long the trial and the estimate took. The time of training does not include it.
         public let trialSeconds: Double
 
-        /// Whether a larger step size could change the choice. Replicas would then merge more often.
+        /// Whether a larger step size could change the choice, because it would make replicas merge more often.
         package var dependsOnStepSize: Bool { layout == HogwildLayout.perCore.rawValue }
 
         private var chosenSpeed: Double { trial.filter { $0.workers == workers }.map(\.rowsPerSecond).max() ?? 0 }
@@ -62,7 +62,7 @@ extension RunRecord {
     }
 }
 
-/// The layout that `auto` takes, because it was chosen together with the number of workers.
+/// A layout that was chosen together with the number of workers. `layout=auto` uses it instead of making an estimate.
 struct ChosenLayout: Equatable {
     let layout: HogwildLayout
     let wasTimed: Bool
