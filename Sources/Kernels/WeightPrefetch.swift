@@ -8,25 +8,27 @@ public import CPlatformShims
 
 /// How a training step prefetches the weights of later rows. By default it does not.
 @usableFromInline package struct WeightPrefetch: Sendable, Equatable {
-    /// Whether the step's loop announces each row before it, and the step then prefetches all weights of that row.
+    /// Whether the training loop tells the step about an upcoming row, so that the step can prefetch all weights of
+    /// that row.
     @usableFromInline package var isByRow = false
-    /// Otherwise the step prefetches this many nonzeros ahead, in rows that end before the nonzero `end`.
+    /// If `isByRow` is false, the step prefetches this many nonzeros ahead. It does so only in rows that end before
+    /// nonzero number `end`.
     @usableFromInline package var distance = 0
     @usableFromInline package var end = 0
 
     @inlinable package init() {}
 
-    /// For rows in any order.
+    /// Prefetches whole rows, which works for any order of rows.
     package static var byRow: Self {
         var prefetch = Self()
         prefetch.isByRow = true
         return prefetch
     }
 
-    /// For rows that are mostly visited as they are stored.
+    /// Prefetches a fixed distance ahead, for rows that are mostly visited in storage order.
     ///
-    /// A step then spreads its prefetches over its own arithmetic. That is faster than `byRow`, because a core can wait for only about
-    /// 12 cache lines at a time.
+    /// A step then interleaves its prefetches with its arithmetic. That is faster than `byRow`, because a core can have
+    /// only about 12 cache misses in flight.
     package static func inStorageOrder(nonzeros: Int, distance: Int) -> Self {
         var prefetch = Self()
         prefetch.distance = distance

@@ -1,4 +1,4 @@
-// Decodes bzip2, xz and zstd with libarchive. The thread that prepares the next round of text uses it.
+// Decodes bzip2, xz and zstd with libarchive. The thread that reads ahead in the file uses it.
 
 internal import CArchive
 internal import Platform
@@ -18,7 +18,7 @@ internal import Platform
         unsafe archive_read_support_filter_zstd(archive)
         unsafe archive_read_support_format_raw(archive)
         unsafe archive_read_support_format_empty(archive)
-        // The pointer stays valid, since `self` keeps the blocks as long as the archive.
+        // The pointer stays valid, because `self` keeps `blocks` alive as long as the archive.
         let client = unsafe Unmanaged.passUnretained(blocks).toOpaque()
         let opened = unsafe archive_read_open(
             archive, client, nil,
@@ -29,7 +29,8 @@ internal import Platform
                 return block.count
             }, nil)
         guard opened == ARCHIVE_OK else { throw broken() }
-        // The first bytes named a compression, but libarchive recognises none: the data are too short.
+        // The file has the signature of a compression format, but libarchive recognises none. So the data are
+        // truncated.
         if unsafe archive_filter_code(archive, 0) == ARCHIVE_FILTER_NONE {
             throw blocks.broken("the compressed data are cut off or damaged")
         }
@@ -48,9 +49,10 @@ internal import Platform
         let count = unsafe archive_read_data(archive, target, capacity)
         if count < 0 { throw broken() }
         if count == 0 {
-            // libarchive also reports the end at bytes that it does not recognise, such as a damaged header of a further stream.
+            // libarchive also reports the end of the data if it meets bytes that it does not recognise, such as the
+            // damaged header of a second stream. So check that nothing is left.
             _ = unsafe try blocks.next()
-            // Zeros at the end are the padding of a tape or device block.
+            // Trailing zeros are allowed: they are the padding of a tape or device block.
             if unsafe archive_filter_bytes(archive, -1) < blocks.byteCount - blocks.trailingZeros {
                 throw blocks.broken("other bytes follow the compressed data")
             }

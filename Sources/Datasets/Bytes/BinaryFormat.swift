@@ -1,4 +1,4 @@
-// Recognises well-known file formats that would otherwise pass for raw numbers. Any thread may use it.
+// Recognises well-known file formats that could otherwise be mistaken for raw numbers. Any thread may use it.
 
 internal import Platform
 
@@ -34,8 +34,9 @@ enum BinaryFormat {
             && "\"} \n".utf8.contains(head[9])
     }
 
-    /// An ONNX model has no signature. It is a protocol buffer whose field 1 is a small version, fields 2 to 6 are
-    /// texts or a number, and field 7 is the graph. The graph begins with a node, a name or a tensor.
+    /// An ONNX model has no signature, so this checks its structure. It is a protocol buffer: field 1 is a small
+    /// version number, fields 2 to 6 are strings or a number, and field 7 is the graph. The graph begins with a node, a
+    /// name or a tensor.
     private static func isONNX(_ head: [UInt8]) -> Bool {
         guard head.count > 4, head[0] == 0x08, (1...32).contains(head[1]) else { return false }
         var rest = head.dropFirst(2)
@@ -46,21 +47,23 @@ enum BinaryFormat {
             if tag == 0x28 { continue }
             let text = rest.prefix(Int(clamping: number))
             guard [0x12, 0x1A, 0x22, 0x32].contains(tag), text.allSatisfy({ $0 >= 9 }) else { return false }
-            // A long description may hide the graph.
+            // A long description may push the graph beyond the bytes that we have. Accept it if it looks like text.
             if text.count < number { return text.count > 64 && isText(Array(text)) }
             rest = rest[text.endIndex...]
         }
         return false
     }
 
-    /// Two bytes name the protocol, and raw numbers may begin with them by chance. So a pickle must also end with its
-    /// stop code, or continue with a frame or with the magic number of PyTorch's older files.
+    /// Whether the file is a Python pickle. Its signature has only two bytes, which raw numbers may match by chance. So
+    /// a pickle must also end with its stop code, or continue with a frame or with the magic number of PyTorch's older
+    /// files.
     private static func isPickle(_ head: [UInt8], last: UInt8?) -> Bool {
         guard head.count > 3, head[0] == 0x80, (2...5).contains(head[1]) else { return false }
         return last == UInt8(ascii: ".") || head[1] >= 4 && head[2] == 0x95 || head[2] == 0x8A && head[3] == 0x0A
     }
 
-    /// The bytes of a single float may be letters by chance. The last character of `head` may be incomplete.
+    /// Whether the bytes are text. Very short input does not count, because the bytes of a single float may be letters
+    /// by chance. The last character of `head` may be incomplete.
     private static func isText(_ head: [UInt8]) -> Bool {
         guard head.count >= 8 || head.last == UInt8(ascii: "\n") else { return false }
         let isPrintable = { (byte: UInt8) in byte >= 32 || (9...13).contains(byte) }

@@ -3,7 +3,7 @@
 internal import Platform
 internal import Synchronization
 
-// These are in the module of their callers, so that the closures are compiled into the loops.
+// These helpers are in the same module as their callers, so that the compiler can inline the closures into the loops.
 extension Blocks {
     /// A block length for loops that take 10 nanoseconds or more for each element, such as searches in a hash table.
     static let shortLength = 1 << 12
@@ -20,21 +20,21 @@ extension Blocks {
         }
     }
 
-    /// How many numbers below `count` are chosen.
+    /// Counts the indices below `count` that satisfy the predicate.
     @inline(__always) static func matches(
         of count: Int, length: Int = usualLength, where isChosen: (Int) -> Bool
     ) -> Int {
         sum(of: count, length: length) { $0.count(where: isChosen) }
     }
 
-    /// The least chosen number below `count`.
+    /// The first index below `count` that satisfies the predicate.
     @inline(__always) static func firstIndex(
         of count: Int, length: Int = usualLength, where isChosen: (Int) -> Bool
     ) -> Int? {
         map(of: count, length: length) { $0.first(where: isChosen) }.compactMap(\.self).first
     }
 
-    /// The chosen numbers below `count`, ascending.
+    /// All indices below `count` that satisfy the predicate, in ascending order.
     @inline(__always) static func indices(
         of count: Int, length: Int = usualLength, where isChosen: (Int) -> Bool
     ) -> [Int] {
@@ -52,15 +52,17 @@ extension Blocks {
         }
     }
 
-    /// Calls `body` with the index of each range. Short ranges share a block.
+    /// Calls `body` with the index of each range, in parallel. Several short ranges form one task.
     static func forEach(in ranges: [Range<Int>], _ body: (Int) -> Void) {
         let elements = ranges.reduce(0) { $0 + $1.count }
         forEach(of: ranges.count, length: length(forRowsOf: elements / max(1, ranges.count))) { $0.forEach(body) }
     }
 
-    /// Moves the elements of ascending `ranges` together, so that they begin at `start`. Returns their new ranges.
+    /// Removes the gaps between ascending `ranges`, by moving their elements down towards `start`. Returns the new
+    /// ranges.
     ///
-    /// Later ranges overwrite the tail of a range, so tails are copied first. The copies take about `spareBytes`.
+    /// Threads move ranges in parallel, and one range may overwrite the tail of the range before it. So these tails are
+    /// saved first, in about `spareBytes` of memory.
     @discardableResult static func closeGaps<Element: BitwiseCopyable>(
         between ranges: [Range<Int>], in start: UnsafeMutablePointer<Element>, spareBytes: Int = 4 << 20
     ) -> [Range<Int>] {
@@ -103,7 +105,7 @@ extension Blocks {
     }
 }
 
-/// Ranges of these lengths that follow one another from 0.
+/// Consecutive ranges with these lengths, starting at 0.
 func consecutiveRanges(_ lengths: [Int]) -> [Range<Int>] {
     var end = 0
     return lengths.map { length in
@@ -113,7 +115,7 @@ func consecutiveRanges(_ lengths: [Int]) -> [Range<Int>] {
 }
 
 extension UnsafeMutablePointer where Pointee: AtomicRepresentable & FixedWidthInteger {
-    /// The same integer, for a loop in which several threads may change it.
+    /// The same pointer, cast for atomic access by several threads.
     @inline(__always) var atomic: UnsafeMutablePointer<Atomic<Pointee>> {
         unsafe UnsafeMutableRawPointer(self).assumingMemoryBound(to: Atomic<Pointee>.self)
     }

@@ -22,13 +22,13 @@ public enum BundledData {
     package static func recordSchema() throws(InputError) -> String { try path("records.schema.json") }
 
     private static func path(_ name: String) throws(InputError) -> String {
-        // The source folder serves programs that were copied out of the build folder.
+        // Fall back to the source folder, for programs that were copied out of the build folder.
         let source = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
             .deletingLastPathComponent()
             .appendingPathComponent("C/CBundledData/Resources")
         // If the program was started through the dynamic loader, /proc/self/exe is the loader.
         let programs = CommandLine.arguments.prefix(1).filter { $0.contains("/") } + ["/proc/self/exe"]
-        // In the wheel, the data lie next to librelaxed.so, and the program is Python.
+        // In the Python wheel, the executable is Python itself, and the data are next to librelaxed.so.
         let library = unsafe relaxed_code_path().map { [unsafe String(cString: $0)] } ?? []
         return try path(name, nextTo: library + programs, orIn: source.path)
     }

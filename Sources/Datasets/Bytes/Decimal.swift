@@ -27,7 +27,8 @@ package enum Decimal {
         ((text &+ 0x7676_7676_7676_7676) | text) & 0x8080_8080_8080_8080
     }
 
-    /// The number that 8 digits stand for. The first digit is in the lowest byte, and each is 0 to 9 (SWAR: pairs, then fours, then eight).
+    /// Converts 8 digits to their number. The first digit is in the lowest byte, and each is 0 to 9. Digits are
+    /// combined within the word: into pairs, then fours, then all eight.
     @inline(__always) static func eightDigits(_ digits: UInt64) -> UInt64 {
         let pairs = digits &* 10 &+ digits &>> 8
         let low = (pairs & 0x0000_00FF_0000_00FF) &* 0x000F_4240_0000_0064
@@ -54,7 +55,7 @@ package enum Decimal {
         /// The first 18 significant digits.
         var mantissa: Int64 = 0
         var exponent = 0
-        /// Whether the mantissa leaves out further digits.
+        /// Whether the number has more digits than the mantissa holds.
         var isCut = false
     }
 
@@ -162,8 +163,9 @@ package enum Decimal {
             * Double(quotient | (left == 0 ? 0 : 1))
     }
 
-    /// The difference between an integer beyond 2^53, in any notation, and `value`, its nearest Double; 0 for any other
-    /// number. Nil if the number is written with digits only and is so long that 16 bits cannot hold the difference.
+    /// For an integer beyond 2^53, in any notation, returns its difference from `value`, the nearest Double. Returns 0
+    /// for any other number. Returns nil if the text has only digits, and is so long that the difference exceeds 16
+    /// bits.
     static func remainder(of text: UnsafeBufferPointer<UInt8>, from value: Double) -> Int16? {
         if value.magnitude < 0x1p53 { return 0 }
         let limit = Int128(1) << 70

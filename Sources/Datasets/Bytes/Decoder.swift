@@ -1,5 +1,4 @@
-// Defines the decoders, which turn the bytes of a file into text. The thread that prepares the next round of text uses
-// them.
+// Defines the decoders, which turn the bytes of a file into text. The thread that reads ahead in the file uses them.
 
 internal import Platform
 
@@ -9,7 +8,7 @@ protocol Decoder: AnyObject {
     func read(into target: UnsafeMutablePointer<UInt8>, capacity: Int) throws(InputError) -> Int
 }
 
-/// Passes on bytes that are text already.
+/// Passes uncompressed bytes through unchanged.
 @safe final class PlainDecoder: Decoder {
     private let blocks: ByteBlocks
     private var rest: UnsafeBufferPointer<UInt8>

@@ -10,7 +10,7 @@ internal import Platform
     /// The number of zero bytes after the end of the text, for parsers that read ahead.
     private static let readAhead = 64
 
-    /// The copy, which is valid as long as `self` exists.
+    /// The edited text, which is valid as long as `self` exists.
     var text: UnsafeBufferPointer<UInt8> { unsafe UnsafeBufferPointer(start: buffer.pointer, count: count) }
 
     /// Copies the text. The bytes in `records` become blanks, except for newlines. Parsers skip such lines.

@@ -18,7 +18,8 @@ extension FileCompression {
     static func skipFrames(of blocks: ByteBlocks) throws(InputError) -> Bool {
         var isAny = false
         while true {
-            // 0x184D2A50 to 0x184D2A5F and the number of bytes that follow, both little-endian.
+            // A skippable frame begins with a magic number from 0x184D2A50 to 0x184D2A5F and its length, both
+            // little-endian.
             let head = try blocks.head(8)
             guard head.count >= 4, head[0] & 0xF0 == 0x50, Array(head[1...3]) == [0x2A, 0x4D, 0x18] else {
                 return isAny

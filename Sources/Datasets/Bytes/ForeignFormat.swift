@@ -1,9 +1,10 @@
-// Recognises data that would otherwise pass for a table or for sparse rows. Any thread may use it.
+// Recognises unsupported formats that could otherwise be mistaken for a table or for sparse rows. Any thread may use
+// it.
 
 enum ForeignFormat {
     static let remedy = "read other formats in Python, and call relaxed_sgd.train((rows, labels))"
 
-    /// The name of the format of data that begin so; nil if none is recognised.
+    /// The name of the format of data that begin with these bytes; nil if none is recognised.
     static func name(head: ArraySlice<UInt8>) -> String? {
         if head.starts(with: [255, 255, 255, 255]) { return "an Arrow stream" }
         if head.starts(with: "Obj\u{1}".utf8) { return "Avro" }
@@ -14,7 +15,8 @@ enum ForeignFormat {
         return !lines.isEmpty && lines.allSatisfy(isOfVowpalWabbit) ? "lines of Vowpal Wabbit" : nil
     }
 
-    /// `LABEL [WEIGHT] [TAG]|NAMESPACE FEATURE[:VALUE] …`, unlike the fields of a table between bars.
+    /// Whether a line has Vowpal Wabbit's form, `LABEL [WEIGHT] [TAG]|NAMESPACE FEATURE[:VALUE] …`, and is not just a
+    /// table row separated by bars.
     private static func isOfVowpalWabbit(_ line: String) -> Bool {
         let parts = line.split(separator: "|")
         guard parts.count > 1, parts[0].contains(" "), !parts[0].contains(where: "#,;\t".contains),

@@ -1,4 +1,4 @@
-// Decodes gzip with zlib. The thread that prepares the next round of text uses it.
+// Decodes gzip with zlib. The thread that reads ahead in the file uses it.
 //
 // libarchive's gzip filter is not used, since it checks neither the length nor the checksum of the members.
 
@@ -8,7 +8,7 @@ internal import Platform
 /// The decompressed text of all members of a gzip file.
 @safe final class GzipDecoder: Decoder {
     private let blocks: ByteBlocks
-    /// Stays at one address, because zlib's own state points back to it.
+    /// The stream must stay at one address, because zlib's own state points back to it.
     private let stream: UnsafeMutablePointer<z_stream>
     private var isInputAtEnd = false
     private var isMemberAtEnd = false

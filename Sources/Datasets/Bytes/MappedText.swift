@@ -1,9 +1,11 @@
-// Maps a plain file into memory as text. The reading thread asks for rounds, and a worker prepares the next one.
+// Maps an uncompressed file into memory, and delivers its text in portions called rounds. The reading thread asks for
+// each round, and a worker prepares the next one.
 
 internal import Glibc
 internal import Platform
 
-/// The lines of a mapped file. Rounds that were read are released, so that memory holds at most two.
+/// The lines of a memory-mapped file. Each portion (round) is released after it has been read, so that at most two are
+/// in memory.
 @safe final class MappedText: TextSource {
     private let base: UnsafeMutablePointer<UInt8>
     private let byteCount: Int
@@ -19,7 +21,7 @@ internal import Platform
         let page = Self.page
         self.byteCount = byteCount
         self.roundBytes = roundBytes
-        // One more page, of zeros, because the parser reads a few bytes ahead.
+        // Map an extra page of zeros, because the parser reads a few bytes ahead.
         let mappedBytes = (byteCount + page - 1) / page * page + page
         self.mappedBytes = mappedBytes
         let reserved = unsafe mmap(nil, mappedBytes, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)

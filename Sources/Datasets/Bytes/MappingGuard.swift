@@ -42,7 +42,8 @@ package struct MappingGuard: ~Copyable {
     }
 
     static let slotCount = 64
-    // The slots are atomics that are never freed, and the pointer is constant after init, because the handler may run at any time.
+    // The slots are never freed, because the signal handler may run at any time. Sharing the pointer is safe: it is
+    // constant after init, and the slots hold atomics.
     private nonisolated(unsafe) let slots: UnsafeMutablePointer<Slot>
     /// The action for SIGBUS before this handler was installed. `sigaction` stores it here, and the handler restores it
     /// for a SIGBUS outside the guarded mappings.
@@ -101,7 +102,7 @@ package struct MappingGuard: ~Copyable {
         for k in 0..<Self.slotCount {
             // Acquires the rest of the slot: pairs with the releasing store in `enter`.
             let begin = unsafe slots[k].begin.load(ordering: .acquiring)
-            // Relaxed: acquired with `begin`.
+            // Relaxed: the acquiring load of `begin` has already ordered this load.
             if unsafe begin == 0 || address < begin || address >= slots[k].end.load(ordering: .relaxed) { continue }
             let line = unsafe UnsafeRawPointer(bitPattern: slots[k].line.load(ordering: .relaxed))
             _ = unsafe write(STDERR_FILENO, line, slots[k].lineBytes.load(ordering: .relaxed))

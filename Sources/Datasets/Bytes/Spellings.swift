@@ -1,10 +1,11 @@
-// Finds categories and classes under the spellings that other programs give them. Any thread may use it.
+// Matches categories and classes despite the different spellings that other programs give them. Any thread may use it.
 
-/// The places of some texts. No-break spaces count as spaces, and `true` and `false` may have any case.
+/// Looks up the index of a string in a list, ignoring differences of spelling. No-break spaces count as spaces, and
+/// `true` and `false` may have any case.
 struct Spellings {
     private var places: [String: Int] = [:]
 
-    /// A text that is among `texts` finds itself, so a model that tells two spellings apart still does.
+    /// An exact match takes priority, so a model that distinguishes two spellings keeps doing so.
     init(_ texts: [String]) {
         for (place, text) in texts.enumerated().reversed() { places[Self.key(text)] = place }
         for (place, text) in texts.enumerated().reversed() { places[text] = place }
@@ -12,13 +13,13 @@ struct Spellings {
 
     subscript(text: String) -> Int? { places[text] ?? places[Self.key(text)] }
 
-    /// One spelling of each text, in the order of the first ones.
+    /// Removes the strings that are only another spelling of an earlier one.
     static func distinct(_ texts: [String]) -> [String] {
         var seen: Set<String> = []
         return texts.filter { seen.insert(key($0)).inserted }.map(spaced)
     }
 
-    /// False if these bytes are certainly the only spelling of their text.
+    /// Whether the string might have other spellings. A result of false is certain.
     static func mayVary(_ bytes: some Collection<UInt8>) -> Bool {
         zip(bytes, bytes.dropFirst()).contains { $0 == (0xC2, 0xA0) || $0 == (0x80, 0xAF) }
             || bytes.count < 6 && ["true", "false"].contains { $0.utf8.elementsEqual(bytes) { $0 == $1 | 0x20 } }
@@ -31,14 +32,14 @@ struct Spellings {
         return first != UInt8(ascii: "0") || text.count == 1
     }
 
-    /// `1005` for its other spellings; nil for any other text.
+    /// Normalises another spelling of a whole number, such as `1005.0`, to `1005`. Returns nil for any other text.
     ///
-    /// Programs write `1005.0`, `1005.00` or `1005,0` once the column has a gap, and spreadsheets may write `1,005` or
-    /// `1 005`. `007.0` is not such a number, and `1.005` is more likely a version than a thousand.
+    /// Programs write `1005.0`, `1005.00` or `1005,0` if the column has a missing value, and spreadsheets may write
+    /// `1,005` or `1 005`. `007.0` is not normalised. Nor is `1.005`, which is more likely a version number than 1005.
     static func wholeNumber(_ text: some BidirectionalCollection<UInt8>) -> [UInt8]? {
         let isMark = { (byte: UInt8) in byte == UInt8(ascii: ".") || byte == UInt8(ascii: ",") }
         let isGap = { (byte: UInt8) in byte == UInt8(ascii: ",") || byte == UInt8(ascii: " ") }
-        // Most codes are rejected here, without an allocation.
+        // This check rejects most strings without allocating memory.
         guard text.reversed().prefix(4).contains(where: { isMark($0) || isGap($0) }) else { return nil }
         var whole = Array(text)
         let zeros = whole.reversed().prefix { $0 == UInt8(ascii: "0") }.count
@@ -56,7 +57,7 @@ struct Spellings {
         return words.isEmpty ? text : words.joined(separator: " ")
     }
 
-    /// The spelling that stands for all of a text. The hashes of saved models depend on it.
+    /// The canonical spelling of a string. It must not change, because the hashes in saved models depend on it.
     static func key(_ text: String) -> String {
         guard mayVary(text.utf8) else { return text }
         let plain = spaced(text)

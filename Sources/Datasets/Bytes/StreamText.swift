@@ -1,5 +1,5 @@
-// Reads compressed or piped text into two buffers. The reading thread asks for rounds; a worker fills one buffer while
-// the other is parsed.
+// Reads compressed or piped text into two buffers. The reading thread asks for the text in portions called rounds; a
+// worker fills one buffer while the other is parsed.
 
 internal import Glibc
 internal import Platform

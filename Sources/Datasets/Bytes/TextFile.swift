@@ -52,7 +52,7 @@ package struct TextFile: ~Copyable {
 
     /// All bytes of the file, which may be a pipe, followed by a zero byte.
     ///
-    /// Throws if `recognised` is false for the first 4,096 bytes, or for all if there are fewer. Also throws if the contents take more than half of
+    /// Throws if `recognised` rejects the first bytes (up to 4,096). Also throws if the contents take more than half of
     /// the free memory, since a device may never end.
     package func contents(recognised: (_ head: [UInt8]) -> Bool = { _ in true }) throws(InputError) -> [UInt8] {
         let blocks = try ByteBlocks(descriptor: descriptor, name: name)
@@ -103,7 +103,8 @@ package struct TextFile: ~Copyable {
     /// Whether `mapped` can be called.
     var isMappable: Bool { isRegular && status.st_size > 0 }
 
-    /// The text of the file. A plain regular file is mapped; anything else is a stream, decompressed if its first bytes name a compression.
+    /// The text of the file. An uncompressed regular file is memory-mapped. Anything else is read as a stream, and
+    /// decompressed if it begins with the signature of a compression format.
     func source(roundBytes: Int) throws(InputError) -> any TextSource {
         try refuseIfEmpty()
         let (decoder, canBeMapped) = try decoder()
@@ -114,7 +115,7 @@ package struct TextFile: ~Copyable {
         if isRegular && status.st_size == 0 { throw InputError(at: name, found: "an empty file", expected: expected) }
     }
 
-    /// The plain regular file as text, which stays valid after the file is closed.
+    /// Maps an uncompressed regular file as text. The text stays valid after the file is closed.
     func mapped(roundBytes: Int? = nil) throws(InputError) -> MappedText {
         let byteCount = Int(status.st_size)
         return try MappedText(

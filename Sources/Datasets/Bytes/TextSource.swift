@@ -1,10 +1,11 @@
-// Delivers text in rounds of whole lines. The reading thread asks for rounds. While the workers parse one round, one of
-// them prepares the next.
+// Delivers text in portions of whole lines, called rounds. The reading thread asks for each round. While the workers
+// parse it, one of them prepares the next.
 
 internal import Glibc
 internal import Platform
 
-/// Text in rounds of whole lines. Each round is valid until the next one is requested.
+/// A source of text in large portions of whole lines, called rounds. Each round is valid until the next one is
+/// requested.
 protocol TextSource: AnyObject {
     /// The next round, never empty; nil at the end of the text. 32 bytes after the round are readable, and no digit follows the end of the text.
     func nextRound() throws(InputError) -> UnsafeBufferPointer<UInt8>?

@@ -4,8 +4,9 @@ internal import Platform
 internal import Synchronization
 
 extension WorkerTeam {
-    /// Runs `body` on all columns, which have these numbers of texts. The workers share the small columns. The large ones
-    /// run one after another on the calling thread, so that `Blocks` can divide each of them.
+    /// Runs `body` on all columns, given the number of distinct strings in each. Small columns are spread over the
+    /// workers. Large ones run one after another on the calling thread, so that each can use all cores through
+    /// `Blocks`.
     func share<Column>(
         columns: inout [Column], sizes: [Int], _ body: @Sendable (_ number: Int, _ column: inout Column) -> Void
     ) {

@@ -23,7 +23,8 @@ struct WrittenNumber {
     /// The value, infinite beyond the range of Double.
     let value: Double
     let unit: Unit
-    /// `Label.remainder`, in case the number is a label; nil if it has too many digits for a label.
+    /// The number's `Label.remainder`, which is needed if it is used as a label; nil if it has too many digits for a
+    /// label.
     let remainder: Int16?
 
     /// The number as plain digits, signs and an exponent, followed by zeros for parsers that read ahead.
@@ -51,7 +52,7 @@ struct WrittenNumber {
         }
         if isInBrackets && isSigned { return nil }
         if unsafe isNegative && unit != .none && rest.isEmpty && !(65...90).contains(text[0] & 0xDF) {
-            // The accounting format of spreadsheets writes 0 as `$ -`. `CAD-` is more likely a category.
+            // Spreadsheets in accounting format write 0 as `$ -`. But `CAD-` is more likely a category.
             self.value = 0
             self.unit = unit
             self.remainder = 0
@@ -104,7 +105,8 @@ struct WrittenNumber {
         return true
     }
 
-    /// Takes a blank, which may be one of the no-break and thin ones that spreadsheets put between thousands; returns false if there is none.
+    /// Consumes a space, including the no-break and thin spaces that spreadsheets put between thousands. Returns false
+    /// if there is none.
     mutating func takeBlank() -> Bool {
         guard let first = unsafe text.first, first == 32 || first >= 0xC2 else { return false }
         return unsafe take(" ") || take("\u{A0}") || take("\u{202F}") || take("\u{2009}")
@@ -134,7 +136,7 @@ struct WrittenNumber {
         return .currency(unsafe mark.reduce(0) { $0 << 8 | UInt64($1) })
     }
 
-    /// Takes a digit, which may be of full width.
+    /// Consumes a digit, which may be a full-width Unicode digit.
     private mutating func takeDigit() -> UInt8? {
         guard let byte = unsafe text.first else { return nil }
         if byte &- 48 < 10 {
@@ -163,7 +165,7 @@ struct WrittenNumber {
     mutating func takeMantissa(
         _ decimal: DecimalMark, into plain: inout InlineArray<128, UInt8>, _ count: inout Int
     ) -> Bool {
-        // `0,125` has no thousands separator.
+        // A number that begins with 0, such as `0,125`, cannot have a thousands separator.
         let beginsWithZero = unsafe text.first == 48
         var mark = 0
         var groups = 0
@@ -182,7 +184,8 @@ struct WrittenNumber {
             let before = unsafe self
             let found = unsafe takeGroupMark(decimal)
             if found == 0 { break }
-            // It separates thousands only if a digit follows. In `12 USD`, for example, the blank precedes a unit.
+            // The character is a thousands separator only if a digit follows. In `12 USD`, for example, the space
+            // precedes a unit.
             let isFollowed = unsafe text.first.map { $0 &- 48 < 10 } ?? false
             if !isFollowed || beginsWithZero || mark > 0 && mark != found || length == 0 || length > 3 {
                 unsafe self = unsafe before

@@ -48,7 +48,7 @@ internal import Platform
         head.starts(with: [0x50, 0x4B, 3, 4]) || head.starts(with: [0x50, 0x4B, 5, 6])
     }
 
-    /// The names of its arrays, without `.npy`.
+    /// The names of the NumPy arrays in the zip file, without `.npy`.
     func arrayNames() throws(InputError) -> [String] {
         let archive = try ZipArchive(self)
         var names: [String] = []
@@ -58,7 +58,7 @@ internal import Platform
 
     /// The only file in the zip file, with its name; nil if there are NumPy arrays.
     ///
-    /// Throws if there are several files, or if they are those of a spreadsheet.
+    /// Throws if there are several files, or if the zip file is a spreadsheet.
     func onlyFile() throws(InputError) -> (name: String, content: ZipArchive)? {
         let archive = try ZipArchive(self)
         var names: [String] = []
@@ -107,7 +107,8 @@ internal import Platform
 
     /// The name of the next file; nil at the end.
     func nextFile() throws(InputError) -> String? {
-        // libarchive converts names to the thread's locale, and drops those that do not fit. The default is ASCII.
+        // libarchive converts file names to the thread's locale, and drops names that it cannot convert. So switch from
+        // the default, ASCII, to UTF-8.
         let previous = unsafe uselocale(Self.unicode)
         defer { unsafe uselocale(previous) }
         var entry: OpaquePointer?

@@ -21,7 +21,8 @@ public enum DataFormat: String, Sendable, CaseIterable {
     /// Whether the data become a dense matrix, read by `DenseReader`.
     public var isDense: Bool { self != .libsvm && self != .ratings }
 
-    /// The format of the first bytes after a byte order mark, and whether more bytes could change it.
+    /// Detects the format from the first bytes, after any byte order mark. `isCertain` is false if more bytes could
+    /// change the result.
     ///
     /// Text is CSV if the file name says so, or if its first lines have fields and are not `LABEL INDEX:VALUE …`.
     static func recognised(head: [UInt8], isWhole: Bool, name: String) -> (format: DataFormat, isCertain: Bool) {

@@ -9,7 +9,7 @@ public final class DataInput {
     public let path: String
     public let format: DataFormat
     let file: TextFile
-    /// All decompressed bytes, including the first ones, which have been examined.
+    /// Delivers all decompressed bytes, including those that were already examined to detect the format.
     let decoder: HeadDecoder
     /// Whether the data come unchanged from a regular file, which can be memory-mapped instead of using `decoder`.
     let canBeMapped: Bool
@@ -90,7 +90,7 @@ public final class DataInput {
     /// The path, or `standard input`, for messages.
     var name: String { file.name }
 
-    /// The text in rounds of whole lines.
+    /// The text, in portions of whole lines of about `roundBytes` each.
     func source(roundBytes: Int) throws(InputError) -> any TextSource {
         try file.refuseIfEmpty()
         return canBeMapped && MappingGuard.allowsMapping.get()

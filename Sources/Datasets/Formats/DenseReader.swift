@@ -33,8 +33,8 @@ public struct DenseReader: Sendable {
         public var ignored: [String] = []
         /// Columns of a CSV file to read as categories, even if their fields are numbers.
         public var categories: [String] = []
-        /// Additional fields of a CSV file that mean a missing value. Empty fields and `NA`, `N/A`, `NaN`, `null` and `?`, in upper or lower case,
-        /// always do. A number stands for all fields of the same value.
+        /// Additional strings that mean a missing value in a CSV file. Empty fields and `NA`, `N/A`, `NaN`, `null` and
+        /// `?`, in upper or lower case, always do. A number in this list matches every field with the same value.
         public var missing: [String] = []
         /// The separator of the fields in a table: an ASCII character; a blank for runs of blanks and tabs. Default: determined from the first lines.
         public var separator: UInt8?
@@ -48,18 +48,18 @@ public struct DenseReader: Sendable {
         /// The columns of the training data, to which the columns of a CSV file are matched. Other columns are left
         /// out. A category that the training data do not have gets 0 in all indicators.
         public var like: [DenseColumn]?
-        /// The names of all columns in the file of `like` (`DenseDataset.fileColumns`), for a file without column names.
+        /// The names of all columns in the training file (`DenseDataset.fileColumns`), used if this file has no header.
         public var likeColumns: [String]?
         /// Whether every row of a CSV file is needed, as for predictions. If a label is missing, the file is then read
         /// without any labels. A line such as `,,` is a row of missing values, unless only such lines follow. By default,
         /// rows without a label or without any value are left out.
         public var needsEveryRow = false
-        /// Whether a note names the columns that `like` leaves out, apart from those in `ignored`.
+        /// Whether to add a note on the columns that the training data do not use, apart from those in `ignored`.
         package var notesUnusedColumns = false
-        /// Whether `1005.0` is the category `1005`. With `like`, its columns decide.
+        /// Whether `1005.0` and `1005` are the same category. If `like` is set, its columns decide this instead.
         var joinsWholeNumbers = true
-        /// What groups the rows: a column by name or number, even an ignored one. For arrays it can also be a place like
-        /// those of `label`, with one number for each row.
+        /// The column by which rows are grouped, by name or number; it may be an ignored column. For arrays, it can
+        /// also name a file or an array with one number per row, as `label` does.
         package var groups: String?
 
         public init() {}
@@ -147,7 +147,7 @@ public struct DenseReader: Sendable {
     /// the IDX files in `images`. Other entries of `named`, such as column names, are ignored.
     public static func labelFiles(named: [String?], images: [String?]) -> [String] {
         let named = named.compactMap { $0 }.filter { path in
-            // Opening a pipe would take its bytes.
+            // Skip pipes, because reading their first bytes would consume them.
             var status = stat()
             guard unsafe stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return false }
             let format = try? DataInput(path).format
@@ -235,7 +235,7 @@ public struct DenseReader: Sendable {
             })
     }
 
-    /// Groups rows by the numbers of `array`, or without one by the column with the number `wanted`.
+    /// Groups rows by the values of `array` or, if that is nil, by the column numbered `wanted`.
     private static func groups(of rows: NumberArray, by wanted: String, _ array: NumberArray?) throws(InputError)
         -> RowGroups
     {

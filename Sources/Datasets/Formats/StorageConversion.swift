@@ -5,7 +5,8 @@ package import Platform
 extension SparseDataset {
     private static let mostColumns = 10_000
 
-    /// Features beyond `columns` are left out. One that is always 0 or 1 becomes an indicator, which is not standardised.
+    /// Converts to dense rows, leaving out features beyond `columns`. A feature that is always 0 or 1 becomes an
+    /// indicator, which is not standardised.
     package func asDense(columns: Int?, hasLabels: Bool) throws(InputError) -> DenseDataset {
         let width = columns ?? featureCount
         guard (1...Self.mostColumns).contains(width) else {
@@ -13,7 +14,7 @@ extension SparseDataset {
                 at: name, found: "\(width) features", expected: "1 to \(Self.mostColumns) for a network")
         }
         var memory = MemoryEstimate()
-        // Standardising makes a copy.
+        // Count the matrix twice, because standardising makes a copy.
         memory.add(8 * width, times: rowCount)
         try memory.requireFit(at: name, "\(rowCount) dense rows")
         let values = try PageBuffer<Float>(count: rowCount * width, hugePages: true)

@@ -2,12 +2,12 @@
 
 package import Platform
 
-/// Reads what `DenseReader` reads, but makes sparse rows of a table that has too many categories for dense ones.
+/// Reads the same formats as `DenseReader`, but returns sparse rows if a table has too many categories for dense ones.
 package struct TableReader {
     /// The rows that the caller wants.
     package enum Form {
         case automatic
-        /// With the number of features into which all codes are hashed, if they must be.
+        /// Sparse rows. With `hashing`, all categories are hashed into that many features.
         case sparse(hashing: Int?)
         case like(TableEncoding)
     }
@@ -17,17 +17,18 @@ package struct TableReader {
         case sparse(SparseTable, textBytes: Int, seconds: Double, notes: [String])
     }
 
-    /// The scaling of sparse rows. Default: `logarithmic` for classes, except in rows that only `needsSparseRows`
-    /// makes sparse; otherwise `byKind`.
+    /// The scaling of sparse rows. The default is `logarithmic` for classification, unless the rows are sparse only
+    /// because of `needsSparseRows`. In all other cases it is `byKind`.
     package var scaling: ColumnScaling?
-    /// Whether the labels are classes. Default: they decide.
+    /// Whether the labels are classes. By default, this is inferred from their values.
     package var hasClasses: Bool?
-    /// The labels that sparse rows join into one class, if the table has more than two texts as labels.
+    /// The labels that are merged into the positive class of sparse rows, if the table has more than two string labels.
     package var positive: [String]?
     /// Whether the model cannot use dense rows.
     package var needsSparseRows = false
     package var needsLabels = false
-    /// Whether `1005` and `1005.0` are one code, and for hashing also `TRUE` and `True`. Sweeps of earlier versions did not.
+    /// Whether `1005` and `1005.0` are one category and, with hashing, also `TRUE` and `True`. It is false only to
+    /// resume sweeps of earlier versions.
     package var joinsSpellings = true
     var dense: DenseReader
     var mostCodes = TableEncoding.mostCodes
@@ -44,7 +45,7 @@ package struct TableReader {
         var options = dense.options
         options.joinsWholeNumbers = joinsSpellings
         if case .like(let encoding) = form {
-            // One category makes the reader take all fields of a column as texts.
+            // Give each categorical column one dummy category, so that the reader treats all its fields as strings.
             options.like = encoding.columns.map {
                 $0.scale == nil
                     ? DenseColumn(column: $0.name, category: "", joinsWholeNumbers: $0.joinsWholeNumbers == true)
@@ -76,7 +77,7 @@ package struct TableReader {
         case sparse(SparseTable)
     }
 
-    /// Nil for dense rows.
+    /// The encoding for sparse rows; nil if the rows should be dense.
     private func encoding(of fields: TableFields, as form: Form) throws(InputError) -> TableEncoding? {
         if case .like(let encoding) = form { return encoding }
         fields.removeUniqueTexts()

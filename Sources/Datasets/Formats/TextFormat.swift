@@ -1,14 +1,15 @@
 // Tells LIBSVM text, tables and ratings apart by their first lines. Any thread may use it.
 
-/// The format of a text, by the majority of its first lines. So a title or an unusual row does not decide it.
+/// Detects the format of a text by a majority vote of its first lines, so that a title or an unusual row cannot mislead
+/// it.
 struct TextFormat {
     let format: DataFormat
-    /// Whether the bytes had enough whole rows, or were the whole text. Otherwise more bytes may change `format`.
+    /// Whether the sample was the whole text or had enough complete rows. If not, more bytes may change `format`.
     let isCertain: Bool
 
     private static let leastRows = 25
 
-    /// Examines the first bytes of a text. Unless they are all of it, they may end anywhere.
+    /// Examines the first bytes of a text. Unless `isWhole`, they may end in the middle of a line.
     init(head: [UInt8], isWhole: Bool, isNamedTable: Bool) {
         guard Self.isText(head) else {
             format = isNamedTable ? .csv : .libsvm
@@ -20,7 +21,7 @@ struct TextFormat {
             if !isWhole { sample.removeLine(endingAt: head.count) }
             let rows = sample.lines.count { !$0.isBare && !$0.isComment }
             let isCertain = isWhole || rows >= Self.leastRows
-            // The start of a line says enough about it, however wide the rows are.
+            // The first 256 bytes of a line are enough to classify it, however wide the rows are.
             let lines = sample.rows.map { unsafe Array(head[$0.range.prefix(256)]) }
             if Self.areRatings(lines) { return (.ratings, isCertain) }
             if isNamedTable { return (.csv, true) }
@@ -36,8 +37,10 @@ struct TextFormat {
         return !head.contains(0) && (isUnicode || 2 * letters.count(where: { $0 >= 0x80 }) <= letters.count)
     }
 
-    /// Whether most lines have `::` in their first field. In a later field of a table, it is part of a text. So it is in
-    /// the first one, such as `std::map`, if a header without it stands above, and the rows have the header's separator.
+    /// Whether the lines are ratings separated by `::`, which requires that most have `::` in their first field.
+    ///
+    /// A table may also have values such as `std::map` there. It is recognised by a header without `::`, and by a
+    /// separator that all lines share.
     private static func areRatings(_ lines: [[UInt8]]) -> Bool {
         let separators = Array("\t,;|".utf8)
         func isRating(_ line: [UInt8]) -> Bool { TextSample.hasDoubleColons(line.prefix { !separators.contains($0) }) }
@@ -45,7 +48,7 @@ struct TextFormat {
         return isRating(first) || !separators.contains { mark in lines.allSatisfy { $0.contains(mark) } }
     }
 
-    /// Whether at least half of the lines are `LABEL INDEX:VALUE …`. A label without features says nothing.
+    /// Whether at least half of the lines are `LABEL INDEX:VALUE …`. Lines with only a label are not counted.
     private static func areSparse(_ lines: [[UInt8]]) -> Bool {
         var sparse = 0
         var others = 0
@@ -75,7 +78,8 @@ struct TextFormat {
                 && "-/.".utf8.contains { mark in token.dropFirst().count { $0 == mark } > 1 }
         }
         if tokens.prefix(2).contains(where: { !$0.contains(UInt8(ascii: ":")) && isDate($0) }) { return false }
-        // So does a time after a word, or before other fields: `7,lunch at 12:30` and `7 12:30 0.5`.
+        // A time also looks like a pair if it follows a word or precedes other fields: `7,lunch at 12:30` and `7 12:30
+        // 0.5`.
         let timed = tokens[first...].filter { $0.contains(UInt8(ascii: ":")) }
         guard timed.allSatisfy({ WrittenDate(Array($0), isDayFirst: false) != nil }) else { return true }
         return isNumber(tokens[0]) && timed.count == tokens.count - first

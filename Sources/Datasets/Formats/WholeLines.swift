@@ -1,6 +1,7 @@
 // Divides a text among threads at the ends of its lines. Any thread may use it.
 
-/// The whole lines that begin within `share`, which must not be empty. Shares that cover a text get each line once.
+/// Returns the whole lines that begin within the byte range `share`, which must not be empty. If the shares partition a
+/// text, each line belongs to exactly one.
 ///
 /// A line may span many shares. Only the share in which it begins searches for its end.
 package func wholeLines(in text: UnsafeBufferPointer<UInt8>, beginningIn share: Range<Int>) -> Range<Int> {

@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// The text of open data: mapped if they are a plain file, and otherwise in memory.
+/// The whole text of an input. An uncompressed file is memory-mapped, and anything else is read into memory.
 @safe final class WholeText {
     /// The text. The 32 bytes after its end are readable, and no digit follows the end.
     let text: UnsafeBufferPointer<UInt8>

@@ -63,7 +63,7 @@ extension SparseDataset {
         let found: Set<Label>?
         if case .distinct(let counts) = summary { found = Set(counts.map(\.label)) } else { found = nil }
         let conventions: [(positive: Label, negative: Label)] = [(1, -1), (1, 0)]
-        /// The classes of the first pair that includes all labels found; nil if none does.
+        /// Returns the classes for the first of `pairs` that covers all labels in the data; nil if none does.
         func fitting(_ pairs: [(positive: Label, negative: Label)]) -> BinaryClasses? {
             guard let found, let pair = pairs.first(where: { found.isSubset(of: [$0.positive, $0.negative]) }) else {
                 return nil
@@ -116,7 +116,7 @@ extension SparseDataset {
             let ascending = positive.sorted()
             return try labels.mapped { ascending.place(of: $0) == nil ? -1 : 1 }
         }
-        // Without a branch, which random labels would make the processor mispredict.
+        // Avoid a branch here, because the processor would mispredict it on random labels.
         let only = positive[0]
         return try labels.mapped { label in
             let isPositive = (label.value == only.value ? 1 : 0) & (label.remainder == only.remainder ? 1 : 0)

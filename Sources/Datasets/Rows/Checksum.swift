@@ -26,7 +26,7 @@ package enum Checksum {
         return blocks.reduce(0, &+)
     }
 
-    /// What block `number` adds to the checksum of its array.
+    /// The contribution of block `number` to the checksum of its array.
     static func ofBlock(_ number: Int, _ bytes: UnsafeRawBufferPointer) -> UInt64 {
         guard let base = bytes.baseAddress else { return 0 }
         let seed = UInt64(truncatingIfNeeded: number) &* factor

@@ -35,7 +35,7 @@ public struct DatasetProfile: Sendable {
             least = min(least, end - begin)
             most = max(most, end - begin)
         }
-        // A counter per feature is fastest, unless nearly all of them stay 0.
+        // An array with a counter per feature is fastest, unless there are far more features than nonzeros.
         let isDense = dataset.featureCount / 16 <= dataset.nonzeroCount
         var features = isDense ? try Self.countInPlace(dataset) : try Self.countBySorting(dataset)
         let shared = features.reduce(0.0) { sum, feature in

@@ -15,7 +15,7 @@ public struct DenseColumn: Codable, Sendable, Equatable {
     /// The name in the file, `COLUMN=CATEGORY` for an indicator, or the number of the column from 1 if it has no name.
     public let name: String
     public let kind: Kind
-    /// The order in dates such as `1/2/2024`; nil if the column has none.
+    /// Whether the day comes first in dates such as `1/2/2024`; nil if the column has no such dates.
     private(set) var isDayFirst: Bool?
     /// True if the numbers stand for dates or times.
     private(set) var hasDates: Bool?

@@ -5,8 +5,9 @@ public import Platform
 extension DenseDataset {
     /// The same rows with labels 0, 1, … that index `classNames`.
     ///
-    /// By default, the classes are the distinct labels, ascending as numbers or as text. For rows that a model is evaluated on, `names` are the
-    /// classes of the model. Throws if there are no labels, if more than `LabelSummary.limit` are distinct, or if one is not among `names`.
+    /// By default, the classes are the distinct labels, ascending as numbers or as text. To evaluate a model on the
+    /// rows, pass its classes as `names`. Throws if there are no labels, if more than `LabelSummary.limit` are
+    /// distinct, or if one is not among `names`.
     public func classified(as names: [String]? = nil) throws(InputError) -> DenseDataset {
         guard let summary = labelSummary() else { throw unlabelled() }
         if let classNames, names == nil || names == classNames { return self }
@@ -39,7 +40,8 @@ extension DenseDataset {
         return try classified().classNames ?? []
     }
 
-    /// The same rows in the two classes `names`, of which the second has the labels `positive`.
+    /// The same rows with two classes, called `names`. The labels in `positive` form the second class, and all others
+    /// the first.
     package func binary(positive: [String], as names: [String]) throws(InputError) -> DenseDataset {
         let all = try classified()
         let chosen = (all.classNames ?? []).places(ofLabels: positive)
@@ -92,8 +94,8 @@ extension [String] {
         return labels.map { places[$0] ?? Label(parsing: $0[...]).flatMap { places[$0.text] } }
     }
 
-    /// The names of the negative and the positive class into which these classes are joined. Throws if a label of
-    /// `positive` is not among them.
+    /// Merges these classes into a negative and a positive one, and returns the two names. Throws if a label in
+    /// `positive` is not one of the classes.
     package func twoClasses(positive: [String]) throws(InputError) -> [String] {
         let chosen = places(ofLabels: positive)
         if let missing = chosen.firstIndex(of: nil) {

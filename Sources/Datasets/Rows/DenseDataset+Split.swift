@@ -87,7 +87,8 @@ func heldOut(_ share: Double, of count: Int, name: String, seed: UInt64) throws(
         var stream = start.skipping(words: rows.lowerBound)
         for row in rows { unsafe draws[row] = UInt32(stream.next(upperBound: UInt64(count - row))) }
     }
-    // Only this comparison depends on the earlier rows.
+    // Selection sampling. The draws above ran in parallel, but this step depends on how many earlier rows were held
+    // out.
     var left = UInt32(wanted)
     return draws.map { draw in
         let isHeld = draw < left

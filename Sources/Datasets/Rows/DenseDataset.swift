@@ -50,9 +50,10 @@ extension DenseRows {
 
 /// Dense rows of equal length, with a label for each row if the data have labels.
 ///
-/// Immutable; views with other labels share the pages of the values. A value or label takes 4 bytes, and a pixel takes 1. Before `Standardisation` or
-/// `narrowed`, values and labels take twice as much if their format can express more than 32-bit floats hold. A text column with many categories
-/// takes one number per row instead of its indicators.
+/// Immutable; views with other labels share the pages of the values. A value or label takes 4 bytes, and a pixel takes
+/// 1. If the file's format is more precise than 32-bit floats, values and labels take 8 bytes until `Standardisation`
+/// or `narrowed` is applied. A column with many categories is stored as one number per row, not as its one-hot
+/// indicators.
 public final class DenseDataset: Sendable {
     /// The source of the rows: a path or `standard input`, with the name of the array if the file has several.
     public let name: String
@@ -74,7 +75,7 @@ public final class DenseDataset: Sendable {
     let values: DenseValues
     let packing: PackedColumns?
     let labels: LabelPages
-    /// The full matrix of packed rows, created when `rows` is first used.
+    /// If the rows are packed (see `PackedColumns`), their expanded matrix. It is created when `rows` is first used.
     private let matrix = Locked<DenseValues?>(nil)
 
     init(
@@ -138,7 +139,7 @@ public final class DenseDataset: Sendable {
 
     public var columnCount: Int { columns.count }
 
-    /// The text columns that were replaced by indicators, and the number of indicators of each.
+    /// The categorical columns that were replaced by one-hot indicators, and the number of indicators of each.
     public var categoryCounts: [(column: String, count: Int)] {
         columns.reduce(into: []) { counts, column in
             guard case .indicator(let source, _) = column.kind else { return }
@@ -150,7 +151,8 @@ public final class DenseDataset: Sendable {
         }
     }
 
-    /// Whether 32-bit floats hold the values. For values of CSV and of 64-bit numbers, this is true only after a `Standardisation` or `narrowed`.
+    /// Whether the values are stored in at most 32 bits. For CSV and for arrays of 64-bit numbers, this is true only
+    /// after a `Standardisation` or `narrowed`.
     public var isNarrow: Bool { if case .doubles = values { false } else { true } }
 
     /// The same rows with each value rounded to the nearest 32-bit float. Where the values of a column hardly differ from one another, this loses

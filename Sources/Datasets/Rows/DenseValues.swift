@@ -28,7 +28,7 @@ enum DenseValues: Sendable {
 
     subscript(place: Int) -> Double { unsafe numbers[place] }
 
-    /// The values through a plain pointer, which threads can share without counting references.
+    /// A raw pointer to the values, which threads can share without reference counting.
     @unsafe enum Numbers {
         case bytes(UnsafePointer<UInt8>, divisor: Float)
         case floats(UnsafePointer<Float>)

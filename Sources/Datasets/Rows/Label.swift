@@ -1,6 +1,6 @@
 // Represents a label exactly as it is written in a file. Any thread may use it.
 
-/// The label of a row. Integers of up to 64 bits stay distinct, because labels may be names.
+/// The label of a row. Integers of up to 64 bits are kept exactly, because labels may be IDs.
 public struct Label: Hashable, Sendable {
     /// The Double that is nearest to the label.
     public let value: Double

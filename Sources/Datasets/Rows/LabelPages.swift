@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// A label for each row: floats for hot loops, and the exact labels if floats do not hold them.
+/// A label for each row. They are stored as floats for hot loops, and also exactly if floats cannot represent them.
 final class LabelPages: Sendable {
     let buffer: PageBuffer<Float>
     private let exact: ExactLabels?
@@ -14,7 +14,7 @@ final class LabelPages: Sendable {
         exact = nil
     }
 
-    /// Creates the labels of a file. The exact ones are kept only if floats do not hold them all.
+    /// Stores the labels of a file. The exact values are kept only if floats cannot represent them all.
     convenience init(
         _ values: consuming PageBuffer<Double>, remainders: [LabelRemainder] = []
     ) throws(InputError) {
@@ -47,7 +47,7 @@ final class LabelPages: Sendable {
 
     subscript(row: Int) -> Label { unsafe view[row] }
 
-    /// Plain pointers, through which threads read the labels without counting references. Valid while this object is
+    /// Raw pointers, through which threads read the labels without reference counting. Valid while this object is
     /// alive.
     var view: LabelView {
         unsafe LabelView(floats: buffer.pointer, doubles: doubles, remainders: remainders)
@@ -56,7 +56,7 @@ final class LabelPages: Sendable {
     /// The distinct labels. They are counted once, since many decisions depend on them.
     var summary: LabelSummary { counted.once { LabelSummary(of: self) } }
 
-    /// New labels: `change` of each label. It is called on several threads at once.
+    /// Returns new labels, with `change` applied to each. `change` is called on several threads at once.
     @inline(__always) func mapped(_ change: (Label) -> Float) throws(InputError) -> LabelPages {
         let changed = try PageBuffer<Float>(count: count)
         let (old, new) = unsafe (view, changed.pointer)
@@ -122,7 +122,7 @@ final class LabelPages: Sendable {
 /// Exact label values, for labels that Float cannot represent.
 final class ExactLabels: Sendable {
     let values: PageBuffer<Double>
-    /// One for each label, or none if all are 0.
+    /// The `Label.remainder` of each label; empty if all are 0.
     let remainders: PageBuffer<Int16>
 
     init(values: consuming PageBuffer<Double>, remainders: consuming PageBuffer<Int16>) {
@@ -131,7 +131,7 @@ final class ExactLabels: Sendable {
     }
 }
 
-/// The remainder of a label that Double does not hold: an integer beyond 2^53.
+/// The difference between an integer label beyond 2^53 and its nearest Double.
 struct LabelRemainder {
     var row: Int
     /// See `Label.remainder`.

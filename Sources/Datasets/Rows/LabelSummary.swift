@@ -27,7 +27,7 @@ public enum LabelSummary: Sendable, Equatable {
 
 extension LabelSummary {
     private static let blockRows = 1 << 15
-    /// The integers that are counted in a table. That is much faster than hashing, and most classes are among them.
+    /// Labels in this range are counted in an array. That is much faster than hashing, and covers most classes.
     private static let tabulated = -1..<255
 
     /// Counts the labels, which must be finite.
@@ -82,7 +82,8 @@ extension LabelSummary {
 }
 
 extension LabelSummary {
-    /// Whether all rows have the same label, and it is not -1, 0 or 1, which look like a class.
+    /// Whether all rows have the same label, and it looks like a quantity. The values -1, 0 and 1 look like a class
+    /// instead.
     package var isOneMeasurement: Bool {
         guard case .distinct(let counts) = self, counts.count == 1 else { return false }
         return ![-1, 0, 1].contains(counts[0].label.value)

@@ -42,13 +42,15 @@ extension NonzeroPages {
         return NonzeroPages(rowOffsets: rowOffsets, indices: indices, values: values)
     }
 
-    /// Joins equal neighbours within each row, and closes the gaps. Returns the number of nonzeros that are left.
+    /// Sums the values of repeated features within each sorted row, and closes the gaps. Returns the number of
+    /// remaining nonzeros.
     private static func addRepeats(
         _ offsets: UnsafeMutablePointer<Int>, _ features: UnsafeMutablePointer<UInt32>,
         _ numbers: UnsafeMutablePointer<Float>, rows: Int, length: Int
     ) -> Int {
         let most = Float.greatestFiniteMagnitude
-        // The start of a block is the end of the block before it, which another thread changes.
+        // Save the start of each block first. It is also the end of the previous block, which another thread will
+        // change.
         let starts = stride(from: 0, to: rows, by: length).map { unsafe offsets[$0] }
         let kept = Blocks.map(of: rows, length: length) { block in
             let first = starts[block.lowerBound / length]

@@ -7,7 +7,7 @@ struct NumberType: Equatable {
     }
 
     let kind: Kind
-    /// 1, 2, 4 or 8; 2, 4 or 8 for `real`; 1 for `truth`.
+    /// The size of a number: 1, 2, 4 or 8 bytes for integers, 2, 4 or 8 for `real`, and 1 for `truth`.
     let byteCount: Int
     var isBigEndian = false
 
@@ -17,7 +17,7 @@ struct NumberType: Equatable {
     /// The kind of a column with such numbers: bytes are pixels.
     var columnKind: DenseColumn.Kind { isByte ? .pixel : .numeric }
 
-    /// Whether Float does not hold every number of this type.
+    /// Whether this type has numbers that a Float cannot represent exactly.
     var needsDouble: Bool { byteCount == 8 || byteCount == 4 && kind != .real }
 
     /// Converts `count` numbers, at any address, to Float or Double. Numbers beyond the range of that type become

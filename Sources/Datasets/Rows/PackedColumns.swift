@@ -9,7 +9,8 @@ internal import Platform
 @safe final class PackedColumns: @unchecked Sendable {
     // Sendable: nothing is written after `init`.
 
-    /// The columns for a stored number: a single one, or the indicators of its categories.
+    /// The matrix columns that one stored number expands to: a single column, or the one-hot indicators of its
+    /// categories.
     struct Field: Equatable {
         let first: Int
         /// The number of indicators; nil if the stored number is itself the value of the column.
@@ -22,7 +23,8 @@ internal import Platform
     let fields: [Field]
     /// The number of columns in the matrix.
     let width: Int
-    /// Three values for the indicator in each column: if the row has another category, if it has this one, and if its category is missing.
+    /// Three values for each indicator column: for a row with another category, for a row with this category, and for a
+    /// row whose category is missing.
     private let floats: PageBuffer<Float>
     private let places: PageBuffer<Int32>
 

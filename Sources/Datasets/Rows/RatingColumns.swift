@@ -12,7 +12,8 @@ struct RatingColumns {
     /// Columns whose names suit the same role equally well.
     private var ambiguous: [Int] = []
 
-    /// Whether the words of a comment name all three columns. Prose such as `MovieLens user ratings` does not.
+    /// Whether the words of a comment line are the names of all three columns, as opposed to prose such as `MovieLens
+    /// user ratings`.
     static func areNamed(by words: [String]) -> Bool {
         let names = Set(words.map { $0.lowercased().filter(\.isLetter) })
         return [users, items, ratings].allSatisfy { role in role.contains { !names.isDisjoint(with: [$0, $0 + "id"]) } }
@@ -44,7 +45,7 @@ struct RatingColumns {
                 !isTaken(k) && !Self.never.contains { names[k].contains($0) && !names[k].hasPrefix("review") }
                     && words.contains { names[k].contains($0) }
             }
-            // `rating_id` holds no ratings, and `uuid` no users.
+            // Exclude false matches: `rating_id` is not a column of ratings, and `uuid` is not a column of users.
             let usable = matches.filter { words == Self.ratings ? !isID($0) : !["uuid", "guid"].contains(names[$0]) }
             guard let match = usable.first, !isID(match) else { return usable.first }
             // `user_id` is a better match than `user_age`.

@@ -4,7 +4,7 @@ package import Platform
 
 /// The distinct values of a column, and which of them each row has. Every value has at least one row.
 package struct RowGroups: Sendable {
-    /// The greatest number of values that become workers.
+    /// The maximum number of groups, each of which becomes a worker.
     package static let limit = 65_536
 
     /// The column, as the user has named it.
@@ -13,7 +13,7 @@ package struct RowGroups: Sendable {
     package let values: [String?]
     /// For each row, the index of its value.
     package let ofRow: [UInt32]
-    /// The number of further values that only held-out rows have.
+    /// The number of additional values that occur only in held-out rows.
     package private(set) var heldOutValues = 0
 
     package var count: Int { values.count }
@@ -24,7 +24,8 @@ package struct RowGroups: Sendable {
         self.ofRow = ofRow
     }
 
-    /// Groups numbers, of which NaN is missing. Throws if more than `limit` are distinct.
+    /// Groups rows by a numeric column, in which NaN means a missing value. Throws if there are more than `limit`
+    /// distinct values.
     init(column: String, rowCount: Int, number: (_ row: Int) -> Label) throws(InputError) {
         var distinct: Set<Label> = []
         var hasMissing = false
@@ -35,7 +36,7 @@ package struct RowGroups: Sendable {
         }
         let sorted = distinct.sorted()
         let places = Dictionary(uniqueKeysWithValues: zip(sorted, UInt32(0)...))
-        // A float prints as 0.1, and the same number as a Double as 0.10000000149011612.
+        // Print a value as a Float if it is one. Otherwise 0.1 would appear as 0.10000000149011612.
         let texts = sorted.map { number in
             Float(exactly: number.value).flatMap { number.isWhole ? nil : "\($0)" } ?? number.text
         }
@@ -44,8 +45,8 @@ package struct RowGroups: Sendable {
             ofRow: (0..<rowCount).map { places[number($0)] ?? UInt32(sorted.count) })
     }
 
-    /// Groups floats. Throws if more than `limit` are distinct, or if they are so large that different whole numbers
-    /// may have been rounded to the same float.
+    /// Groups rows by a column of floats. Throws if there are more than `limit` distinct values, or if they are so
+    /// large that different integers may have been rounded to the same float.
     package init(column: String, floats: [Float]) throws(InputError) {
         if let large = floats.first(where: { $0.magnitude >= 0x1p24 }) {
             throw InputError(

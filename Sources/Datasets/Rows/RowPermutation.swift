@@ -11,16 +11,18 @@ internal import Kernels
 /// which is rare, is permuted again until it is a row.
 package struct RowPermutation: Sendable, Equatable {
     package let count: Int
-    /// The number of neighbours that stay together, a power of 2, and its logarithm.
+    /// The number of adjacent rows that stay together. It is a power of 2, and `shift` is its logarithm.
     package var groupLength: Int { 1 << shift }
     private let shift: Int
     private let groups: Int
-    /// The size of the table. Each round moves a cell along one side by a hash of its position on the other.
+    /// The size of the table that the Feistel network permutes. Each round shifts a cell along one axis by a hash of
+    /// its position on the other axis.
     private let height: UInt32
     private let width: UInt32
     private let keys: SIMD8<UInt64>
 
-    /// The permutation of `count` rows for `seed`. A worker that has the rows to itself also passes its rank.
+    /// The permutation of `count` rows for `seed`. A worker that does not share the rows with others also passes its
+    /// rank.
     package init(count: Int, seed: UInt64, rank: Int = 0) {
         self.count = count
         shift = count < 1 << 16 ? 0 : 2

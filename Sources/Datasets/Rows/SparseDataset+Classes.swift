@@ -5,8 +5,11 @@ public import Platform
 extension SparseDataset {
     /// The same rows with labels 0, 1, … that index `classLabels`, sharing the nonzeros.
     ///
-    /// By default, the classes are the distinct labels, ascending. For rows that a model is evaluated on, `labels` are the classes of the model.
-    /// Throws if more than `LabelSummary.limit` labels are distinct, if fewer than two are and `labels` is nil, or if one is not among `labels`.
+    /// By default, the classes are the distinct labels, ascending. To evaluate a model on the rows, pass its classes as
+    /// `labels`.
+    ///
+    /// Throws if there are more than `LabelSummary.limit` distinct labels, or if a label is not among `labels`. Without
+    /// `labels`, it also throws if there is only one class.
     public func classified(as labels: [Label]? = nil) throws(InputError) -> SparseDataset {
         if let classLabels, labels == nil || labels == classLabels { return self }
         guard case .distinct(let counts) = labelSummary() else {

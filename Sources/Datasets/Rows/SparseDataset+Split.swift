@@ -11,7 +11,7 @@ public enum HoldOut: Hashable, Sendable {
 }
 
 extension SparseDataset {
-    /// Holds out the same rows as dense data do. `groups` are then those of the training rows.
+    /// Splits off the same rows as the split of dense data would. `groups` is updated to cover only the training rows.
     package func split(_ holdOut: HoldOut, seed: UInt64, groups: inout RowGroups?) throws(InputError) -> (
         train: SparseDataset, test: SparseDataset
     ) {

@@ -121,7 +121,7 @@ public final class SparseDataset: Sendable {
     /// The largest number of nonzeros in a row.
     package var longestRow: Int { nonzeros.longestRow }
 
-    /// The rows in a block of a pass over the nonzeros: those that have about `Blocks.usualLength` of them.
+    /// The number of rows per task in a parallel pass, chosen so that a task has about `Blocks.usualLength` nonzeros.
     package var blockRows: Int { max(1, Blocks.usualLength / (1 + nonzeroCount / max(1, rowCount))) }
 
     /// Bytes of all arrays.
@@ -148,7 +148,7 @@ public final class SparseDataset: Sendable {
         }
     }
 
-    /// The same rows as part of data with `count` features, which must be at least as many.
+    /// The same rows with `count` features, which must be at least `featureCount`.
     package func widened(to count: Int) -> SparseDataset {
         precondition(count >= featureCount, "\(count) of \(featureCount) features")
         return SparseDataset(
@@ -167,7 +167,7 @@ public final class SparseDataset: Sendable {
 
 /// The pages of the row offsets, indices and values, shared by the views of one data set.
 final class NonzeroPages: Sendable {
-    /// The values in a block of a vectorised pass.
+    /// The number of values per task in a vectorised parallel pass.
     static let blockValues = 1 << 18
 
     let rowOffsets: PageBuffer<Int>

@@ -15,7 +15,8 @@ package final class AliasTable: Sendable {
 
     private let cells: PageBuffer<Cell>
 
-    /// A table whose probabilities are proportional to `sizes`. These are finite and at least 0, and one is above 0.
+    /// A table whose probabilities are proportional to `sizes`. They must be finite and at least 0, and at least one
+    /// must be above 0.
     package init(proportionalTo sizes: [Double]) throws(InputError) {
         let buffer = try PageBuffer<Cell>(count: sizes.count)
         let cells = unsafe buffer.pointer
@@ -23,7 +24,8 @@ package final class AliasTable: Sendable {
         precondition(mean > 0 && mean.isFinite, "sizes with the mean \(mean)")
         var left = sizes.map { $0 / mean }
         var (small, large) = (left.indices.filter { left[$0] < 1 }, left.indices.filter { left[$0] >= 1 })
-        // Cells that are left over differ from 1 only by rounding.
+        // Every cell starts with probability 1. That is right for cells that the loop below never reaches, because
+        // their weight is 1 up to rounding.
         for i in left.indices { unsafe cells[i] = Cell(keeps: 1, alias: i) }
         while let donor = large.last, let cell = small.popLast() {
             unsafe cells[cell] = Cell(keeps: left[cell], alias: donor)

@@ -2,13 +2,14 @@
 
 package import Platform
 
-/// How far partitions of about equal size are from one worker for each value.
+/// Measures how well partitions of about equal size separate the values of a column. Ideally, each value has exactly
+/// one worker.
 package struct ColumnMixing: Equatable {
     /// The number of distinct values.
     package private(set) var values = 0
     /// The number of workers that have several values.
     package private(set) var mixedWorkers = 0
-    /// The number of values that several workers have.
+    /// The number of values that are split among several workers.
     package private(set) var splitValues = 0
 
     /// `column` has the value of each row. Throws if there are fewer rows than workers.

@@ -2,15 +2,15 @@
 
 package import Platform
 
-/// Rows that can be chosen by their content.
+/// Rows that can be sampled by a hash of their content, so that identical rows are chosen together.
 package protocol HashedRows: AnyObject, Sendable {
     var rowCount: Int { get }
-    /// For each of these rows, a hash of its features. The label plays no part.
+    /// Returns a hash of each row's features. The label is not included.
     func hashes(of rows: Range<Int>) -> [UInt64]
     func copy(_ chosen: [Int]) throws(InputError) -> Self
 }
 
-/// The rows of a sample, both parts ascending.
+/// The indices of a sample's training rows and held-out rows, each in ascending order.
 struct ChosenRows {
     let train: [Int]
     let held: [Int]
@@ -25,23 +25,26 @@ struct ChosenRows {
 }
 
 extension HashedRows {
-    /// A key for each of some rows.
+    /// A function that returns a key for each row in a range.
     typealias Keys = (Range<Int>) -> [UInt64]
 
-    /// About `share` of the rows, of which a quarter is held out. Nil if a part would be empty.
+    /// Samples about `share` of the rows, and holds out a quarter of the sample. Returns nil if either part would be
+    /// empty.
     ///
-    /// Equal rows stay together. Otherwise the held-out rows would reward a model that has learnt the others by heart.
+    /// Identical rows go to the same part. Otherwise the held-out rows would reward a model that has memorised the
+    /// training rows.
     package func sample(share: Double) throws(InputError) -> (train: Self, held: Self)? {
         guard let chosen = choose(share: share) else { return nil }
         return (try copy(chosen.train), try copy(chosen.held))
     }
 
-    /// The rows of `sample`. With `groups`, the sample has all rows of a group or none.
+    /// Chooses the row indices for `sample`. With `groups`, the sample has either all rows of a group or none.
     func choose(share: Double, groups: Keys? = nil) -> ChosenRows? {
         var chosen = choose(share, keys: hashes, groups: groups)
         let expected = share * Double(rowCount)
         let sizes = [Double(chosen.train.count) / (0.75 * expected), Double(chosen.held.count) / (0.25 * expected)]
-        // Such sizes show that there are only a few different rows. New rows will then be the same ones again.
+        // Sizes this far from the expected ones mean that there are only a few distinct rows. Future data will repeat
+        // them anyway, so sample by row number instead.
         if !sizes.allSatisfy((0.5...1.5).contains) {
             chosen = choose(share, keys: { $0.map { UInt64($0) } }, groups: nil)
         }
@@ -99,7 +102,7 @@ extension RatingsDataset: HashedRows {
         rows.map { UInt64(self[$0].user) << 32 | UInt64(self[$0].item) }
     }
 
-    /// Users and items keep their numbers.
+    /// Copies the chosen ratings. Users and items keep their numbers.
     package func copy(_ chosen: [Int]) throws(InputError) -> RatingsDataset {
         let ratings = try PageBuffer<Rating>(count: chosen.count)
         let target = unsafe ratings.pointer

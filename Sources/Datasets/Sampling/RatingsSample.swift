@@ -2,9 +2,11 @@
 
 package import Platform
 
-/// Training ratings and held-out ratings whose users and items are renumbered without gaps. Their names no longer apply.
+/// A sample of ratings, split into training and held-out ratings. Users and items are renumbered without gaps, so their
+/// names no longer apply.
 ///
-/// A sample of single ratings would leave each user with few of them, so that a model overfits it far sooner than all ratings.
+/// It samples whole users or items. Sampling single ratings would leave each user with few, and a model would overfit
+/// them far sooner than the full data.
 package struct RatingsSample {
     private static let ratingsPerBlock = 1 << 12
 
@@ -12,10 +14,11 @@ package struct RatingsSample {
     package let held: RatingsDataset
     package let userCount: Int
     package let itemCount: Int
-    /// The ratings for each user or item in the sample, divided by those in all data.
+    /// The mean number of ratings per user or item in the sample, relative to that in the full data.
     package let relativeDensity: Double
 
-    /// The ratings of about `share` of the users, or of the items if these are more. Nil if a part would be empty.
+    /// Samples all ratings of about `share` of the users, or of the items if there are more items than users. Returns
+    /// nil if the training or the held-out part would be empty.
     package init?(of data: RatingsDataset, share: Double, isShuffled: Bool) throws(InputError) {
         let isByUser = data.users.count >= data.items.count
         let chosen = data.choose(share: share) { rows in rows.map { UInt64(isByUser ? data[$0].user : data[$0].item) } }

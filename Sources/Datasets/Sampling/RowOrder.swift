@@ -27,7 +27,7 @@ public enum RowOrder: String, CaseIterable, Codable, Sendable {
     package var rowsPerBlock: Int { self == .blocks || self == .shuffleOnce ? Self.blockRows : 1 }
 }
 
-/// Orders that vary a `RowOrder`. The raw values are their names on the command line.
+/// Variations of a `RowOrder`. The raw values are their names on the command line.
 public enum OrderVariant: String, CaseIterable, Sendable {
     /// A new permutation in epochs 0, 2, 4, …; the next epoch visits it backwards (Rajput et al. 2022).
     case flipFlop = "flip-flop"
@@ -35,7 +35,7 @@ public enum OrderVariant: String, CaseIterable, Sendable {
     /// weight 1 / (M p_i), so that its expectation is the full gradient.
     case importance
 
-    /// The order that this one varies.
+    /// The `RowOrder` on which this variation is based.
     public var base: RowOrder { self == .flipFlop ? .shuffled : .withReplacement }
 }
 
@@ -96,8 +96,9 @@ public struct Partition: Sendable, Equatable {
     public let rowCount: Int
     /// The number of blocks in an epoch.
     public let blockCount: Int
-    /// Where an epoch begins in the order: at a random row of a random block, or at the first row if blocks have a single row. Each row is then
-    /// equally likely to be the k-th of the epoch, even in a short block.
+    /// The position in the order at which an epoch begins: a random row of a random block. Each row is then equally
+    /// likely to be the k-th of the epoch, even in a short block. If blocks have a single row, an epoch begins at the
+    /// first.
     public private(set) var beginning = (block: 0, row: 0)
     /// With `shuffled`: whether odd epochs reverse the epoch before them. Set it before the first epoch.
     package var reversesOddEpochs = false
@@ -204,7 +205,8 @@ public struct Partition: Sendable, Equatable {
         }
     }
 
-    /// Visits the rows that `blocks` would visit if the data were in the order `rows` in memory.
+    /// Prepares a `shuffleOnce` epoch. It visits the same rows as the schedule `blocks` would if the data were stored
+    /// in the order `rows`.
     private func prepare(epoch: Int, _ rows: RowPermutation, by blocks: RowSchedule) {
         blocks.prepare(epoch: epoch)
         var next = 0

@@ -66,7 +66,7 @@ public final class RowPartitions: Sendable {
     private let rows: [UInt32]
     /// Where the rows of each worker begin in `rows`, and the end.
     private let starts: [Int]
-    /// Whether workers count by their numbers of rows. Otherwise each has the weight 1.
+    /// Whether each worker is weighted by its number of rows. Otherwise each has the weight 1.
     private let weighsByRows: Bool
     /// With `by:COLUMN`: the value of each worker.
     package let values: [String?]?
@@ -99,7 +99,7 @@ public final class RowPartitions: Sendable {
         values = groups.values
     }
 
-    /// Like the public initializer, and `dirichlet` may leave the sizes unequal.
+    /// Like the public initializer, but also supports `dirichlet` with unequal sizes.
     ///
     /// - Precondition: the rule is not `by:COLUMN`.
     package init(
@@ -188,7 +188,7 @@ public final class RowPartitions: Sendable {
         return low
     }
 
-    /// Divides each class into random shares. With `isEven`, a worker that has 1/N of all rows gets no more.
+    /// Divides each class among the workers in random shares. With `isEven`, no worker gets more than 1/N of all rows.
     private static func dealt(
         _ order: [UInt64], to workers: Int, alpha: Double, isEven: Bool, _ stream: inout RandomStream
     ) -> [[UInt64]] {
@@ -215,7 +215,8 @@ public final class RowPartitions: Sendable {
         return shares
     }
 
-    /// Gives each worker without rows one random row. The workers with more than `mean` rows take turns to give one.
+    /// Gives one random row to each worker that has none. The rows are taken in turn from the workers with more than
+    /// `mean` rows.
     private static func fillEmpty(_ shares: inout [[UInt64]], mean: Int, _ stream: inout RandomStream) {
         var donors: [Int] = []
         for worker in shares.indices where shares[worker].isEmpty {

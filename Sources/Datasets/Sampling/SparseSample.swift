@@ -1,20 +1,23 @@
-// Draws a sample of sparse rows with only the features that it uses, and counts how well it knows them. The main thread
-// calls it, and all cores help.
+// Draws a sample of sparse rows, keeps only the features that it uses, and measures how many of them are rare. The main
+// thread calls it, and all cores help.
 
 package import Platform
 internal import Synchronization
 
-/// Training rows and held-out rows whose features are renumbered without gaps, so that a model of them is small.
+/// A sample of training rows and held-out rows. Their features are renumbered without gaps, so that a model for them is
+/// small.
 package struct SparseSample {
-    /// A feature with fewer training rows is rare.
+    /// A feature counts as rare if it occurs in fewer training rows than this.
     private static let enoughRows = 10
 
     package let train: SparseDataset
     package let held: SparseDataset
-    /// The nonzeros of `held` by the training rows that their feature has: 0, 1, …, and `enoughRows` or more.
+    /// A histogram of the nonzeros of `held`. Entry k counts those whose feature occurs in k training rows, and the
+    /// last entry those with `enoughRows` or more.
     let nonzerosByRows: [Int]
 
-    /// About `share` of the rows, chosen as by `HashedRows.sample`. Nil if a part would be empty.
+    /// Samples about `share` of the rows, as `HashedRows.sample` does. Returns nil if the training or the held-out part
+    /// would be empty.
     package init?(of data: SparseDataset, share: Double, isShuffled: Bool) throws(InputError) {
         guard let chosen = data.choose(share: share) else { return nil }
         let train = try data.copy(isShuffled ? chosen.shuffledTrain : chosen.train)
@@ -26,7 +29,8 @@ package struct SparseSample {
         let rows = unsafe UnsafeMutableRawPointer(counts.pointer).assumingMemoryBound(to: Atomic<UInt16>.self)
         train.forEachIndex { index in
             index = used[index]
-            // Relaxed: the counts are read only after the loop. They stop early, so that frequent features are only read.
+            // Relaxed: the counts are read only after the loop. Counting stops at `enoughRows`, which avoids contention
+            // on frequent features.
             if unsafe rows[Int(index)].load(ordering: .relaxed) < Self.enoughRows {
                 unsafe rows[Int(index)].wrappingAdd(1, ordering: .relaxed)
             }
@@ -45,10 +49,11 @@ package struct SparseSample {
         self.held = held.narrowed(to: max(1, used.count))
     }
 
-    /// The factor by which the sample must grow, so that rare features have at most a tenth of the nonzeros, and at
-    /// most one for every two rows. It is 1 if they do already, and infinite if too many features are new.
+    /// The factor by which the sample must grow until rare features hardly matter. They may account for at most a tenth
+    /// of the held-out nonzeros, and for at most one nonzero per two rows. The second limit catches a single rare
+    /// column among many frequent ones.
     ///
-    /// The second limit finds a single rare column among many frequent ones.
+    /// The factor is 1 if both limits hold already, and infinite if too many features never occur in training.
     package var neededGrowth: Double {
         var allowed = min(held.nonzeroCount / 10, held.rowCount / 2)
         for rows in 0..<Self.enoughRows {
@@ -62,7 +67,8 @@ package struct SparseSample {
 extension SparseDataset {
     fileprivate static let indicesPerBlock = 1 << 13
 
-    /// Visits the feature of each nonzero on all cores. Only for a new copy, which nothing else reads yet.
+    /// Calls `visit` on the feature index of each nonzero, on all cores. It may change the index, so use it only on a
+    /// new copy that nothing else reads yet.
     @inline(__always) fileprivate func forEachIndex(_ visit: (inout UInt32) -> Void) {
         let indices = unsafe nonzeros.indices.pointer
         Blocks.forEach(of: nonzeroCount, length: Self.indicesPerBlock) { block in

@@ -11,7 +11,8 @@ struct UsedNumbers: ~Copyable {
 
         @inline(__always) func mark(_ number: UInt32) {
             let (word, bit) = (Int(number >> 6), UInt64(1) &<< (number & 63))
-            // Relaxed: the bits are read only after the loop has ended. The load keeps the lines of frequent numbers shared.
+            // Relaxed: the bits are read only after the loop has ended. Loading first avoids repeated writes to the
+            // cache line of a frequent number.
             if unsafe words[word].load(ordering: .relaxed) & bit == 0 {
                 unsafe words[word].bitwiseOr(bit, ordering: .relaxed)
             }
@@ -21,7 +22,7 @@ struct UsedNumbers: ~Copyable {
     private static let wordsPerBlock = 1 << 14
 
     private let words: PageBuffer<UInt64>
-    /// For each word, the used numbers in all earlier words.
+    /// For each word of the bit set, the number of set bits in all earlier words.
     private let earlier: PageBuffer<UInt32>
     /// How many numbers are used.
     let count: Int
@@ -48,7 +49,7 @@ struct UsedNumbers: ~Copyable {
         count = counts.reduce(0, +)
     }
 
-    /// The new number of a used one, below `count`.
+    /// Maps a used number to its new number, which is below `count`.
     @inline(__always) subscript(number: UInt32) -> UInt32 {
         let word = Int(number >> 6)
         let lower = unsafe words.pointer[word] & (UInt64(1) &<< (number & 63) &- 1)

@@ -8,7 +8,7 @@ internal import Platform
 public struct ColumnStatistics: Sendable, Equatable {
     /// The number of missing values.
     public let missing: Int
-    /// 0 if all values are missing. The same holds for the deviation, the minimum and the maximum.
+    /// The mean, or 0 if all values are missing. The deviation, the minimum and the maximum are then 0 too.
     public let mean: Double
     /// The standard deviation, with the number of values as the divisor; exactly 0 if all values are equal.
     public let deviation: Double
@@ -101,7 +101,7 @@ extension DenseDataset {
                 return ColumnStatistics(missing: rowCount, mean: 0, deviation: 0, minimum: 0, maximum: 0)
             }
             let (least, greatest) = (totals[c].map(\.least).min()!, totals[c].map(\.greatest).max()!)
-            // If all values are equal, their mean may still differ from them, because it is rounded.
+            // Detect a constant column from its range, because its rounded mean may differ from its value.
             let isConstant = least == greatest
             return ColumnStatistics(
                 missing: rowCount - counts[c], mean: isConstant ? least.number : means[c],
@@ -110,9 +110,9 @@ extension DenseDataset {
         }
     }
 
-    /// For each column, a result for each block of rows. `body` returns those of some columns for one block.
+    /// Runs `body` on tiles of rows and columns, and returns for each column one result per block of rows.
     ///
-    /// Dividing the columns, too, gives all cores work on a few long rows.
+    /// The columns are divided too, so that all cores have work even if there are only a few long rows.
     private static func tiles<Result>(
         _ rowCount: Int, _ width: Int, _ body: (_ rows: Range<Int>, _ columns: Range<Int>) -> [Result]
     ) -> [[Result]] {

@@ -1,9 +1,10 @@
-// Takes logarithms of dense columns by the rule for sparse tables. One thread calls it, and all cores work.
+// Takes the logarithm of heavy-tailed dense columns, by the same rule as for sparse tables. One thread calls it, and
+// all cores work.
 
 internal import Platform
 
 extension DenseDataset {
-    /// The columns of measurements, each with its place among the stored numbers of a row.
+    /// The numeric columns, each with its position among the stored numbers of a row.
     private var measurements: [(place: Int, column: Int)] {
         guard let packing else { return columns.indices.filter { columns[$0].kind != .pixel }.map { ($0, $0) } }
         return packing.fields.enumerated().filter { $1.categories == nil }.map { ($0, $1.first) }

@@ -2,17 +2,18 @@
 
 internal import Platform
 
-/// The sums of a feature's values other than 0.
+/// The count and the sums of a feature's nonzero values, from which its mean and variance follow.
 struct FeatureMoments {
     let feature: UInt32
-    /// The first value. Sums of distances from it keep their digits, even for time stamps.
+    /// The feature's first value. It is subtracted before summing, so that large values such as time stamps lose no
+    /// precision.
     fileprivate let origin: Double
     fileprivate(set) var count = 0
     fileprivate var sum = 0.0
     fileprivate var squares = 0.0
 
     var isIndicator: Bool { origin == 1 && squares == 0 }
-    /// The root of the mean square of the values other than 0.
+    /// The root mean square of the nonzero values.
     var size: Double { (ownVariance + ownMean * ownMean).squareRoot() }
     private var ownMean: Double { origin + sum / Double(count) }
     private var ownVariance: Double { max(0, squares - sum * sum / Double(count)) / Double(count) }
@@ -26,10 +27,11 @@ struct FeatureMoments {
         return variance > 0 ? variance.squareRoot() : nil
     }
 
-    /// The features that have a value other than 0, ascending.
+    /// The moments of all features that have a nonzero value, in ascending order of feature.
     static func all(of data: SparseDataset) throws(InputError) -> [FeatureMoments] {
         let (tiles, features) = (NonzeroTiles(data), data.featureCount)
-        // For each band and feature, its place in the moments of its tile plus 1.
+        // For each band of rows and each feature, the feature's index in its tile's list of moments, plus 1. 0 means
+        // not seen yet.
         let table = try PageBuffer<UInt32>(count: tiles.bands * features)
         let found = unsafe tiles.map { tile in
             let places = unsafe table.pointer + tile.band * features
@@ -53,7 +55,8 @@ struct FeatureMoments {
         return joined.compactMap(\.self)
     }
 
-    /// The features of every `step`th row in any order, and the number of these rows. For small samples.
+    /// The moments over every `step`th row, in no particular order, and the number of these rows. Meant for small
+    /// samples.
     static func sample(of data: SparseDataset, every step: Int) -> ([FeatureMoments], rows: Int) {
         var found: [UInt32: FeatureMoments] = [:]
         for row in stride(from: 0, to: data.rowCount, by: step) {

@@ -1,10 +1,11 @@
-// Scales sparse rows in a way that a linear model can absorb. The coordinator calls it before and after a run.
+// Scales sparse rows in a way that can later be folded into a linear model's weights. The coordinator calls it before
+// and after a run.
 
 package import Platform
 
 /// The value x of each listed feature becomes (x - offset) / divisor, and a target y becomes y - targetOffset.
 package struct FeatureScales: Codable, Sendable, Equatable {
-    /// From 0, ascending.
+    /// The features that are scaled, counted from 0 and in ascending order.
     package private(set) var features: [UInt32] = []
     private var offsets: [Double] = []
     private var divisors: [Double] = []
@@ -13,8 +14,8 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     /// Whether the model needs an intercept to absorb the scales.
     package var hasOffsets: Bool { targetOffset != 0 || offsets.contains { $0 != 0 } }
 
-    /// Nil if nothing would change. Only features that most rows have are centred, and only targets whose mean is
-    /// further from 0 than their standard deviation.
+    /// Fits the scales to the rows; nil if nothing would change. A feature is centred only if most rows have it.
+    /// Targets are centred only if their mean is further from 0 than their standard deviation.
     package init?(
         fitting data: SparseDataset, _ scaling: ColumnScaling, except kept: Set<UInt32>, hasIntercept: Bool,
         centresTargets: Bool
@@ -36,7 +37,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         if features.isEmpty && targetOffset == 0 { return nil }
     }
 
-    /// Whether scales from a file fit a model.
+    /// Whether scales that were read from a file are valid for a model of this shape.
     package func fit(featureCount: Int, hasIntercept: Bool) -> Bool {
         offsets.count == features.count && divisors.count == features.count && divisors.allSatisfy { $0 > 0 }
             && zip(features, features.dropFirst()).allSatisfy { $0 < $1 } && features.allSatisfy { $0 < featureCount }
@@ -58,7 +59,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
     }
 
     private func nonzeros(of data: SparseDataset, scaledBelow end: Int) throws(InputError) -> NonzeroPages {
-        // For each feature, its place in `features` plus 1.
+        // For each feature, its index in `features` plus 1, or 0 if it is not scaled.
         let table = try PageBuffer<UInt32>(count: end)
         let places = unsafe table.pointer
         Blocks.forEach(of: features.count) { block in
@@ -67,7 +68,8 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         func place(_ feature: UInt32) -> Int? {
             unsafe feature < end && places[Int(feature)] > 0 ? Int(places[Int(feature)]) - 1 : nil
         }
-        // A centred feature gets a value in the rows that lack it, too. No feature has the index that ends the list.
+        // A centred feature gets a value even in rows that lack it. The list ends with a sentinel that matches no
+        // feature.
         let centred = centredFeatures + [UInt32.max]
         let rows = unsafe data.rows
         let length = data.blockRows
@@ -107,14 +109,14 @@ package struct FeatureScales: Codable, Sendable, Equatable {
 
     // MARK: Parameters
 
-    /// Whether a feature is so far from 0 that its product with its weight cancels most digits of the intercept, as
-    /// Unix times do. A model for unscaled rows then needs more digits than a Float has.
+    /// Whether a model for unscaled rows needs double precision. It does if a feature is very far from 0, as Unix times
+    /// are: its term then cancels most digits of the intercept.
     package var needsDoubles: Bool { zip(offsets, divisors).contains { abs($0) > 1_000 * $1 } }
 
     /// The features that have an offset, ascending.
     package var centredFeatures: [UInt32] { zip(features, offsets).filter { $1 != 0 }.map(\.0) }
 
-    /// The first feature that no row of `data` has, although 0 is far from all values that it had in training.
+    /// The first feature that was always far from 0 in training, but occurs in no row of `data`.
     package func neededFeature(absentFrom data: SparseDataset) throws(InputError) -> UInt32? {
         let needed = features.indices.filter { abs(offsets[$0]) > 3 * divisors[$0] }.map { features[$0] }
         if needed.isEmpty { return nil }
@@ -129,8 +131,8 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         return scales
     }
 
-    /// The parameters that predict on unscaled rows what `parameters` predict on scaled ones. Each feature has
-    /// `outputs` consecutive weights, and the intercepts come last.
+    /// Folds the scales into the parameters: the result predicts the same on unscaled rows as `parameters` do on scaled
+    /// rows. Each feature has `outputs` consecutive weights, and the intercepts come last.
     package func folded(_ parameters: [Float], outputs: Int) -> [Float] {
         var plain = weights(parameters, outputs, /)
         guard hasOffsets else { return plain }
@@ -140,7 +142,7 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         return plain
     }
 
-    /// What rounding to Float has taken from each intercept of `plain`. 0 for one that is not finite.
+    /// The error of rounding each folded intercept in `plain` to a Float; 0 if the intercept is not finite.
     package func interceptRemainders(of plain: [Float], foldedFrom parameters: [Float], outputs: Int) -> [Double] {
         zip(plain.indices.suffix(outputs), shifts(plain, outputs)).map { j, shift in
             plain[j].isFinite ? Double(parameters[j]) + shift - Double(plain[j]) : 0
@@ -173,8 +175,8 @@ package struct FeatureScales: Codable, Sendable, Equatable {
         return result
     }
 
-    /// What folding adds to each intercept. It comes from the `plain` weights as they are rounded, because large
-    /// offsets magnify their errors.
+    /// The amount that folding adds to each intercept. It is computed from the rounded weights in `plain`, because
+    /// large offsets would magnify their rounding errors.
     private func shifts(_ plain: [Float], _ outputs: Int) -> [Double] {
         (0..<outputs).map { output in
             zip(features, offsets).reduce(targetOffset) { $0 - $1.1 * Double(plain[Int($1.0) * outputs + output]) }

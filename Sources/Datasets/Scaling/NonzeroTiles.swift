@@ -1,11 +1,12 @@
-// Divides a pass that sums up each feature of sparse rows among all cores. The coordinator uses it before a run.
+// Computes per-feature sums over sparse rows on all cores. The coordinator uses it before a run.
 
 package import Platform
 
 /// The nonzeros of a data set, cut into bands of rows and ranges of features.
 ///
-/// The bands depend only on the data. Each has sums of its own, which are then joined in order. Many features leave
-/// room for only one band, so the threads also divide the features, which changes no sum.
+/// The bands depend only on the data. Each band has its own sums, which are then added in order. With many features,
+/// separate sums are too costly and there is only one band. So the threads also divide the features, which does not
+/// change any sum.
 struct NonzeroTiles {
     /// The nonzeros of some rows in some features.
     @unsafe struct Tile {
@@ -27,7 +28,7 @@ struct NonzeroTiles {
         }
     }
 
-    /// Each range of features takes a search in each row, so more ranges gain little.
+    /// The maximum number of feature ranges. Each range needs a search in every row, so more ranges gain little.
     private static let mostRanges = 32
 
     private let data: SparseDataset
@@ -38,11 +39,11 @@ struct NonzeroTiles {
     init(_ data: SparseDataset) {
         self.data = data
         let blocks = data.nonzeroCount / NonzeroPages.blockValues
-        // Joining the bands takes a 256th of the pass.
+        // Limit the bands so that adding up their sums costs at most 1/256 of the pass.
         bands = max(1, min(256, blocks, data.rowCount, data.nonzeroCount / 256 / max(1, data.featureCount)))
         let ranges = blocks < 2 ? 1 : max(1, min(Self.mostRanges, Blocks.threadCount / bands, blocks / bands))
-        // The quantiles of a sample give each range about as many nonzeros. Its size is a prime, so that it does not
-        // follow the length of the rows.
+        // Cut the features at the quantiles of a sample, so that the ranges have similar numbers of nonzeros. The
+        // sample size is a prime, to avoid aliasing with the length of the rows.
         let size = ranges == 1 ? 0 : 1_021
         let sample = (0..<size).map { unsafe Int(data.rows.indices[$0 * data.nonzeroCount / size]) }.sorted()
         bounds = [0] + (1..<ranges).map { sample[$0 * size / ranges] } + [data.featureCount]
@@ -65,13 +66,13 @@ struct NonzeroTiles {
 }
 
 extension SparseDataset {
-    /// A sum for each feature, which starts as zero bytes. `add` adds a value to it, and `join` the sum of later rows.
-    /// Both run on several threads at once.
+    /// Computes a sum for each feature, starting from zeroed memory. `add` adds one value to a sum, and `join` adds the
+    /// sum of later rows. Both run on several threads at once.
     @inline(__always) func sums<Sum: BitwiseCopyable>(
         add: (inout Sum, Float) -> Void, join: (inout Sum, Sum) -> Void
     ) throws(InputError) -> PageBuffer<Sum> {
         let (tiles, features) = (NonzeroTiles(self), featureCount)
-        // Bands share no cache line.
+        // Pad the sums of each band, so that bands share no cache line.
         let width = tiles.bands == 1 ? features : features + 32
         var sums = try PageBuffer<Sum>(count: tiles.bands * width)
         let first = unsafe sums.pointer
@@ -93,7 +94,8 @@ extension SparseDataset {
 }
 
 extension CSRRows {
-    /// The first of the `nonzeros` of a row whose feature is at least `feature`; their end if there is none.
+    /// The index of the first of a row's `nonzeros` whose feature is at least `feature`; the end of the range if there
+    /// is none.
     @inlinable @inline(__always) package func firstNonzero(from feature: Int, in nonzeros: Range<Int>) -> Int {
         if feature == 0 { return nonzeros.lowerBound }
         var (low, high) = (nonzeros.lowerBound, nonzeros.upperBound)

@@ -33,14 +33,16 @@ extension SparseDataset {
             + "divide its values by \(greatest.short), or add \(Setting.standardise) by-kind"
     }
 
-    /// Whether the rows are mainly measurements that nearly every row has, and these differ tenfold in size from each
-    /// other, from the 1 of the intercept, or from their own deviation. A sample of the rows decides.
+    /// Whether the features look like measurements in different units, judging by a sample of the rows.
+    ///
+    /// Most values must belong to features that nearly every row has. Their sizes, their deviations and the intercept's
+    /// 1 must then span a factor of at least 10.
     package func hasMixedUnits() throws(InputError) -> Bool {
         guard featureCount / 16 <= nonzeroCount else { return false }
         let (all, rows) = FeatureMoments.sample(of: self, every: max(1, rowCount / 256))
         let measured = all.filter { !$0.isIndicator }
         let common = measured.filter { 10 * $0.count >= 9 * rows }
-        // In texts, most values belong to rare words.
+        // This excludes bag-of-words data, in which most values belong to rare words.
         guard 2 * common.reduce(0, { $0 + $1.count }) > measured.reduce(0, { $0 + $1.count }) else { return false }
         let sizes: [Double] = common.map(\.size) + common.compactMap { $0.deviation(rows: rows) } + [1]
         return sizes.max()! >= 10 * sizes.min()!
@@ -66,9 +68,9 @@ private struct FeatureSizes: ~Copyable {
         }
     }
 
-    /// The lower median of the maxima above 0, of which there must be one.
+    /// The lower median of the positive maxima. There must be at least one.
     ///
-    /// Positive floats have the order of their bits. So counting finds the median byte by byte, without a sort.
+    /// Positive floats are ordered like their bit patterns, so counting finds the median byte by byte, without a sort.
     var medianMaximum: Float {
         let all = unsafe UnsafeBufferPointer(start: sizes.pointer, count: sizes.count)
         var (known, rank): (UInt64, Int?) = (0, nil)
@@ -101,7 +103,7 @@ private struct FeatureSizes: ~Copyable {
         }
     }
 
-    /// The first feature with this maximum, which one must have.
+    /// The first feature with this maximum. Such a feature must exist.
     func firstFeature(withMaximum maximum: Float) -> Int {
         let all = unsafe sizes.pointer
         return Blocks.map(of: sizes.count) { $0.first { unsafe all[$0].maximum == maximum } }.compactMap(\.self)[0]
@@ -109,6 +111,6 @@ private struct FeatureSizes: ~Copyable {
 }
 
 extension Float {
-    /// `20000`, `0.5`.
+    /// The number as short text for messages, such as `20000` or `0.5`.
     fileprivate var short: String { self == rounded() && magnitude < 1e9 ? "\(Int(self))" : "\(self)" }
 }

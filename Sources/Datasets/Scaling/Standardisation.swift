@@ -2,11 +2,13 @@
 
 public import Platform
 
-/// The scaling of each column, or of the targets of a regression: (value - offset) / scale. Before that, `fill` replaces missing values.
+/// The scaling of each column, or of the targets of a regression: (value - offset) / scale. Before that, `fill`
+/// replaces missing values.
 ///
-/// It is fitted to the training rows alone and saved with the model, so that other rows are scaled in the same way. With every method, a missing
-/// value becomes the mean of the column's training rows, which is 0 after standardisation. But if training rows lack a category, that
-/// may have a meaning, such as "no garage". Its indicators are then all 0, so that the model can learn it.
+/// It is fitted to the training rows alone and saved with the model, so that other rows are scaled in the same way.
+/// With every method, a missing value becomes the mean of the column's training rows, which is 0 after standardisation.
+/// Categories that are missing in training rows are the exception, because that may have a meaning, such as "no
+/// garage". All indicators of the column are then 0, so that the model can learn it.
 @_documentation(visibility: internal)
 public struct Standardisation: Codable, Sendable, Equatable {
     /// Which columns are scaled to mean 0 and standard deviation 1.
@@ -32,7 +34,8 @@ public struct Standardisation: Codable, Sendable, Equatable {
     public let scales: [Double]
     /// The value that replaces missing ones in each column, in the unit of the raw values.
     public let fills: [Double]
-    /// The columns whose values first become sign(x) ln(1 + |x|). Their offsets, scales and fills refer to these.
+    /// The columns whose values first become sign(x) ln(1 + |x|). Their offsets, scales and fills refer to the
+    /// transformed values.
     public package(set) var logarithmicColumns: [Int] = []
 
     /// Creates a standardisation from saved numbers. By default, `fills` are the offsets.
@@ -118,7 +121,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
         return dataset.with(values: .floats(ValuePages(scaled)))
     }
 
-    /// Packed rows with scaled numbers and indicators; the full matrix if that is small.
+    /// Scales packed rows. The result stays packed, unless the full matrix is small.
     private func applied(to dataset: DenseDataset, _ packing: PackedColumns) throws(InputError) -> DenseDataset {
         func scaled(_ value: Double, _ column: Int) -> Float {
             Float(((value.isNaN ? fills[column] : value) - offsets[column]) / scales[column])
@@ -126,7 +129,7 @@ public struct Standardisation: Codable, Sendable, Equatable {
         let (values, fields) = unsafe (dataset.values.numbers, packing.fields)
         let target = try PageBuffer<Float>(count: dataset.values.count, hugePages: true)
         let floats = unsafe target.pointer
-        // A category keeps its number, even if it is missing.
+        // Stored category numbers must not be scaled or filled in, so give them the identity.
         let kept = Standardisation(
             offsets: fields.map { $0.categories == nil ? offsets[$0.first] : 0 },
             scales: fields.map { $0.categories == nil ? scales[$0.first] : 1 },

@@ -17,7 +17,7 @@ internal import Platform
 
     private static func isBlankByte(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
 
-    /// The number of words, or of texts in quotes, in a line.
+    /// The number of words in a line. A quoted string counts as one word.
     static func words(in text: UnsafeBufferPointer<UInt8>, _ range: Range<Int>) -> Int {
         var count = 0
         var isBlank = true
@@ -38,7 +38,7 @@ internal import Platform
 
     /// Copies the text. Each run of blanks and tabs becomes one tab, or nothing at the start or end of a line.
     convenience init(_ text: UnsafeBufferPointer<UInt8>) throws(InputError) {
-        // A quote may continue in the next line, so a text with quotes is not cut.
+        // A quoted field may continue in the next line, so a text with quotes is processed as one piece.
         let quotes = Blocks.map(of: text.count, length: Self.pieceBytes) { block in
             unsafe memchr(text.baseAddress! + block.lowerBound, 0x22, block.count) != nil
         }
@@ -50,7 +50,7 @@ internal import Platform
         unsafe try self.init(text, pieceBytes: Self.pieceBytes, Self.copyColons)
     }
 
-    /// Cuts the text into pieces of whole lines. `copy` writes a piece, and returns how long it has become.
+    /// Cuts the text into pieces of whole lines. `copy` writes one piece, and returns its new length.
     private init(
         _ text: UnsafeBufferPointer<UInt8>, pieceBytes: Int,
         _ copy: (UnsafeBufferPointer<UInt8>, UnsafeMutablePointer<UInt8>) -> Int
@@ -76,7 +76,7 @@ internal import Platform
     private static func copyRuns(_ text: UnsafeBufferPointer<UInt8>, _ target: UnsafeMutablePointer<UInt8>) -> Int {
         var count = 0
         var isQuoted = false
-        // Whether blanks have followed a field of this line.
+        // Whether a separator is pending: blanks have followed a field, and a tab is due if another field follows.
         var isWaiting = false
         var isAtStart = true
         var lastQuote: Int?

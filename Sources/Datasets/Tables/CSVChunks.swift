@@ -14,7 +14,7 @@ struct CSVChunk {
     var textColumns: [Bool] = []
     var tables: [CategoryTable] = []
     var tallies: [FieldTally] = []
-    /// The remainders of labels that Double cannot hold.
+    /// For integer labels that a Double cannot hold exactly, their differences from the nearest Double.
     var remainders: [LabelRemainder] = []
     /// The bytes of each record whose label or rating is missing.
     var unlabelled: [Range<Int>] = []
@@ -25,7 +25,7 @@ struct CSVChunk {
         rows = first..<first + rows.count
     }
 
-    /// Joins neighbours into at most `count` chunks. There must be no gaps between their rows.
+    /// Merges neighbouring chunks until at most `count` are left. There must be no gaps between their rows.
     static func joined(_ chunks: [CSVChunk], count: Int) -> [CSVChunk] {
         let count = min(count, chunks.count)
         return (0..<count).map { k in

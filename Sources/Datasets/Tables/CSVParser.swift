@@ -2,9 +2,9 @@
 
 internal import Glibc
 
-/// The arrays that receive the fields of a row, and the place of each field in them.
+/// The arrays that receive the fields of a row, and the position of each field in them.
 @unsafe struct CSVTarget {
-    /// For each column of the file, its place in a row of `values`, or one of the constants `ignored` and `label`.
+    /// For each column of the file, its index in a row of `values`, or one of the constants `ignored` and `label`.
     let slots: [Int32]
     /// The number of values in a row.
     let width: Int
@@ -66,7 +66,8 @@ internal import Glibc
                     let place = unsafe cursor.p
                     let field = unsafe try cursor.field()
                     if let number = unsafe syntax.number(field) {
-                        // The other fields of the column decide whether this is an error, or a code such as 5939e862.
+                        // The number overflows a float. Treat it as a string for now: the column's other fields decide
+                        // whether it is an error or an ID such as 5939e862.
                         if !Float(number).isFinite { textColumns[column] = true }
                         value = number
                         if unsafe slot == CSVTarget.label && !textColumns[column] {
@@ -125,7 +126,8 @@ internal import Glibc
                 if unsafe !syntax.isMissing(field) {
                     let position = unsafe start - base
                     let (number, isNew) = unsafe tables[column].number(of: field)
-                    // A text with a zero byte at its end has the key of the text without it.
+                    // Validate each new field. Also validate one that ends in a zero byte, because it has the same key
+                    // as the field without that byte.
                     if unsafe isNew || field.text.last == 0, let found = unsafe field.fault {
                         throw unsafe CSVFault(
                             position: position, found: "\(quoted(Array(field.text))), \(found)",

@@ -33,8 +33,8 @@ struct CSVSyntax {
         unsafe field.isMissing || !missing.isEmpty && missing.contains(Array(field.text))
     }
 
-    /// The decimal mark of numbers without quotes. If this character is also the separator, `barePoint` is a byte that
-    /// never occurs in text.
+    /// The decimal mark of unquoted numbers. If the mark is also the separator, unquoted numbers cannot have one, and
+    /// this is a byte that never occurs in text.
     var barePoint: UInt8 { point == separator ? Self.never : point }
 
     /// The value of a plain number, infinite beyond the range of Double; nil for any other field.
@@ -72,7 +72,7 @@ struct CSVFault: Error {
     /// Whether it contains doubled quotes.
     var hasQuotes = false
 
-    /// The text, without the apostrophe that keeps a spreadsheet from calculating it.
+    /// The field as a string. A leading apostrophe that protects a formula from spreadsheets is removed.
     var string: String {
         let string = unsafe String(decoding: text, as: UTF8.self).restoringFormula
         if unsafe !hasQuotes { return string }
@@ -82,8 +82,8 @@ struct CSVFault: Error {
     /// `InputError.expected` in errors about bytes that are not text.
     static let encoding = "text in UTF-8"
 
-    /// What makes the bytes invalid as text; nil if they are valid. Invalid bytes are refused, because decoding would
-    /// map different invalid texts to the same string.
+    /// A description of why the bytes are not valid text; nil if they are valid. Invalid bytes are refused, because
+    /// decoding would map different invalid fields to the same string.
     var fault: String? {
         if unsafe text.contains(0) { return "a zero byte" }
         return unsafe String(validating: text, as: UTF8.self) == nil ? "text that is not UTF-8" : nil
@@ -131,8 +131,8 @@ struct CSVFault: Error {
         return false
     }
 
-    /// Skips lines that have only blanks and separators; returns false at the end of the text. It stops at those
-    /// that are `emptyRows`, and the caller must then call `skipEmptyRow`.
+    /// Skips lines that have only blanks and separators, and returns false at the end of the text. It stops at such a
+    /// line if `emptyRows` counts it as a row. The caller must then call `skipEmptyRow`.
     mutating func startRecord(keeping emptyRows: EmptyRows = .skipped) -> Bool {
         while unsafe p < end {
             let byte = unsafe p[0]
@@ -155,7 +155,8 @@ struct CSVFault: Error {
         return true
     }
 
-    /// The line at `p` with its newline, if it has no value, such as spreadsheets write below a table.
+    /// Returns the line at `p`, with its newline, if it has only separators and blanks. Spreadsheets write such lines
+    /// below a table.
     @inline(never) private static func bareLine(
         _ p: UnsafePointer<UInt8>, _ end: UnsafePointer<UInt8>, _ separator: UInt8
     ) -> UnsafeBufferPointer<UInt8>? {

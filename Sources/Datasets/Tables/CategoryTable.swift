@@ -1,27 +1,27 @@
-// Assigns numbers to the distinct texts of a column. One thread at a time fills a table.
+// Assigns numbers to the distinct strings of a column. One thread at a time fills a table.
 
 internal import Platform
 internal import Synchronization
 
-/// The distinct texts of a column, numbered in the order in which they first occur.
+/// The distinct strings of a column, numbered in the order in which they first occur.
 @safe struct CategoryTable {
-    /// The greatest number of categories in a column of dense rows, and of classes.
+    /// The maximum number of classes, and of categories in a column of dense rows.
     static let limit = 1_000
 
     private(set) var names = NameTable()
-    /// The texts, as pointers into the text of the file.
+    /// The strings, as pointers into the text of the file.
     private(set) var fields: [CSVField] = unsafe []
-    /// How often each text occurs.
+    /// How often each string occurs.
     private(set) var counts: [Int] = []
 
     var count: Int { counts.count }
     var strings: [String] { unsafe fields.map { unsafe $0.string } }
 
     var hasOtherSpellings: Bool { unsafe contains { unsafe Spellings.mayVary($0.text) } }
-    /// `names` with one spelling of each text.
+    /// The names of the categories, with different spellings of the same string merged.
     var codes: NameTable { hasOtherSpellings ? NameTable(Spellings.distinct((0..<count).map { names[$0] })) : names }
 
-    /// Counts a text that is not empty. Returns its number, and whether it is new.
+    /// Counts a string, which must not be empty. Returns its number, and whether it is new.
     @inline(__always) mutating func number(of field: CSVField, times: Int = 1) -> (number: Int, isNew: Bool) {
         let (number, isNew) = unsafe names.number(NameTable.key(field.text.baseAddress!, field.text.count), field.text)
         if isNew {
@@ -32,17 +32,17 @@ internal import Synchronization
         return (Int(number), isNew)
     }
 
-    /// Whether any text satisfies a condition, which several threads test at once.
+    /// Whether any string satisfies a condition. The condition is called on several threads at once.
     func contains(where isChosen: (CSVField) -> Bool) -> Bool {
         Blocks.firstIndex(of: count, length: Blocks.shortLength) { unsafe isChosen(fields[$0]) } != nil
     }
 
-    /// The number of texts that satisfy a condition, which several threads test at once.
+    /// The number of strings that satisfy a condition. The condition is called on several threads at once.
     func matches(where isChosen: (CSVField) -> Bool) -> Int {
         Blocks.matches(of: count, length: Blocks.shortLength) { unsafe isChosen(fields[$0]) }
     }
 
-    /// The table of consecutive parts of a column, and the numbers that the texts of each part have in it.
+    /// Merges the tables of consecutive parts of a column. Also returns, for each part, the new numbers of its strings.
     static func merging(_ parts: [CategoryTable]) -> (table: CategoryTable, numbers: [[UInt32]]) {
         if parts.count == 1 { return (parts[0], [Array(0..<UInt32(parts[0].count))]) }
         let names = MergedNames(parts.map(\.names.list))
@@ -51,14 +51,15 @@ internal import Synchronization
         return (table, names.numbersByList)
     }
 
-    /// The table with each text replaced, and the new number of each text. Texts that become equal are joined.
+    /// Returns the table with each string replaced, and the new number of each string. Strings that become equal are
+    /// merged.
     func replacingTexts(_ replace: (_ number: Int, CSVField) -> CSVField) -> (table: CategoryTable, numbers: [UInt32]) {
         let replaced = unsafe Blocks.elements(of: count, length: Blocks.shortLength) { unsafe replace($0, fields[$0]) }
         let names = MergedNames([NameList(count: count) { unsafe $1.append(contentsOf: replaced[$0].text) }])
         return (unsafe Self.counting(replaced, times: counts, names), names.numbers)
     }
 
-    /// The table of `fields`, which `names` has numbered.
+    /// Builds the table of `fields`, given the numbers that `names` has assigned to them.
     private static func counting(_ fields: [CSVField], times: [Int], _ names: MergedNames) -> CategoryTable {
         let (firsts, numbers) = (names.firsts, names.numbers)
         var table = CategoryTable()
@@ -75,18 +76,19 @@ internal import Synchronization
         return table
     }
 
-    /// Whether all texts are hexadecimal codes of one length, at least 8. Some of these look like numbers: `5939e862`.
+    /// Whether all strings are hexadecimal IDs of the same length, at least 8. Some of these look like numbers:
+    /// `5939e862`.
     var areHexCodes: Bool {
         guard let length = unsafe fields.first?.text.count, length >= 8 else { return false }
         func isCode(_ field: CSVField) -> Bool {
             unsafe field.text.count == length && field.text.allSatisfy { $0 &- 48 < 10 || ($0 | 0x20) &- 97 < 6 }
         }
         if unsafe contains(where: { unsafe !isCode($0) }) { return false }
-        // A few letters among many numbers are typing errors.
+        // If over three quarters have only digits, the few with letters are more likely typing errors.
         return unsafe 4 * matches { unsafe $0.text.allSatisfy { $0 &- 48 < 10 } } <= 3 * count
     }
 
-    /// Counts which texts are numbers. `base` is the start of the file's text.
+    /// Counts how many of the strings are numbers. `base` is the start of the file's text.
     func tally(_ syntax: CSVSyntax, base: UnsafePointer<UInt8>) -> FieldTally {
         var tally = FieldTally()
         for k in 0..<count {

@@ -1,13 +1,16 @@
-// Decides whether the texts of a column are dates, and in which order. Any thread may use it.
+// Decides whether the strings of a column are dates, and whether the day or the month comes first. Any thread may use
+// it.
 
 internal import Platform
 
-/// The texts of a column, if all are dates or all are times of day. Placeholders such as `NaT` are missing values.
+/// A column whose strings are all dates or all times of day. Placeholders such as `NaT` are missing values.
 struct DateColumn {
-    /// The days of each text in either order, with nil for a placeholder; nil if a text rules the order out.
+    /// Each string as days, read with the month first and with the day first. An element is nil for a placeholder. A
+    /// whole array is nil if some string is invalid in that order.
     private let monthFirst, dayFirst: [Double?]?
     private let hasDate: Bool
-    /// Whether there are few texts, and all have a short form that codes have, too: `2003-04` or `10.11.11`.
+    /// Whether the strings may be categories instead: there are only a few, and all have a short form such as `2003-04`
+    /// or `10.11.11`.
     private let mayBeCodes: Bool
     /// The number of fields that are placeholders, and the first of them.
     private let placeholders: (count: Int, first: String)?
@@ -15,8 +18,8 @@ struct DateColumn {
     /// Whether both orders are possible, and give different days.
     var isAmbiguous: Bool { monthFirst != nil && dayFirst != nil && monthFirst != dayFirst }
 
-    /// The days of each text, their order if it matters, and what follows the column's name in a note. `trained` is
-    /// the order in the training rows, which decides ambiguous dates.
+    /// Returns each string as days, whether the day comes first (nil if it does not matter), and a remark for the user.
+    /// `trained` is the order in the training rows, which decides ambiguous dates.
     func read(dayFirst trained: Bool?) -> (days: [Double], isDayFirst: Bool?, remark: String) {
         let own = monthFirst == dayFirst ? nil : isAmbiguous ? trained ?? false : monthFirst == nil
         var remark = hasDate ? "has dates, read as days since 1970" : "has times, read as shares of a day"
@@ -50,18 +53,19 @@ struct DateColumn {
     }
 }
 
-/// The texts of a column, read as dates in one order of day and month.
+/// The strings of a column, read as dates with either the day or the month first.
 private struct DateReading {
-    /// Nil for each text that is not a date.
+    /// Each string as days; nil if it is not a date.
     private(set) var days: [Double?] = []
-    /// The numbers of the texts that are neither dates nor placeholders.
+    /// The indices of the strings that are neither dates nor placeholders.
     private(set) var others: [Int] = []
     /// False for times of day; nil if there are neither dates nor times.
     private(set) var hasDate: Bool?
 
-    /// Nil as soon as the texts are clearly not dates, so that a column of a million codes costs nothing.
+    /// Returns nil as soon as the strings are clearly not dates, so that a column of a million IDs costs almost
+    /// nothing.
     init?(_ table: CategoryTable, isDayFirst: Bool, allowsOthers: Bool) {
-        // The dates of the texts from `first` on. All cores parse them, in rounds that grow.
+        // The parsed dates from string `first` on. All cores parse them, in batches of growing size.
         var round: (first: Int, dates: [WrittenDate?]) = (0, [])
         for k in 0..<table.count {
             if k == round.first + round.dates.count {
@@ -84,12 +88,13 @@ private struct DateReading {
 }
 
 extension CategoryTable {
-    /// Up to this many different dates are useful as categories, so a word among them is no mistake.
+    /// A column with at most this many distinct dates works as categories, so a word among them is not an error.
     fileprivate static let mostDatesAsCategories = 20
 
-    /// The first text that is not a date, if the column is one of dates. `base` is the start of the file's text.
+    /// Returns an error for the first string that is not a date, if the column consists mostly of dates. `base` is the
+    /// start of the file's text.
     ///
-    /// With `isNumeric`, the column had numbers or dates in training, and any date above the text shows which.
+    /// With `isNumeric`, the column had numbers or dates in training. A single date before that string is then enough.
     func faultAmongDates(column: String, isNumeric: Bool, base: UnsafePointer<UInt8>) -> CSVFault? {
         let readings = [false, true].compactMap { DateReading(self, isDayFirst: $0, allowsOthers: true) }
         guard let best = readings.min(by: { $0.others.count < $1.others.count }), let odd = best.others.first else {
@@ -104,7 +109,7 @@ extension CategoryTable {
         let dates = best.days.indices.filter { best.days[$0] != nil }
         let dated = dates.reduce(0) { $0 + counts[$1] }
         let present = best.others.reduce(dated) { $0 + counts[$1] }
-        // A word such as `open` may be frequent, but it is only one of the different texts.
+        // Also compare the numbers of distinct strings, because a single word such as `open` may fill many rows.
         let areMost = Double(dated) >= FieldTally.numericShare * Double(present) || dates.count > 20 * best.others.count
         guard areMost, dates.count > Self.mostDatesAsCategories else { return nil }
         let kind = best.hasDate == true ? "date" : "time"

@@ -1,8 +1,8 @@
 // Decides which lines without any value are rows of a table. Any thread may use it.
 
-/// The lines without any value that count as rows, with all their values missing.
+/// Which lines without any value count as rows. All values of such a row are missing.
 enum EmptyRows {
-    /// No such line, as in training.
+    /// None of them count. This is used for training.
     case skipped
     /// Lines such as `,,`.
     case withSeparator
@@ -17,8 +17,8 @@ enum EmptyRows {
             && line.allSatisfy { $0 == UInt8(ascii: "\r") || $0 == UInt8(ascii: "\n") }
     }
 
-    /// The end of the last row in `rows` that has a value, and a note on the empty rows below it. Spreadsheets write
-    /// those for cells that are only formatted.
+    /// Finds the end of the last row that has a value, and returns it with a note on the empty rows after it.
+    /// Spreadsheets write such rows for cells that have formatting but no content.
     static func trimming(
         _ rows: Range<Int>, of text: UnsafeBufferPointer<UInt8>, separator: UInt8
     ) -> (end: Int, note: String?) {

@@ -22,7 +22,7 @@ struct FieldTally {
         var odd: Sample?
         /// The first number that is not plain (digits, a sign, a decimal mark and an exponent), and its value.
         var written: (sample: Sample, value: Double)?
-        /// The number of percentages and of other numbers except 0, and the first of each.
+        /// How many fields are percentages, and how many are other nonzero numbers.
         var (percents, others) = (0, 0)
         var (firstPercent, firstOther): (Sample?, Sample?)
         /// The first number of each currency.
@@ -132,14 +132,14 @@ struct FieldTally {
     // MARK: Verdict
 
     enum Verdict {
-        /// Numbers with this decimal mark. The note shows how one of them is read.
+        /// The column is numeric, with this decimal mark. The note shows the user how one field is read.
         case numbers(DecimalMark, note: String)
         case categories
         case mistake(CSVFault)
     }
 
-    /// Decides whether the column has numbers or categories, or a mistake. `usual` is the decimal mark of the file; nil
-    /// if it is unknown.
+    /// Decides whether the column is numeric, is categorical, or has an error. `usual` is the decimal mark of the file;
+    /// nil if it is unknown.
     func verdict(column: String, usual: DecimalMark?) -> Verdict {
         if present == 0 { return .categories }
         let readings = [DecimalMark.point: point, .comma: comma]
@@ -205,6 +205,6 @@ struct FieldTally {
 }
 
 extension Double {
-    /// For messages: `1036`, `1.036`.
+    /// The number as short text for messages, such as `1036` or `1.036`.
     fileprivate var written: String { self == rounded() && magnitude < 1e15 ? "\(Int(self))" : "\(self)" }
 }

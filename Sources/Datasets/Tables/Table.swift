@@ -23,7 +23,8 @@ internal import Platform
         if form.hasBlankRuns {
             copy = unsafe try BlankRuns(file)
         } else if form.hasDoubleColons, unsafe Self.hasSingleColon(file) {
-            // Parsers split at every colon, so a single one would shift the fields after it.
+            // The parsers split at every colon, so a single colon inside a field would shift the later fields. Replace
+            // `::` with tabs instead.
             copy = unsafe try BlankRuns(doubleColonsIn: file)
         }
         let whole = unsafe copy?.text ?? file
@@ -57,8 +58,8 @@ internal import Platform
         self.copy = copy
     }
 
-    /// Returns what `read` makes of a file's text. If the text is not UTF-8, calls `read` again with the text converted
-    /// from Windows-1252, in which older Windows programs save it, and returns a note on that.
+    /// Calls `read` on a file's text and returns its result. If the text is not UTF-8, it converts the text from
+    /// Windows-1252, which older Windows programs use, and tries again. It then also returns a note for the user.
     static func decoding<Result>(
         _ file: UnsafeBufferPointer<UInt8>, _ read: (UnsafeBufferPointer<UInt8>) throws(InputError) -> Result
     ) throws(InputError) -> (result: Result, notes: [String]) {
@@ -86,7 +87,7 @@ internal import Platform
         return (chunks, room)
     }
 
-    /// The later lines that equal the line of names, as in files that were joined.
+    /// The lines that repeat the header, as happens when files are concatenated.
     func repeatedHeaders(in chunks: [CSVChunk]) -> [Range<Int>] {
         func content(_ line: Range<Int>) -> Slice<UnsafeBufferPointer<UInt8>> {
             var bytes = unsafe text[line]
@@ -116,15 +117,15 @@ internal import Platform
         return found.flatMap(\.self)
     }
 
-    /// The decimal mark that the first numbers of one column show; see `TableForm.decimal`.
+    /// Detects the decimal mark from the first numbers of one column; see `TableForm.decimal`.
     func decimal(ofColumn column: Int) -> (mark: DecimalMark?, isDoubtful: Bool) {
         let found = unsafe TableForm.decimal(
             in: text, form.sample, form.syntax.separator, onlyField: column * form.fieldsPerColumn)
         return (found.mark, found.isDoubtful)
     }
 
-    /// The index of the column `wanted`. Spreadsheets and people change the case of names, so it counts only if several
-    /// names match.
+    /// The index of the column named `wanted`. Case is ignored unless several names match, because spreadsheets and
+    /// people change it.
     static func column(_ wanted: String, among names: [String]) -> Int? {
         if let k = names.firstIndex(of: wanted) ?? names.firstIndex(of: wanted.withoutMargins) { return k }
         let alike = names.indices.filter { names[$0].lowercased() == wanted.withoutMargins.lowercased() }
@@ -134,7 +135,7 @@ internal import Platform
     /// Whether the text has a colon that is not part of `::`, as in `Alien: Resurrection` or `12:30:00`.
     private static func hasSingleColon(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
         guard let bytes = text.baseAddress, text.count > 2 else { return false }
-        // Without branches, so that the compiler vectorises the loop.
+        // This has no branches, so that the compiler vectorises the loop.
         func colon(_ k: Int) -> UInt8 { unsafe bytes[k] == UInt8(ascii: ":") ? 1 : 0 }
         let found = Blocks.map(of: text.count - 2, length: 1 << 20) { block in
             var found: UInt8 = 0

@@ -17,7 +17,7 @@ struct TableForm {
     /// Notes for the user on how numbers are read.
     private(set) var notes: [String] = []
 
-    /// The step from one column to the next, in the fields that a parser sees.
+    /// How many parsed fields make up one column: 2 if `::` is the separator, otherwise 1.
     var fieldsPerColumn: Int { hasDoubleColons ? 2 : 1 }
 
     init(_ text: UnsafeBufferPointer<UInt8>, name: String, options: TableOptions) throws(InputError) {
@@ -64,7 +64,8 @@ struct TableForm {
         }
     }
 
-    /// An example such as `1.036` if every point in the first numbers could separate thousands; otherwise nil.
+    /// If every point in the first numbers could be a thousands separator, returns an example such as `1.036`;
+    /// otherwise nil.
     private static func possibleThousands(in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample) -> String? {
         var example: String?
         for line in sample.lines.prefix(200) where unsafe text[line.range].contains(UInt8(ascii: ".")) {
@@ -94,10 +95,10 @@ struct TableForm {
         return count
     }
 
-    /// The decimal mark of the numbers in the first lines, and whether these lines determine it.
+    /// Detects the decimal mark from the numbers in the first lines.
     ///
-    /// The mark is nil if both marks occur, or if all numbers with a comma are ambiguous, such as 1,036. But if commas
-    /// separate the fields, the mark is a point in these cases. Either way the result is doubtful.
+    /// The result is doubtful if both marks occur, or if all numbers with a comma are ambiguous, such as 1,036. The
+    /// mark is then a point if commas separate the fields, and otherwise nil.
     static func decimal(
         in text: UnsafeBufferPointer<UInt8>, _ sample: TextSample, _ separator: UInt8, onlyField: Int? = nil
     ) -> (mark: DecimalMark?, isKnown: Bool, isDoubtful: Bool) {

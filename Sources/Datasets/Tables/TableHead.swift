@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// The lines above and below the rows of a table.
+/// Finds the header, titles and comments around the rows of a table.
 @safe struct TableHead {
     /// The names of the columns, some of which may be empty; nil if the table has none.
     private(set) var names: [String]?
@@ -10,8 +10,7 @@ internal import Platform
     private(set) var areNamesInComment = false
     /// Where the rows begin in the text.
     private(set) var dataStart = 0
-    /// The first number among the fields of the first line; nil if there is none. A line with a number has no column
-    /// names.
+    /// The first field of the first line that is a number; nil if there is none. A line with a number is not a header.
     private(set) var number: String?
     /// The fields of the first line, whether they are names or data.
     private(set) var firstFields: [String] = []
@@ -27,7 +26,7 @@ internal import Platform
     private let fieldsPerColumn: Int
     /// The first lines of the text that have any value.
     private let lines: [TextSample.Line]
-    /// The number of `lines` that may be above the table: any comments, and a few titles.
+    /// How many of `lines` may precede the table: any comments, and a few titles.
     private let mostLinesAbove: Int
 
     /// Examines the first lines of the text, of which at least one has a value.
@@ -48,7 +47,7 @@ internal import Platform
                 k += 1
                 continue
             }
-            // The reader reports what is wrong with such a line.
+            // Stop at a malformed line. The reader will report the error.
             guard let fields = try? self.fields(of: lines[k]) else { break }
             if isTightComment(k, fields) {
                 comment = commentNames(lines[k])
@@ -63,7 +62,8 @@ internal import Platform
                 takeNames(lackingOne: fields, at: k)
                 return
             }
-            // The line has column names, or is a row with the wrong number of fields. The reader reports it.
+            // A line with several values is not a title. It is a header or a row with the wrong number of fields, which
+            // the reader will report.
             if !isSingle { break }
             notes.append("line \(line(lines[k])) is left out: \(TextLines.shown(fields.joined())) is not a row")
             k += 1
@@ -86,22 +86,22 @@ internal import Platform
         if fieldCount > 1, names?.last?.isEmpty ?? true { hasEmptyEnd = endsWithSeparator() }
     }
 
-    /// Makes the rows begin at the lines without values that are directly above the first values. Below a title,
-    /// such lines are only a margin.
+    /// Counts empty lines directly above the first values as rows. If they follow a title, they are only a margin and
+    /// stay excluded.
     mutating func includeEmptyRows(of sample: TextSample) {
         guard names != nil || notes.isEmpty else { return }
         let above = sample.lines.prefix { $0.range.lowerBound < dataStart }
         if let first = above.reversed().prefix(while: \.isBare).last { dataStart = first.range.lowerBound }
     }
 
-    /// The names without white space around them, except where only that tells two apart.
+    /// Trims the white space around each name, unless two names would then become equal.
     private static func trimming(_ names: [String]) -> [String] {
         let counts = Dictionary(names.map { ($0.withoutMargins, 1) }, uniquingKeysWith: +)
         return names.map { counts[$0.withoutMargins] == 1 ? $0.withoutMargins : $0 }
     }
 
-    /// Whether line `k` is a comment without a blank after its mark. It may also be a header such as `#id,weight`, or a
-    /// row such as `#ff0000,1`.
+    /// Whether line `k` is a comment with no space after its `#` or `%`. Such a line could also be a header such as
+    /// `#id,weight`, or a row such as `#ff0000,1`.
     private func isTightComment(_ k: Int, _ fields: [String]) -> Bool {
         guard lines[k].isComment else { return false }
         guard fields.count == fieldCount || fields.count == fieldCount - 1 else { return true }
@@ -123,7 +123,8 @@ internal import Platform
         let rows = lines[(k + 1)...].filter { !$0.isComment }.prefix(200)
         let firsts = rows.compactMap { try? self.fields(of: $0)[0] }
         let areDistinct = Set(firsts).count == firsts.count
-        // Row numbers have gaps after filtering. R quotes them, unlike other numbers.
+        // R's row numbers have gaps after filtering. They can still be recognised, because R quotes them, unlike other
+        // numbers.
         let areRowNumbers =
             firsts.enumerated().allSatisfy { $1 == "\($0 + 1)" }
             || rows.allSatisfy { unsafe text[$0.range.lowerBound] == UInt8(ascii: "\"") }
@@ -141,7 +142,7 @@ internal import Platform
             unsafe text[line].last { $0 == syntax.separator || !isSpace($0) } == syntax.separator
         }
         guard lines.allSatisfy({ $0.range.lowerBound < dataStart || ends($0.range) }) else { return false }
-        // A column with many gaps may have its first value far below the first lines.
+        // Check the whole text, because a mostly empty last column may have its first value far below the first lines.
         var start = dataStart
         var separators = 0
         var isQuoted = false
@@ -199,7 +200,7 @@ internal import Platform
 
     /// Returns the index of the header line if titles of the table or of column groups precede it; otherwise 0.
     ///
-    /// Titles do not fill all columns. The header does, and has no numbers.
+    /// A title leaves some columns empty. The header fills all of them, and has no numbers.
     private mutating func skipTitles() -> Int {
         var titles: [(line: Int, words: [String])] = []
         for k in lines.indices.dropLast(2).prefix(mostLinesAbove) where unsafe !lines[k].isRemark(in: text) {
@@ -245,7 +246,8 @@ internal import Platform
         if number == nil {
             if next.contains(where: isNumber) { return true }
             let rows = lines.prefix(200).compactMap(row)
-            // A column of check boxes has only its own name or nothing, so it does not count.
+            // Count the fields of the first line that recur in their column. Skip check-box columns, whose values are
+            // either the column's name or empty.
             let recurring = first.indices.count { k in
                 let values = Set(rows.map { $0[k] }).subtracting([""])
                 return values.count > 1 && values.contains(first[k])
@@ -270,8 +272,8 @@ internal import Platform
         return false
     }
 
-    /// Whether the fields below the column names are units, such as `[kg]`. Each must be empty, a dash, or a text in a
-    /// column that has a number in the next line. Texts must be short, unless several fields are empty.
+    /// Whether the fields below the column names are units, such as `[kg]`. Each must be empty, a dash, or a string
+    /// above a number. The strings must be short, unless several fields are empty.
     private func areUnits(_ units: [String], above row: [String]) -> Bool {
         let fits = units.count == row.count || options.allowsExtraFields && units.count < row.count
         guard fits, units.contains(where: { !$0.isEmpty }) else { return false }
@@ -294,7 +296,7 @@ extension TextSample.Line {
         guard isComment else { return false }
         let mark = unsafe text[range].first { !isSpace($0) }
         let rest = unsafe text[range].drop { isSpace($0) || $0 == mark }
-        // `# height,weight`, but not `#id,weight`.
+        // A space after the mark makes it a comment: `# height,weight` is one, but `#id,weight` is not.
         return unsafe rest.startIndex > range.lowerBound && isSpace(text[rest.startIndex - 1])
     }
 }
@@ -330,7 +332,8 @@ extension TableHead {
         return (text.count, nil)
     }
 
-    /// Whether an earlier row has the first field `word`. A word such as `sum` is then a category.
+    /// Whether an earlier row also begins with `word`. If so, a word such as `sum` is a category and does not mark a
+    /// line of totals.
     private func beginsRow(_ word: String, before end: Int) -> Bool {
         let pattern = Array(word.utf8) + [syntax.separator]
         return (dataStart..<end).contains {

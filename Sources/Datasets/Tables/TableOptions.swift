@@ -1,4 +1,4 @@
-// Describes what a format and its user say about a table. Any thread may use it.
+// Holds the options for parsing a table, which come from the file format and from the user. Any thread may use it.
 
 /// What is known about a table before it is read. `Table` detects the rest.
 struct TableOptions {
@@ -14,14 +14,16 @@ struct TableOptions {
     var decimal: DecimalMark?
     /// Additional fields that mean a missing value.
     var missing: [String] = []
-    /// Whether lines without values are rows, except at the end, so that line k of predictions belongs to row k.
+    /// Whether lines without values count as rows, so that line k of the predictions belongs to row k. Empty lines at
+    /// the end never count.
     var keepsEmptyRows = false
 
     // MARK: Set by the format
 
     /// The number of lines at the top that the format has already read.
     var linesAbove = 0
-    /// Whether each row has at least two values. A line with one text is then a title, and a table has a separator.
+    /// Whether each row has at least two values. If so, the table must have a separator, and a line with a single
+    /// string is a title.
     var needsSeveralValues = false
     /// Whether rows may have more fields than there are names.
     var allowsExtraFields = false

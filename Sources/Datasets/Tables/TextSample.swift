@@ -59,7 +59,7 @@ struct TextSample {
             if byte == UInt8(ascii: "\n") { break }
             k += 1
             if byte > UInt8(ascii: "|") || byte & 0xDF >= 0x41 && byte != UInt8(ascii: "|") {
-                // Letters come first, since most bytes of a text are letters.
+                // Test for letters first, because most bytes of a text are letters.
                 (beginsField, line.isBare) = (false, false)
                 continue
             }
@@ -85,7 +85,7 @@ struct TextSample {
         return line
     }
 
-    /// Removes the last line if it reaches `end`, where the text was cut. It stays if it is the only row.
+    /// Removes the last line if it reaches `end`, where the text was cut off, unless it is the only row.
     mutating func removeLine(endingAt end: Int) {
         guard lines.last?.range.upperBound == end, lines.dropLast().contains(where: { !$0.isBare && !$0.isComment })
         else { return }
@@ -149,7 +149,8 @@ struct TextSample {
         return false
     }
 
-    /// The first separator other than a colon that the last row has, for rows with different numbers of fields.
+    /// The first separator, other than a colon, that occurs in the last row. It is the fallback if rows have different
+    /// numbers of fields.
     var separatorOfLastRow: FieldSeparator? {
         guard let last = rows.last else { return nil }
         return FieldSeparator.allCases.first { $0 != .colon && last.counts[$0.rawValue] > 0 }
@@ -178,7 +179,8 @@ struct TextSample {
         }
     }
 
-    /// Blanks, if they split most rows into equally many numbers. The reader then names the line that has another count.
+    /// Returns blanks as the separator if they split most rows into the same number of numeric fields. The reader then
+    /// reports any line that differs.
     private static func blanksBetweenNumbers(_ rows: [Line], _ text: UnsafeBufferPointer<UInt8>)
         -> (separator: FieldSeparator, fields: Int)?
     {

@@ -1,14 +1,14 @@
 // Parses dates and times of day, as ISO 8601 and spreadsheets write them. Any thread may use it.
 
-/// Such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `20240229T130500`, `29.02.2024`, `29-Feb-24`,
-/// `February 29, 2024`, `2/29/24 1:05 PM` or `13:05`. A month such as `2024-02` stands for its first day.
+/// A date or a time of day, such as `2024-02-29`, `2024-02-29T13:05:00+01:00`, `20240229T130500`, `29.02.2024`,
+/// `29-Feb-24`, `February 29, 2024`, `2/29/24 1:05 PM` or `13:05`. A month such as `2024-02` stands for its first day.
 struct WrittenDate {
     /// Days since 1970 began, or since midnight. A time without a zone counts as UTC.
     private(set) var days = 0.0
     private(set) var hasDate = false
     private var rest: ArraySlice<UInt8>
 
-    /// `isDayFirst` decides dates such as `1/2/2024`.
+    /// `isDayFirst` says how to read ambiguous dates such as `1/2/2024`.
     init?(_ text: [UInt8], isDayFirst: Bool) {
         rest = text[...]
         if !text.prefix(3).contains(UInt8(ascii: ":")) {
@@ -49,7 +49,7 @@ struct WrittenDate {
         if let day = takeMonthAndYear(), rest.isEmpty { return day }
         rest = whole
         let year = take(digits: 4...4)
-        // Without a time, eight digits are a number.
+        // Eight digits count as a date only if a time follows. Otherwise they are a number.
         if let year, rest.dropFirst(4).first == UInt8(ascii: "T"), let both = take(digits: 4...4) {
             return Self.day(year, both / 100, both % 100)
         }
@@ -57,7 +57,7 @@ struct WrittenDate {
             let second = take(digits: 1...2), take(mark)
         else { return nil }
         if let year { return take(digits: 1...2).flatMap { Self.day(year, second, $0) } }
-        // In other forms, a short year would make dates of versions and codes, such as 1.2.10.
+        // Allow a two-digit year only in these forms. Otherwise version numbers such as 1.2.10 would be read as dates.
         let mayBeShort = mark == "/" || mark == "." && whole.count - rest.count == "29.02.".utf8.count
         guard let written = take(digits: 4...4) ?? (mayBeShort ? take(digits: 2...2) : nil) else { return nil }
         let last = Self.year(written)
@@ -67,7 +67,7 @@ struct WrittenDate {
     private static let months = "january february march april may june july august september october november december"
         .split(separator: " ").map { Array($0.utf8) }
 
-    /// The month's name is English. Codes such as `DEC-1-1001` and ranges such as `May 1-15` are no dates.
+    /// Parses a date with an English month name. IDs such as `DEC-1-1001` and ranges such as `May 1-15` are rejected.
     private mutating func takeDateWithName() -> Int? {
         if let day = take(digits: 1...2) {
             let mark = ["-", " "].first { take($0) } ?? ""
@@ -80,7 +80,8 @@ struct WrittenDate {
         return takeYear(mayBeShort: false).flatMap { Self.day($0, month, day) }
     }
 
-    /// `2024-02`, `2024/02`, `02/2024`, `Feb 2024` or `Feb-2024`. `Feb-24` may also be a day.
+    /// Parses a month such as `2024-02`, `2024/02`, `02/2024`, `Feb 2024` or `Feb-2024`. It rejects `Feb-24`, which
+    /// could also be a day.
     private mutating func takeMonthAndYear() -> Int? {
         let whole = rest
         if let year = takeYear(mayBeShort: false) {
@@ -109,7 +110,7 @@ struct WrittenDate {
     private static func year(_ written: Int) -> Int { written + (written < 69 ? 2000 : written < 100 ? 1900 : 0) }
 
     private static func day(_ year: Int, _ month: Int, _ day: Int) -> Int? {
-        // In years that begin with March, the leap day comes last.
+        // Count years from March, so that the leap day comes last.
         func start(_ month: Int) -> Int {
             let (y, m) = month > 2 ? (year, month - 3) : (year - 1, month + 9)
             let leapDays = y / 4 - y / 100 + y / 400
@@ -134,7 +135,7 @@ struct WrittenDate {
         return Double(3_600 * hour + 60 * minute + second) + fraction
     }
 
-    /// In seconds.
+    /// Parses a time zone, and returns its offset in seconds.
     private mutating func takeZone() -> Int? {
         if rest.isEmpty || take("Z") || take("UTC") { return 0 }
         guard let sign = take("+") ? 1 : take("-") ? -1 : nil, let hours = take(digits: 2...2, upTo: 14) else {

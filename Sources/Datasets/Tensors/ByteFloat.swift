@@ -24,7 +24,7 @@ package struct ByteFloat: Sendable {
         largest = magnitudes[largestCode]
     }
 
-    /// The codes of the nearest finite values. Ties go to the even code.
+    /// Returns the code of the nearest finite value for each float. Ties go to the even code.
     package func codes(of floats: Span<Float>) -> [UInt8] {
         var codes = [UInt8](repeating: 0, count: floats.count)
         for i in floats.indices {

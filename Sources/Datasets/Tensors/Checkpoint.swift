@@ -3,7 +3,7 @@
 internal import FoundationEssentials
 package import Platform
 
-/// Tensors as they are published: a file, an `index.json` with its shards, or a folder that has one of these.
+/// A model checkpoint: a single file, an `index.json` with its shards, or a folder that contains one of these.
 package final class Checkpoint {
     /// The path of the file or the index, or `standard input`, for messages.
     package let name: String
@@ -14,10 +14,10 @@ package final class Checkpoint {
     /// See `TensorFile.otherMembers`.
     package private(set) var otherMembers: [String] = []
     package private(set) var layout = CheckpointLayout()
-    /// The file, if it is just one vector of float32.
+    /// The file, if the checkpoint is just one vector of float32; otherwise nil.
     package var vector: TensorFile? { pathOfTensor.isEmpty && open?.file.isVector == true ? open?.file : nil }
 
-    /// Empty without an index.
+    /// The path of the shard that holds each tensor; empty if there is no index.
     private var pathOfTensor: [String: String] = [:]
     /// Only one file is open at a time, because a checkpoint may have hundreds.
     private var open: (path: String, file: TensorFile)?
@@ -52,7 +52,7 @@ package final class Checkpoint {
         return file
     }
 
-    /// The index or the only safetensors file in a folder. Any other path stays as it is.
+    /// For a folder, returns its index or its only safetensors file. Returns any other path unchanged.
     private static func mainFile(of path: String) throws(InputError) -> String {
         guard path != "-", !path.isEmpty, let names = try? FileManager.default.contentsOfDirectory(atPath: path)
         else { return path }
@@ -67,7 +67,7 @@ package final class Checkpoint {
     }
 
     private static func index(in file: FileBytes) -> ShardIndex? {
-        // The indices of the largest published models have about 20 MB.
+        // The limit is generous: the index files of the largest published models have about 20 MB.
         guard unsafe file.buffer.count < 100_000_000,
             unsafe file.buffer.first(where: { !" \t\r\n".utf8.contains($0) }) == UInt8(ascii: "{")
         else { return nil }

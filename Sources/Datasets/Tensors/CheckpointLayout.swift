@@ -3,15 +3,15 @@
 internal import FoundationEssentials
 package import Platform
 
-/// All that a checkpoint has besides its tensors: the metadata of its files, and which file has which tensor.
+/// The structure of a checkpoint: the metadata of its files, and which file holds which tensor.
 package struct CheckpointLayout: Codable, Sendable, Equatable {
     package struct Shard: Codable, Sendable, Equatable {
         package var metadata: [String: String]
-        /// The names of the tensors. The first shard also has all tensors that no shard names.
+        /// The names of the shard's tensors. Tensors that no shard lists go to the first shard.
         var tensors: [String] = []
     }
 
-    /// At least one.
+    /// The files of the checkpoint. There is at least one.
     package internal(set) var shards = [Shard(metadata: [:])]
     /// The metadata of the index.
     var index: [String: JSONValue]?
@@ -32,12 +32,12 @@ package struct CheckpointLayout: Codable, Sendable, Equatable {
     /// The layout as JSON. The same layout gives the same bytes.
     package func bytes() throws -> [UInt8] { try Self.json(self, formatting: []) }
 
-    /// The metadata of all shards, for a single file with all tensors. For each key, the first shard decides.
+    /// The metadata of all shards, merged for a single file. If shards disagree on a key, the first one wins.
     package var mergedMetadata: [String: String] {
         shards.reduce(into: [:]) { $0.merge($1.metadata) { first, _ in first } }
     }
 
-    /// The number of the shard of each of `names`.
+    /// Returns the index of the shard that holds each of `names`.
     package func shardNumbers(of names: [String]) -> [Int] {
         let pairs = shards.enumerated().flatMap { number, shard in shard.tensors.map { ($0, number) } }
         let numbers = Dictionary(pairs) { first, _ in first }

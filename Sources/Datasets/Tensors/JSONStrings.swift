@@ -3,12 +3,12 @@
 internal import FoundationEssentials
 internal import Platform
 
-/// The parts of JSON that grow with a model's names, which Foundation would handle on one thread.
+/// Handles long strings and long lists of strings in JSON on all cores. Foundation would use only one thread.
 enum JSONStrings {
     static var quote: UInt8 { UInt8(ascii: "\"") }
     private static var backslash: UInt8 { UInt8(ascii: "\\") }
 
-    /// The places of the opening and the closing quote of each string.
+    /// The offsets of the opening and the closing quote of each string.
     static func quotes(in json: [UInt8]) -> [Int] {
         Blocks.indices(of: json.count) { place in
             guard json[place] == quote else { return false }
@@ -24,7 +24,7 @@ enum JSONStrings {
         return (0..<quotes.count / 2).map { quotes[2 * $0] + 1..<quotes[2 * $0 + 1] }
     }
 
-    /// The text with ascending ranges replaced. Each replacement comes in pieces.
+    /// Returns the JSON with each of the ascending `ranges` replaced. Each replacement is given as a list of pieces.
     static func replacing(_ ranges: [Range<Int>], in json: [UInt8], with replacements: [[[UInt8]]]) -> [UInt8] {
         var parts: [[UInt8]] = []
         var copied = 0
@@ -40,7 +40,7 @@ enum JSONStrings {
 
     static func needsEscape(_ byte: UInt8) -> Bool { byte < 0x20 || byte == quote || byte == backslash }
 
-    /// Appends the bytes of a string as Foundation writes them, without the quotes.
+    /// Appends a string, escaped as Foundation would escape it, without the quotes.
     static func append(_ text: UnsafeBufferPointer<UInt8>, to bytes: inout [UInt8]) {
         guard unsafe text.contains(where: needsEscape) else { return unsafe bytes.append(contentsOf: text) }
         for k in text.indices {
@@ -49,7 +49,7 @@ enum JSONStrings {
         }
     }
 
-    /// The same for a long string, in pieces.
+    /// Escapes a long string in parallel, and returns the result in pieces.
     static func escaped(_ string: String) -> [[UInt8]] {
         var string = string
         return string.withUTF8 { text in
@@ -76,14 +76,15 @@ enum JSONStrings {
 
     // MARK: Reading
 
-    /// The string with these bytes between its quotes; nil if they are not valid.
+    /// Unescapes the bytes between the quotes of a string; nil if they are not valid.
     static func decoded(_ content: UnsafeBufferPointer<UInt8>) -> String? {
         guard let text = unsafe String(validating: content, as: UTF8.self) else { return nil }
         guard unsafe content.contains(where: needsEscape) else { return text }
         return try? JSONDecoder().decode(String.self, from: Data("\"\(text)\"".utf8))
     }
 
-    /// The same for a long string of lines. It is cut before some newlines, where no character or escape is divided.
+    /// Unescapes a long multi-line string in parallel. It splits the string at newlines, so that no character or escape
+    /// is divided.
     static func decodedLines(_ content: Range<Int>, in json: [UInt8]) -> String? {
         unsafe json.withUnsafeBufferPointer { json in
             let newlines = stride(from: content.lowerBound, to: content.upperBound, by: Blocks.usualLength).compactMap {

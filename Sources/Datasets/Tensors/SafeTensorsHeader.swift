@@ -140,8 +140,8 @@ private struct Content: Codable {
     }
 }
 
-// The metadata of a model of ratings have the names of all users and items. Foundation converts an outline, in which a
-// marker stands for each long text.
+// The metadata of a ratings model holds the names of all users and items, which Foundation converts slowly. So it gets
+// only an outline, in which each long string is replaced by a marker.
 extension Content {
     private static let longBytes = 1 << 16
 
@@ -158,7 +158,8 @@ extension Content {
         return try Array(encoder.encode(self))
     }
 
-    /// The same bytes as `json()`; nil if there is no long text, or if another text equals a marker.
+    /// Returns the same bytes as `json()`, using all cores. Returns nil if there is no long string, or if another
+    /// string equals a marker.
     func jsonOnAllCores() throws -> [UInt8]? {
         var outline = self
         var texts: [[UInt8]: String] = [:]
@@ -174,7 +175,8 @@ extension Content {
         return JSONStrings.replacing(found.map(\.0), in: json, with: found.map { JSONStrings.escaped($0.1) })
     }
 
-    /// The content of a JSON text, and its outline; nil unless there are long texts, and all are values of the metadata.
+    /// Decodes a JSON text on all cores, and also returns its outline. Returns nil if it has no long string, or has one
+    /// outside the values of the metadata.
     static func decodingOnAllCores(_ json: [UInt8]) -> (Content, [UInt8])? {
         let long = JSONStrings.contents(in: json).filter { $0.count > longBytes }
         if long.isEmpty { return nil }

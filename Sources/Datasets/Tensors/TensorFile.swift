@@ -10,14 +10,14 @@ package final class TensorFile {
     /// The tensors in the order of the file. The only tensor of an NPY or raw file has the name of the file, without
     /// folder and extension.
     package private(set) var tensors: [StoredTensor] = []
-    /// The members of an NPZ file that are not arrays of real numbers, such as texts.
+    /// The members of an NPZ file that are not arrays of real numbers, such as strings.
     package private(set) var otherMembers: [String] = []
     /// Whether the file is just one vector of float32: raw, or as NPY.
     package private(set) var isVector = false
     /// Whether the file has numbers without a header.
     package private(set) var isRaw = false
 
-    /// The texts that the header of a safetensors file has besides its tensors.
+    /// The metadata strings in the header of a safetensors file.
     package private(set) var metadata: [String: String] = [:]
 
     private let file: FileBytes
@@ -49,7 +49,8 @@ package final class TensorFile {
         let head = unsafe Array(file.buffer.prefix(512))
         let ends = unsafe head + file.buffer.dropFirst(512).suffix(1)
         let format = path.lowercased().hasSuffix(".f32") ? nil : BinaryFormat.name(of: ends[...])
-        // The name counts only if the bytes show no format. The error then says what the promised format lacks.
+        // Trust the file extension only if the bytes match no known format. The error then says why the file is not
+        // valid in that format.
         func isNamed(_ suffix: String) -> Bool { format == nil && path.hasSuffix(suffix) }
         if head.starts(with: NPYHeader.magic) || isNamed(".npy") {
             try listArray(named: stem)
@@ -122,7 +123,8 @@ package final class TensorFile {
             do {
                 header = try NPYHeader(name: place(of: array), ByteReader(archive), aliases: TensorType.numPyAliasSizes)
             } catch {
-                // Errors of the zip file itself have another place.
+                // Rethrow errors of the zip file itself. An error about this member only means that it is not a numeric
+                // array.
                 guard error.place == place(of: array) else { throw error }
                 otherMembers.append(array)
                 continue
@@ -137,7 +139,7 @@ package final class TensorFile {
         self.zip = zip
     }
 
-    /// The place of a tensor in errors.
+    /// How error messages refer to a tensor.
     package func place(of tensor: String) -> String {
         isVector ? name : "\(name), tensor \"\(tensor)\""
     }
@@ -233,7 +235,7 @@ package final class TensorFile {
         _ tensor: StoredTensor, _ place: Place, from source: UnsafeRawPointer, into target: UnsafeMutableRawPointer
     ) {
         func copy<Word: FixedWidthInteger & BitwiseCopyable>(_: Word.Type) {
-            // Row-major elements are in the order of a single axis.
+            // Row-major elements need no reordering, so treat them as a single axis.
             let shape = place.isColumnMajor && !tensor.shape.isEmpty ? tensor.shape : [tensor.count]
             let (size, length) = (MemoryLayout<Word>.size, shape[shape.count - 1])
             let rows = tensor.count / length

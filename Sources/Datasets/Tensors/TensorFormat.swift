@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// A format in which tensors are written. The raw value is the end of the file's name.
+/// A format in which tensors are written. The raw value is the file extension.
 package enum TensorFormat: String, CaseIterable, Sendable {
     case npy = ".npy"
     case safetensors = ".safetensors"

@@ -13,7 +13,7 @@ package struct TensorType: Hashable, Sendable, CustomStringConvertible {
     package init(_ name: String) { description = name }
 
     /// The types that `NumberType` lacks, by their codes in NPY files. NumPy has no bfloat16, and saves it as two
-    /// anonymous bytes. One anonymous byte may be any of several types of 8 bits, so it stays a byte.
+    /// untyped bytes. A single untyped byte could be any of several 8-bit types, so it is read as a byte.
     private static let numPyAliases = [
         "<V2": "BF16", "|V2": "BF16", "<V1": "U8", "|V1": "U8", "<f1": "F8_E5M2", "|f1": "F8_E5M2", "<c8": "C64",
     ]

@@ -7,12 +7,13 @@ struct NPYHeader {
     let shape: [Int]
     let type: NumberType
     let isColumnMajor: Bool
-    /// The key of `aliases` that the file has as its type, if any. `type` then has only the size of the elements.
+    /// The file's type code if it is one of `aliases`; otherwise nil. For an alias, only the element size in `type` is
+    /// meaningful.
     let alias: String?
 
     static let magic: [UInt8] = [0x93] + Array("NUMPY".utf8)
 
-    /// `aliases` has the sizes of further types to accept, by their codes such as `<V2`.
+    /// `aliases` lists additional types to accept. It maps their NumPy codes, such as `<V2`, to their sizes in bytes.
     init(name: String, _ bytes: ByteReader, aliases: [String: Int] = [:]) throws(InputError) {
         let start = try bytes.header(8)
         guard start.starts(with: Self.magic), start.count == 8 else {

@@ -11,7 +11,7 @@ struct NumberArray {
     let type: NumberType
     /// The numbers in row-major order. NaN stays as in the file.
     let values: DenseValues
-    /// The remainders of labels that Double does not hold.
+    /// For integer labels that a Double cannot hold exactly, their differences from the nearest Double.
     let remainders: [LabelRemainder]
 
     var rowCount: Int { shape[0] }
@@ -43,7 +43,8 @@ struct NumberArray {
         return NumberArray(name: name, shape: shape, type: type, values: values, remainders: bytes.remainders)
     }
 
-    /// The numbers as labels of the `rowCount` rows of file `rows`. Throws if there is not one number for each row.
+    /// Converts the numbers to labels for the `rowCount` rows of the file named `rows`. Throws unless there is exactly
+    /// one number per row.
     func labels(ofRows rowCount: Int, in rows: String) throws(InputError) -> LabelPages {
         if columnCount != 1 {
             throw InputError(
@@ -64,8 +65,8 @@ struct NumberArray {
         Blocks.forEach(of: rowCount, length: Blocks.shortLength) { rows in
             for row in rows {
                 let value = unsafe numbers[row]
-                // A narrow float becomes its shortest decimal, so that it equals the same label in other files: 0.1, not
-                // 0.10000000149.
+                // Convert a Float through its shortest decimal form, so that it equals the same label in other files:
+                // 0.1, not 0.10000000149.
                 unsafe target[row] = isNarrow && value != value.rounded() ? Double("\(Float(value))")! : value
             }
         }
@@ -159,22 +160,23 @@ private struct Content {
     /// The number of bytes read so far, and how many of them were the header.
     private(set) var count = 0
     private(set) var headerBytes = 0
-    /// Whether the numbers are labels, so that their remainders are kept.
+    /// Whether the numbers are labels. If so, integers beyond 2^53 keep their exact value (see `Label.remainder`).
     var keepsRemainders = false
     private(set) var remainders: [LabelRemainder] = []
     private let decoder: any Decoder
     private let regularFile: (descriptor: Int32, name: String)?
     private let buffer: PageBuffer<UInt8>
 
-    /// `regularFile` is a regular file that has the decoder's bytes, if there is one.
+    /// If the decoder's bytes come unchanged from a regular file, pass it as `regularFile`, so that all cores can read
+    /// it.
     init(_ decoder: any Decoder, regularFile: (descriptor: Int32, name: String)? = nil) throws(InputError) {
         self.decoder = decoder
         self.regularFile = regularFile
-        // The size is a multiple of the size of every type of number.
+        // The buffer's size is a multiple of every element size, so no number is split between two reads.
         buffer = try PageBuffer(count: 256 << 10)
     }
 
-    /// A reader of open data, which must stay open.
+    /// Reads from `input`, which must stay open.
     convenience init(_ input: DataInput) throws(InputError) {
         try self.init(input.decoder, regularFile: input.canBeMapped ? (input.file.descriptor, input.name) : nil)
     }

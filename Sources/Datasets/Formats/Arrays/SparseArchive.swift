@@ -22,7 +22,7 @@ struct SparseArchive {
         while let array = try archive.nextArray() {
             let bytes = try ByteReader(archive)
             if array == "format" {
-                // This array has a single text, which is in its last bytes.
+                // The array holds a single string, which is in its last bytes.
                 let text = String(decoding: try bytes.header(1 << 12).suffix(16).filter { $0 != 0 }, as: UTF8.self)
                 if text.hasSuffix("csr") { continue }
                 throw InputError(
@@ -36,16 +36,17 @@ struct SparseArchive {
         }
     }
 
-    /// The rows with the labels in the NPY or IDX file at `labels`; if that is nil, all labels are 0.
+    /// Reads the matrix as sparse rows. `labels` is the path of an NPY or IDX file; if it is nil, all labels are 0.
     ///
-    /// `fromZero` moves no column. It says how LIBSVM text that is used with the matrix numbers them.
+    /// `fromZero` does not shift any column. It only records whether LIBSVM files that are used with this matrix count
+    /// their features from 0.
     static func read(_ zip: ZipFile, labels path: String?, fromZero: Bool) throws(InputError) -> SparseDataset {
         let archive = try SparseArchive(zip)
         let labels = try path.map { path throws(InputError) in try DenseReader.labels(at: path) }
         return try archive.dataset(labels: labels, fromZero: fromZero)
     }
 
-    /// The whole numbers of an array, each within `range`.
+    /// Reads an array of integers, each of which must be within `range`.
     private func numbers(_ array: String, in range: ClosedRange<Int>) throws(InputError) -> [Int] {
         guard let found = arrays[array] else {
             throw InputError(at: name, found: "no array \(array)", expected: "a file from scipy.sparse.save_npz")

@@ -2,10 +2,11 @@
 
 internal import Platform
 
-/// Reads a column as the names of groups. It need not be a feature, and may have more texts than a feature can.
+/// Reads a column as the names of groups. The column need not be a feature, and may have more distinct values than a
+/// categorical feature can.
 ///
-/// If all fields are numbers, they are compared as numbers, so `7` and `7.0` are one group. Otherwise, and for a column
-/// of `DenseReader.Options.categories`, they are compared as text.
+/// If all fields are numbers, they are compared as numbers, so `7` and `7.0` are one group. Otherwise, or if the column
+/// is listed in `DenseReader.Options.categories`, they are compared as strings.
 struct CSVGroups {
     let layout: CSVLayout
     /// The number of the column, from 0.
@@ -14,7 +15,7 @@ struct CSVGroups {
     /// The distinct fields of a chunk.
     private struct Part {
         let text: Range<Int>
-        /// Nil for a missing value.
+        /// The distinct fields; nil stands for a missing value.
         var fields: [Field?] = []
         /// For each row, its index in `fields`.
         var ofRow: [UInt32] = []
@@ -53,7 +54,8 @@ struct CSVGroups {
                 _ = unsafe cursor.endRecord()
                 if k != column { continue }
                 let key = unsafe NameTable.key(field.text.baseAddress ?? base, field.text.count)
-                // Keys are unique only for valid text, so a field that has the key of another one is checked, too.
+                // Validate each new field. Also validate one that ends in a zero byte, because it has the same key as
+                // the field without that byte.
                 let (number, isNew) = unsafe table.number(key, field.text)
                 if unsafe isNew || field.text.last == 0, let found = unsafe field.fault {
                     throw unsafe CSVFault(

@@ -18,11 +18,11 @@ struct CSVLayout {
     private(set) var features: [Int]
     /// The categories of each feature, if `DenseReader.Options.like` determines them.
     private(set) var categories: [[String]?]
-    /// Whether the day comes first, by the number of each column for which that is known.
+    /// For each date column whose order is known, whether the day comes before the month.
     var isDayFirst: [Int: Bool] = [:]
     /// The columns that have dates or times, here or in the training data.
     var dateColumns: Set<Int> = []
-    /// Columns in which `1005.0` is the code `1005`.
+    /// The columns in which `1005.0` and `1005` are the same category.
     let joiningWholeNumbers: Set<Int>
     /// Columns that may be row numbers: those without a name, or with a name such as `id`.
     let possibleRowNumbers: Set<Int>
@@ -173,15 +173,15 @@ struct CSVLayout {
 
     /// The names for the `count` columns of a file without a header, taken from the training data.
     ///
-    /// Returns nil if the training data have no column names, if they have another number of columns (with or without
-    /// the label), or if the position of the label is unknown.
+    /// Returns nil if the training data have no column names, if their number of columns differs from `count` both with
+    /// and without the label, or if the position of the label is unknown.
     private static func names(like: [DenseColumn], in all: [String]?, count: Int, label: String?, usualLabel: String?)
         -> [String]?
     {
         if let all, all.count == count { return all }
         var sources = groups(like).map(\.source)
         if sources.allSatisfy({ Int($0) != nil }) {
-            // New rows lack the column with the labels, so the columns after it have moved.
+            // This file has no label column, so the columns after it are shifted by one.
             let unlabelled = all?.filter { $0 != usualLabel }
             return label == nil && unlabelled?.count == count ? unlabelled : nil
         }
@@ -193,7 +193,7 @@ struct CSVLayout {
         return sources
     }
 
-    /// The columns of the file that `columns` were made from, with their categories. The indicators of a column are adjacent.
+    /// Maps `columns` back to the file's columns and their categories. The one-hot indicators of a column are adjacent.
     private static func groups(_ columns: [DenseColumn]) -> [(source: String, categories: [String]?)] {
         var groups: [(source: String, categories: [String]?)] = []
         for column in columns {

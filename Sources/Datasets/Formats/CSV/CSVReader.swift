@@ -1,4 +1,5 @@
-// Parses CSV text into columns of numbers and of texts. The reading thread uses it, and has the workers parse the text.
+// Parses CSV text into columns of numbers and of strings. The reading thread uses it, and has the workers parse the
+// text.
 
 internal import Glibc
 internal import Platform
@@ -15,7 +16,8 @@ struct CSVReader {
     let team: WorkerTeam
     let chunkBytes: Int
 
-    /// Returns what `make` makes of the columns, which are only valid during that call, and notes for the user.
+    /// Parses the columns and passes them to `make`, during which they are valid. Returns its result, and notes for the
+    /// user.
     func read<Rows>(
         _ file: UnsafeBufferPointer<UInt8>, _ make: (TableFields) throws(InputError) -> Rows
     ) throws(InputError) -> (rows: Rows, notes: [String]) {
@@ -43,7 +45,7 @@ struct CSVReader {
         var target = unsafe CSVTarget(slots: layout.slots, width: width, values: values.pointer, labels: labels.pointer)
 
         unsafe try parse(table.text, &chunks, layout, target)
-        // A second header makes texts of all named columns. Other tables are spared the search.
+        // A repeated header line would make every named column look non-numeric. Search for one only in that case.
         let named = layout.features.filter { Double(layout.names[$0]) == nil }
         if named.allSatisfy({ column in chunks.contains { $0.textColumns[column] } }),
             case let again = table.repeatedHeaders(in: chunks), !again.isEmpty
@@ -67,7 +69,7 @@ struct CSVReader {
         let text = unsafe rest?.text ?? table.text
         let slots = layout.slots
         if hadLabel && !unlabelled.isEmpty {
-            // The first pass has judged the types of the columns by fields that no longer count.
+            // Parse again, because the first pass inferred the column types from rows that have now been dropped.
             unsafe target = CSVTarget(slots: slots, width: width, values: values.pointer, labels: labels.pointer)
             unsafe try parse(text, &chunks, layout, target)
         }
@@ -78,7 +80,8 @@ struct CSVReader {
         let textColumns = slots.indices.map { column in
             unsafe slots[column] != CSVTarget.ignored && chunks.contains { $0.textColumns[column] }
         }
-        // Each worker gets one table for each column, so that frequent texts are stored only once for each worker.
+        // Use one chunk per worker. Each chunk has its own table of strings per column, so frequent strings are then
+        // stored only once per worker.
         chunks = CSVChunk.joined(chunks, count: team.count)
         var texts: [Int: TextColumn] = [:]
         if textColumns.contains(true) {
@@ -106,8 +109,8 @@ struct CSVReader {
         return (try make(fields), notes + fields.notes)
     }
 
-    /// Returns the text without the records that have no label; nil if all records stay. If every row is needed, it
-    /// removes the label from `layout` instead.
+    /// Handles records without a label. Returns the text without them, or nil if no record is dropped. If every row is
+    /// needed, it removes the label column from `layout` instead.
     private func handle(
         _ unlabelled: [Range<Int>], in text: UnsafeBufferPointer<UInt8>, rowCount: Int, _ layout: inout CSVLayout,
         _ notes: inout [String]
@@ -131,7 +134,7 @@ struct CSVReader {
         return unsafe try EditedText(text, blanking: unlabelled)
     }
 
-    /// The categories that `options.like` determines, by the number of the column.
+    /// The categories that the training data (`options.like`) prescribe, by column number.
     private func givenCategories(_ layout: CSVLayout) -> [Int: [String]] {
         var given: [Int: [String]] = [:]
         for (column, categories) in zip(layout.features, layout.categories) { given[column] = categories }
@@ -167,7 +170,7 @@ struct CSVReader {
         _ textColumns: [Bool]
     ) throws(InputError) {
         let syntax = layout.syntax
-        // As in `parse`.
+        // The slots are only read, and each chunk writes to its own rows.
         nonisolated(unsafe) let target = unsafe target
         unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
             chunk.tables = Array(repeating: CategoryTable(), count: textColumns.count)
@@ -184,7 +187,7 @@ struct CSVReader {
         _ marks: [DecimalMark?]
     ) throws(InputError) {
         let syntax = layout.syntax
-        // As in `parse`.
+        // The slots are only read, and each chunk writes to its own rows.
         nonisolated(unsafe) let target = unsafe target
         unsafe try team.parse(&chunks, of: text, name: name) { base, chunk throws(CSVFault) in
             let parser = unsafe CSVParser(
@@ -194,9 +197,11 @@ struct CSVReader {
         }
     }
 
-    /// The decimal mark of each text column whose fields are all numbers in some notation, such as `1,036` or `$5`; nil for other columns.
+    /// Finds the non-numeric columns whose fields are all numbers in some notation, such as `1,036` or `$5`. Returns
+    /// the decimal mark of each, and nil for other columns.
     ///
-    /// If a column of numbers has fields that are not numbers, throws an error with the earliest of each column.
+    /// Throws if a mostly numeric column has fields that are not numbers. The error names the first such field of each
+    /// column.
     private func decimalMarks(
         of chunks: inout [CSVChunk], in text: UnsafeBufferPointer<UInt8>, _ layout: CSVLayout,
         _ texts: [Int: TextColumn],
@@ -206,7 +211,8 @@ struct CSVReader {
         var faults: [CSVFault] = []
         // Any text is allowed in a column with known categories, and in labels that are matched to a model's classes.
         let given = Set(givenCategories(layout).keys).union(layout.named)
-        // A guess could differ from the order in the training rows.
+        // Reject dates whose order of day and month is ambiguous, because a guess could differ from the order in the
+        // training rows.
         if options.like != nil,
             let column = layout.features.first(where: {
                 !given.contains($0) && layout.isDayFirst[$0] == nil && texts[$0]?.dates?.isAmbiguous == true

@@ -1,25 +1,27 @@
-// Writes and reads the lists of codes in the JSON of a `TableEncoding`. One thread calls it, and all cores work.
+// Writes and reads the lists of categories (codes) in the JSON of a `TableEncoding`. One thread calls it, and it uses
+// all cores.
 
 internal import Platform
 
-/// The arrays `"codes":[…]` of a compact JSON text. They may hold millions of texts, which Foundation would convert one
-/// by one on one thread.
+/// The arrays `"codes":[…]` of a compact JSON text. They may hold millions of strings, which Foundation would convert
+/// one by one on one thread.
 struct CodeLists {
     private let json: [UInt8]
-    /// The places of the opening and the closing quote of each string.
+    /// The offsets of the opening and the closing quote of each string.
     private let quotes: [Int]
-    /// For each list, the bytes between its brackets and the numbers of its strings.
+    /// For each list, the byte range between its brackets, and the range of its strings.
     private var lists: [(bytes: Range<Int>, strings: Range<Int>)] = []
 
     private static let opening = Array(#""codes":["#.utf8)
 
-    /// Finds the lists that have only strings and commas.
+    /// Finds the lists that contain nothing but strings and commas, without white space.
     init(in json: [UInt8]) {
         func byte(_ place: Int) -> Unicode.Scalar { Unicode.Scalar(json.indices.contains(place) ? json[place] : 0) }
         let quotes = JSONStrings.quotes(in: json)
         self.json = json
         self.quotes = quotes
-        // The strings that a comma and another string do not follow: keys, and the last strings of lists.
+        // Find the strings that are not followed by a comma and another string. These are keys, or the last strings of
+        // lists.
         let stops = Blocks.indices(of: quotes.count / 2) { k in
             byte(quotes[2 * k + 1] + 1) != "," || byte(quotes[2 * k + 1] + 2) != "\""
         }
@@ -33,7 +35,7 @@ struct CodeLists {
 
     var count: Int { lists.count }
 
-    /// The JSON text with other codes in each list.
+    /// The JSON text with the contents of each list replaced by `codes`.
     func replaced(by codes: [NameList]) -> [UInt8] {
         precondition(codes.count == lists.count, "\(codes.count) lists of codes for \(lists.count)")
         let replacements = codes.map { names in

@@ -1,19 +1,20 @@
-// Finds the columns of a table whose whole numbers may be codes. The reading thread uses it.
+// Finds the integer columns of a table that may really be categories, such as IDs. The reading thread uses it.
 
 internal import Platform
 
 extension TableFields {
-    /// The last words in the names of columns with codes.
+    /// A column whose name ends in one of these words probably holds categories.
     private static let codeWords: Set = ["id", "code", "key", "zip", "zipcode", "postcode", "sku", "user", "item"]
-    /// In a table with fewer rows, codes cannot repeat often enough to be learned.
+    /// In a table with fewer rows than this, IDs cannot repeat often enough to be learned.
     private static let leastRowsForCodes = 100
-    /// Wider tables of whole numbers have pixels or counts.
+    /// An all-integer table with more columns than this probably holds pixels or counts, not IDs.
     private static let mostColumnsOfCodes = 100
 
-    /// Adds a note on the columns whose numbers may be codes.
+    /// Adds a note on the integer columns that may really be categories.
     ///
-    /// In a log, which has other codes, any whole numbers but counts are suspect. Other tables have many quantities that
-    /// are whole, such as years. There, a column must be named like a code, or the table must have nothing else.
+    /// In a log (`isLog`), which already has many categories, every integer column is suspect unless it looks like a
+    /// count. Other tables often have integer quantities, such as years. There, a column is reported only if it is
+    /// named like an ID, or if the whole table consists of integers and categories.
     func noteIntegerCodes(isLog: Bool, profiles: [NumberProfile]? = nil) {
         guard isLog || rowCount >= Self.leastRowsForCodes else { return }
         let numeric = (0..<width).filter { texts(ofFeature: $0) == nil && !hasDates(feature: $0) }

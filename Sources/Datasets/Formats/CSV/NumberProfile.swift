@@ -3,7 +3,7 @@
 internal import Glibc
 internal import Platform
 
-/// What the numbers of a column are like. It does not depend on the order of the rows.
+/// Summary statistics of a numeric column. They do not depend on the order of the rows.
 struct NumberProfile {
     private var count = 0
     private var nonzeros = 0
@@ -12,14 +12,14 @@ struct NumberProfile {
     private(set) var areWhole = true
     private var hasSmallCount = false
 
-    /// Whether the largest magnitude is over 32 times the typical one: the geometric mean of those above 0, each rounded
-    /// down to a power of 2.
+    /// Whether the largest magnitude is over 32 times the typical one. The typical magnitude is the geometric mean of
+    /// the nonzero magnitudes, each rounded down to a power of 2.
     var hasHeavyTail: Bool { nonzeros > 0 && max(greatest, -least) > 32 * exp2(Double(exponents) / Double(nonzeros)) }
 
-    /// Whether the numbers are whole, but not flags.
+    /// Whether the numbers are integers with a wider range than a 0/1 flag.
     var hasSeveralWholeNumbers: Bool { areWhole && greatest - least > 1 }
 
-    /// Whether the numbers are whole, but neither flags nor like counts.
+    /// Whether the numbers may be category codes: integers that look neither like flags nor like counts.
     var mayBeCodes: Bool { hasSeveralWholeNumbers && !(greatest > 10 && hasSmallCount) }
 
     /// Whether the numbers are whole, too large for grades or ages, and mostly not 0.
@@ -27,7 +27,7 @@ struct NumberProfile {
 
     var isEmpty: Bool { count == 0 }
 
-    /// Nil unless there are different numbers.
+    /// The range of the numbers; nil unless there are at least two different ones.
     var range: ClosedRange<Double>? { least < greatest ? least...greatest : nil }
 
     @inline(__always) mutating func add(_ x: Double) {
@@ -49,7 +49,7 @@ struct NumberProfile {
         hasSmallCount = hasSmallCount || other.hasSmallCount
     }
 
-    /// The profile of each feature. That of a column with texts has no numbers.
+    /// The profile of each feature. A column of strings has an empty profile.
     static func all(of fields: TableFields) -> [NumberProfile] {
         fields.reduceNumbers(NumberProfile()) { own, _, x in
             own.add(x)
@@ -63,7 +63,7 @@ struct NumberProfile {
         let (width, values) = unsafe (fields.width, fields.values.pointer)
         let features = (0..<width).filter { fields.texts(ofFeature: $0) == nil }
         var profiles = Array(repeating: NumberProfile(), count: width)
-        // An odd step meets both kinds of rows in a table in which they alternate.
+        // Use an odd step, so that the sample sees both kinds of rows if two kinds alternate.
         for row in stride(from: 0, to: fields.rowCount, by: fields.rowCount / 256 | 1) {
             for k in features where unsafe !values[row * width + k].isNaN {
                 unsafe profiles[k].add(values[row * width + k])
@@ -72,11 +72,12 @@ struct NumberProfile {
         return profiles
     }
 
-    /// The scales that give the stored values a mean square of 1. They get the mean 0, too, unless most are 0.
+    /// The scales that give each column's stored values a mean square of 1. A column is also centred, unless most of
+    /// its values are 0.
     static func scales(_ profiles: [NumberProfile], of fields: TableFields, _ scaling: ColumnScaling) -> [TableEncoding
         .Scale]
     {
-        // Sums of distances from the least value keep their digits, even for time stamps.
+        // Subtract the minimum before summing, so that large values such as time stamps lose no precision.
         let shifts = profiles.map { profile in
             var scale = TableEncoding.Scale(isLogarithmic: scaling == .logarithmic && profile.hasHeavyTail)
             if profile.isCentred { scale.offset = scale(profile.least) }
@@ -105,7 +106,8 @@ struct NumberProfile {
 }
 
 extension TableFields {
-    /// Reduces the numbers of each feature, without gaps and texts. The result does not depend on the number of workers.
+    /// Reduces the numbers of each feature, skipping missing values and strings. The result does not depend on the
+    /// number of workers.
     @inline(__always) fileprivate func reduceNumbers<Result: Sendable>(
         _ empty: Result, _ add: @Sendable (inout Result, _ feature: Int, Double) -> Void,
         joining join: (inout Result, Result) -> Void

@@ -6,8 +6,8 @@ extension TableFields {
     /// The minimum number of rows for detecting a row-number column. Fewer values may be consecutive by chance.
     private static let leastRowsToCount = 10
 
-    /// Leaves out a feature that only numbers the rows. In a file sorted by class, it would reveal the class. Up to
-    /// `leftOut` numbers may be missing.
+    /// Drops a feature that is just the row number. In a file sorted by class, it would reveal the class. `leftOut`
+    /// rows were dropped earlier, so that many numbers may be missing.
     func removeRowNumbers(leftOut: Int) throws(InputError) {
         for k in possibleRowNumbers where try numbersRows(k, most: Double(rowCount + leftOut)) {
             let verb = column(k).range.greatest >= 0x1p53 ? "identifies" : "counts"
@@ -16,7 +16,7 @@ extension TableFields {
         }
     }
 
-    /// Leaves out the columns with a different text in each row that has one. Most rows must have one.
+    /// Drops each column of strings in which no string repeats, provided that most rows have a value.
     func removeUniqueTexts() {
         for k in (0..<width).reversed() where width > 1 && rowCount >= Self.leastRowsToCount {
             guard let counts = texts(ofFeature: k)?.table.counts, 2 * counts.count > rowCount, counts.max() == 1,
@@ -55,19 +55,20 @@ extension TableFields {
         let numbers = column(k)
         let (least, greatest) = numbers.range
         let isCounting = greatest - least < most && numbers.risesInWholeSteps
-        // The index of a shuffled or filtered data frame has other numbers, but each of them only once.
+        // The index of a shuffled or filtered data frame is not consecutive, but its numbers are still distinct.
         if layout.features[k] == 0 && layout.hasIndexColumn {
             return isCounting ? true : try numbers.hasDistinctIntegers()
         }
         guard isCalledID(k) else { return isCounting && least >= 0 && least == least.rounded() && greatest <= most }
-        // Logs count from any number, or have keys with more digits than a Double can tell apart.
+        // An `id` column may start at any number. It may also have keys too long for a Double, so that some only appear
+        // to repeat.
         if greatest >= 0x1p53 { return try 2 * numbers.repeats() < rowCount }
         if isCounting { return true }
         return greatest - least < most ? try numbers.hasDistinctIntegers() : false
     }
 }
 
-/// A column of a table's fields, which must stay alive.
+/// A view of one numeric column. The table's fields must outlive it.
 @safe private struct NumberColumn {
     let first: UnsafeMutablePointer<Double>
     let width: Int
@@ -93,7 +94,7 @@ extension TableFields {
         return other == nil
     }
 
-    /// The number of rows whose number an earlier row has.
+    /// The number of rows whose value also occurs in an earlier row.
     func repeats() throws(InputError) -> Int {
         // Adding 0 turns -0 into 0.
         try KeySet(count: rowCount) { self[$0].isNaN ? nil : (self[$0] + 0).bitPattern }.repeats

@@ -1,13 +1,13 @@
 // Finds categories that the user may not have intended. The reading thread calls it once for each text column.
 
 extension TableFields {
-    /// A note on the categories of a column that differ only in upper and lower case, blanks, full width or a final period, such as `Oslo` and `oslo`; nil if
-    /// there are none.
+    /// Returns a note if categories differ only in case, spaces, full-width letters or a final period, such as `Oslo`
+    /// and `oslo`; otherwise nil.
     static func note(onSimilar categories: [String], in column: String) -> String? {
         var first: [String: String] = [:]
         var pairs: [(String, String)] = []
         for category in categories {
-            // Letters of full width, as East Asian keyboards type them.
+            // Convert full-width letters, which East Asian keyboards produce, to ASCII.
             let narrow = String(
                 String.UnicodeScalarView(
                     category.unicodeScalars.map {
@@ -23,8 +23,8 @@ extension TableFields {
             + "if they mean the same, write them alike"
     }
 
-    /// A note if most categories of a column are numbers with an unknown unit, such as `5 kg`; otherwise nil. They may
-    /// be a sample of `count` categories.
+    /// A note if most categories of a column are numbers with an unknown unit, such as `5 kg`; otherwise nil. If
+    /// `categories` is only a sample, `count` is the number of all categories.
     static func note(onQuantities categories: [String], of count: Int? = nil, in column: String) -> String? {
         func unit(_ text: String) -> Substring { text.drop { $0.isNumber || "-.,".contains($0) } }
         let quantities = categories.filter { $0.contains(where: \.isNumber) && !unit($0).contains(where: \.isNumber) }

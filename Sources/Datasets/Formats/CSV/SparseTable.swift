@@ -2,21 +2,23 @@
 
 internal import Platform
 
-/// The rows of a table with a feature for each number and each code. Gaps and unknown codes are absent.
+/// A table as sparse rows, with one feature per numeric column and one per category. Missing values and unknown
+/// categories have no entry.
 package struct SparseTable: Sendable {
     package let dataset: SparseDataset
     package let encoding: TableEncoding
     package let hasLabels: Bool
     package let groups: RowGroups?
 
-    /// The rows as if they were from a file of sparse rows.
+    /// The rows in the form that loading a sparse file returns.
     package func loaded(textBytes: Int, seconds: Double) -> DatasetFile.Loaded {
         .init(dataset: dataset, textBytes: textBytes, seconds: seconds, isFromCache: false, cacheFailure: nil)
     }
 }
 
 extension TableFields {
-    /// Chooses the features of training rows, and says how. `hashing` is the number of features for all codes.
+    /// Chooses the features for training rows, and adds notes on the choice. With `hashing`, all categories are hashed
+    /// into that many features.
     func encoding(hashing: Int?, mostCodes: Int, scaling: ColumnScaling, positive: [String]?, joinsSpellings: Bool)
         throws(InputError)
         -> TableEncoding
@@ -36,9 +38,10 @@ extension TableFields {
         if scaling == .logarithmic { notes += ColumnScaling.note(onLogarithmsOf: heavy) }
         noteIntegerCodes(isLog: true, profiles: profiles)
         let columns = NumberProfile.scales(profiles, of: self, scaling).enumerated().map { k, scale in
-            // A column without any value has no codes. Later files may then have anything in it.
+            // A column without any value becomes categorical with no categories, so that later files may have anything
+            // in it.
             let codes = profiles[k].isEmpty ? TableEncoding.Codes(texts(ofFeature: k)?.table.codes ?? NameTable()) : nil
-            // Hashing also takes codes that are not in this file.
+            // With hashing, later files may have integer categories even if this file has none.
             let mayBeWhole = codes != nil && (hashed != nil || texts(ofFeature: k)?.hasWholeNumbers == true)
             return TableEncoding.Column(
                 name: name(ofFeature: k), scale: codes == nil ? scale : nil, codes: hashed == nil ? codes : nil,
@@ -53,7 +56,8 @@ extension TableFields {
             positive: joined == nil ? nil : positive)
     }
 
-    /// Throws if nearly all different texts of a feature are numbers. A frequent word for gaps hides that from `FieldTally`.
+    /// Throws if nearly all distinct strings of a feature are numbers. `FieldTally` misses this if an unrecognised word
+    /// for missing values is frequent.
     private func checkCodes(ofFeature k: Int) throws(InputError) {
         guard let column = texts(ofFeature: k), !column.areHexCodes else { return }
         let table = column.table
@@ -73,13 +77,14 @@ extension TableFields {
         }
         let first = (0..<min(table.count, CategoryTable.limit)).map { table.names[$0] }
         if let note = Self.note(onQuantities: first, of: table.count, in: title) { notes.append(note) }
-        // Among many codes, such as those in base 64, some differ only in case by chance.
+        // Report similar categories only if there are few. Among many, such as IDs in base 64, some differ only in case
+        // by chance.
         if first.count == table.count, let note = Self.note(onSimilar: Spellings.distinct(first), in: title) {
             notes.append(note)
         }
     }
 
-    /// The rows with the features of `encoding`. With `needsEveryRow`, labels that it does not know are no error.
+    /// Builds the rows with the features of `encoding`. With `needsEveryRow`, an unknown label is not an error.
     func sparseRows(_ encoding: TableEncoding, needsEveryRow: Bool) throws(InputError) -> SparseTable {
         var (labels, hasLabels) = (labels, labelName != nil)
         do throws(InputError) {
@@ -101,11 +106,11 @@ extension TableFields {
         return SparseTable(dataset: dataset, encoding: encoding, hasLabels: hasLabels, groups: groups)
     }
 
-    /// The labels as indices into the classes of the training data, if those are texts.
+    /// Converts the labels to indices into `known`, the string classes of the training data.
     private func labels(as known: [String]?) throws(InputError) -> LabelPages {
         if known == classNames { return labels }
         let numbers = Spellings(known ?? [])
-        // The index of each text that a label stands for; NaN for an unknown one.
+        // Map each class of this file to its index among the known classes, or to NaN if it is unknown.
         let ofTexts = classNames?.map { numbers[$0].map(Float.init) ?? .nan }
         let indices = try labels.mapped { ofTexts?[Int($0.value)] ?? numbers[$0.text].map(Float.init) ?? .nan }
         let found = unsafe indices.buffer.pointer
@@ -119,7 +124,8 @@ extension TableFields {
         return indices
     }
 
-    /// For each column with texts, the feature of each text; NaN for unknown ones. `firsts` has each column's first feature.
+    /// For each categorical column, the feature of each of its strings; NaN for unknown ones. `firsts` has each
+    /// column's first feature.
     private func featuresOfCodes(_ encoding: TableEncoding, _ firsts: [Int]) -> [[Double]?] {
         var columns = (0..<width).map { (table: texts(ofFeature: $0)?.table, features: [Double]?.none) }
         team.share(columns: &columns, sizes: columns.map { $0.table?.count ?? 0 }) { k, column in

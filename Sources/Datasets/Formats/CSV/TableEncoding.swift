@@ -4,17 +4,18 @@ internal import FoundationEssentials
 internal import Glibc
 package import Platform
 
-/// What a model keeps to read other tables like its training rows.
+/// The mapping from a table's columns to features. A model stores it, to read other tables in the same way as its
+/// training rows.
 ///
-/// Each column has consecutive features: one for its number, or one for each of its codes. Hashed codes instead share
-/// `hashedFeatures` features after those of the numbers.
+/// Each column has consecutive features: one if it is numeric, or one for each of its categories ("codes"). Hashed
+/// codes instead share `hashedFeatures` features, which follow the numeric ones.
 package struct TableEncoding: Codable, Sendable, Equatable {
     /// A number x becomes (x - offset) / divisor, or the same with sign(x) ln(1 + |x|) in place of x.
     struct Scale: Codable, Equatable {
         let isLogarithmic: Bool
         var offset = 0.0
         var divisor = 1.0
-        /// The number for a missing value; nil if it stays absent.
+        /// The value that replaces a missing one; nil if the row then gets no entry.
         var fill: Double?
 
         func callAsFunction(_ x: Double) -> Double {
@@ -22,7 +23,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         }
     }
 
-    /// The codes of a column in the order of their features. In JSON they are a list of texts.
+    /// The categories of a column, in the order of their features. In JSON they are a list of strings.
     struct Codes: Codable, Equatable {
         let table: NameTable
 
@@ -32,7 +33,7 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         static func == (a: Codes, b: Codes) -> Bool { a.table.list == b.table.list }
     }
 
-    /// A column of hashed codes has neither a scale nor codes.
+    /// The encoding of one column. If its categories are hashed, both `scale` and `codes` are nil.
     struct Column: Codable, Equatable {
         let name: String
         let scale: Scale?
@@ -40,31 +41,31 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         let isDayFirst: Bool?
         /// True if the numbers stand for dates or times.
         var hasDates: Bool?
-        /// True if `1005.0` is the code `1005`. Models without this key tell the two apart.
+        /// True if `1005.0` and `1005` are the same category. Models without this key tell the two apart.
         var joinsWholeNumbers: Bool?
 
         var featureCount: Int { scale != nil ? 1 : codes?.table.count ?? 0 }
     }
 
-    /// More codes than this, in all columns together, are hashed into this many features.
+    /// If all columns together have more categories than this, they are hashed into this many features.
     static let mostCodes = 1 << 22
     package static let hashableFeatures = 1...1 << 30
 
     fileprivate(set) var columns: [Column]
     package let hashedFeatures: Int?
-    /// True if all spellings of a code have one hash. Models without this key hash the bytes of the file.
+    /// True if all spellings of a category get the same hash. Models without this key hash the raw bytes of the file.
     let joinsSpellings: Bool?
-    /// All columns of the file, for other files without a header.
+    /// The names of all columns of the training file, used to read other files that have no header.
     let fileColumns: [String]
     package let label: String?
-    /// The texts that the labels 0, 1, … stand for; nil if the labels are numbers.
+    /// The class names that the labels 0, 1, … stand for; nil if the labels are numbers.
     package let classNames: [String]?
-    /// The texts that get the label 1 if all others get 0; nil if each text is a class.
+    /// The classes that are merged into label 1, while all others get 0; nil if no classes are merged.
     package let positive: [String]?
 
     package var featureCount: Int { columns.reduce(hashedFeatures ?? 0) { $0 + $1.featureCount } }
 
-    /// The features that hold numbers, not codes.
+    /// The features that come from numeric columns.
     package var scaledFeatures: Set<UInt32> {
         var features: Set<UInt32> = []
         var next = 0
@@ -75,10 +76,11 @@ package struct TableEncoding: Codable, Sendable, Equatable {
         return features
     }
 
-    /// The columns with too many codes for dense rows.
+    /// The columns with too many categories for dense rows.
     package var wideColumns: [String] { columns.filter { $0.featureCount > CategoryTable.limit }.map(\.name) }
 
-    /// The hash of a code in column k of `columns`: FNV-1a, with the high half folded in. Saved models depend on it.
+    /// The hash of a category in column k of `columns`: FNV-1a, with the high half folded in. Saved models depend on
+    /// it.
     static func hash(_ code: UnsafeBufferPointer<UInt8>, column k: Int) -> UInt64 {
         let prime: UInt64 = 0x0000_0100_0000_01B3
         let hash = unsafe code.reduce((0xCBF2_9CE4_8422_2325 ^ UInt64(k)) &* prime) { ($0 ^ UInt64($1)) &* prime }

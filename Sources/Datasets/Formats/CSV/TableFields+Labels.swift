@@ -10,7 +10,8 @@ extension TableFields {
         labelName == nil || classNames != nil || LabelSummary(of: labels).areClassesOfTable(rowCount: rowCount)
     }
 
-    /// The error for training rows without labels. It has the columns, and a command that trains on the file.
+    /// The error for training rows without labels. It lists the columns, and suggests a command that trains on the
+    /// file.
     func lacksLabels(path: String) -> InputError {
         let (profiles, names) = (NumberProfile.all(of: self), layout.names)
         let hasNames = !names.allSatisfy { Int($0) != nil }
@@ -20,7 +21,7 @@ extension TableFields {
             }
             return count > 1 && count <= min(CategoryTable.limit, rowCount - 1)
         }
-        // Click logs have no names, and begin with their label.
+        // A file without column names may be a click log, whose first column is the label.
         let likely = usable.first {
             hasNames
                 ? Self.labelNames.contains(name(ofFeature: $0).lowercased()) : $0 == 0 && profiles[0].range == 0...1
@@ -42,7 +43,7 @@ extension TableFields {
         return InputError(at: name, found: "rows without labels", expected: expected)
     }
 
-    /// Whether the columns are two codes, a grade, and perhaps a time.
+    /// Whether the columns look like a user, an item, a rating and perhaps a time stamp.
     private func mayBeRatings(_ profiles: [NumberProfile]) -> Bool {
         guard width == 3 || width == 4, let grades = profiles[2].range else { return false }
         return profiles[0].areWhole && profiles[1].areWhole && profiles[0].range != 0...1 && grades.lowerBound >= -10

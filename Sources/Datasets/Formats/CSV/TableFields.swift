@@ -2,7 +2,7 @@
 
 internal import Platform
 
-/// A number for each field of a table: its value, the number of its text, or NaN if it is missing.
+/// The parsed fields of a table, each as a number: its value, the index of its string, or NaN if it is missing.
 final class TableFields {
     let name: String
     private(set) var layout: CSVLayout
@@ -11,7 +11,7 @@ final class TableFields {
     let classNames: [String]?
     let groups: RowGroups?
     let team: WorkerTeam
-    /// The rows of each chunk. Until `renumber`, each chunk has its own numbers for the texts.
+    /// The rows of each chunk. Until `renumber` is called, each chunk numbers its strings independently.
     let chunks: [Range<Int>]
     /// Notes for the user.
     var notes: [String] = []
@@ -25,7 +25,7 @@ final class TableFields {
     func name(ofFeature k: Int) -> String { layout.names[layout.features[k]] }
     func hasDates(feature k: Int) -> Bool { layout.dateColumns.contains(layout.features[k]) }
     func isDayFirst(feature k: Int) -> Bool? { layout.isDayFirst[layout.features[k]] }
-    /// Nil for a column of numbers.
+    /// The distinct strings of feature k; nil for a numeric column.
     func texts(ofFeature k: Int) -> TextColumn? { texts[layout.features[k]] }
 
     init(
@@ -70,7 +70,7 @@ final class TableFields {
         layout.remove(feature: k)
     }
 
-    /// Makes numbers of dates and times, unless the user or the training data have the column as categories.
+    /// Converts dates and times to numbers, unless the user or the training data define the column as categorical.
     func convertDates() {
         noteNumbersForDates()
         let dates = (0..<width).map {
@@ -98,10 +98,10 @@ final class TableFields {
         }
     }
 
-    /// Whether `1005.0` is the code `1005` in feature k.
+    /// Whether `1005.0` and `1005` are the same category in feature k.
     func joinsWholeNumbers(feature k: Int) -> Bool { layout.joiningWholeNumbers.contains(layout.features[k]) }
 
-    /// Makes one text of `1005` and `1005.0` in the features that join them.
+    /// Merges categories such as `1005` and `1005.0`, in the features for which that is enabled.
     func joinWholeNumbers() {
         var columns = layout.features.filter(layout.joiningWholeNumbers.contains).compactMap { column in
             texts[column].map { (number: column, texts: $0) }
@@ -113,7 +113,7 @@ final class TableFields {
         for column in columns { texts[column.number] = column.texts }
     }
 
-    /// Replaces each text with its entry in `places`, which has an array for each feature with texts.
+    /// Replaces the index of each string with its entry in `places`, which has an array for each categorical feature.
     func renumber(_ places: [[Double]?]) {
         let features = places.indices.filter { places[$0] != nil }
         if features.isEmpty { return }
@@ -137,7 +137,8 @@ final class TableFields {
         }
     }
 
-    /// Makes an indicator for each category. A missing category is missing in all indicators. The rows take the values.
+    /// Builds dense rows with a one-hot indicator for each category. If a category is missing, all its indicators are
+    /// missing. The result takes ownership of the values.
     func denseRows(isLikeOthers: Bool) throws(InputError) -> DenseDataset {
         let categories = try (0..<width).map { k throws(InputError) -> [String]? in
             if let given = layout.categories[k] { return given }

@@ -1,18 +1,18 @@
-// Joins the texts that the workers have found in a column. The reading thread calls it, and the workers merge.
+// Merges the strings that the workers have found in a column. The reading thread calls it, and the workers merge.
 
 internal import Platform
 
-/// The distinct texts of a whole column.
+/// The distinct strings of a whole column.
 struct TextColumn {
     private(set) var table = CategoryTable()
-    /// For each chunk, the number in `table` of each text in the chunk's own table.
+    /// For each chunk, maps the chunk's own string numbers to those of `table`.
     private(set) var numbers: [[UInt32]] = []
     private(set) var areHexCodes = false
     private(set) var dates: DateColumn?
-    /// Owns the texts of `table` that are not in the file.
+    /// Owns the strings of `table` that do not point into the file.
     private var storage: DigitStorage?
 
-    /// The texts of `columns`, by the number of the column.
+    /// Merges the strings of all chunks for each of `columns`. The result is indexed by column number.
     static func merging(_ chunks: [CSVChunk], columns: [Int], team: WorkerTeam) -> [Int: TextColumn] {
         var merged = Array(repeating: TextColumn(), count: columns.count)
         // The chunks are only read.
@@ -26,7 +26,7 @@ struct TextColumn {
         return Dictionary(uniqueKeysWithValues: zip(columns, merged))
     }
 
-    /// Counts each text such as `1005.0` as the whole number that it is.
+    /// Merges each string such as `1005.0` with its integer form, `1005`.
     mutating func joinWholeNumbers() {
         guard unsafe table.contains(where: { unsafe Spellings.wholeNumber($0.text) != nil }) else { return }
         let storage = DigitStorage(slots: table.count)
@@ -42,7 +42,7 @@ struct TextColumn {
     /// Whether any text is a whole number.
     var hasWholeNumbers: Bool { unsafe table.contains { unsafe Spellings.isWholeNumber($0.text) } }
 
-    /// The texts in the order of their UTF-8 bytes. Throws if they are too many for dense rows or for classes.
+    /// The strings, sorted by their UTF-8 bytes. Throws if there are too many for dense rows or for classes.
     func categories(of column: String, in file: String) throws(InputError) -> [String] {
         let limit = CategoryTable.limit
         guard table.count <= limit else {

@@ -1,7 +1,8 @@
-// Finds libffm text whose fields share their indices. The reading thread uses it.
+// Detects libffm files in which different fields use the same indices. The reading thread uses it.
 
 extension DataInput {
-    /// A note if the first rows are `FIELD:INDEX:VALUE`, and their indices start anew in each field; nil otherwise.
+    /// Returns a note if the first rows have the form `FIELD:INDEX:VALUE` and each field restarts its indices;
+    /// otherwise nil.
     package var sharedIndexNote: String? {
         var fieldOfIndex: [UInt32: UInt32] = [:]
         var all = 0
@@ -20,7 +21,7 @@ extension DataInput {
                 (all, fields) = (all + 1, max(fields, Int(field) + 1))
             }
         }
-        // Hashed indices collide, too, but rarely.
+        // Tolerate a few shared indices, because hashed indices collide occasionally.
         guard 50 * shared > all else { return nil }
         return "\(name): several fields use the same indices, which then count as one feature; to keep the "
             + "\(fields) fields apart, replace each INDEX with \(fields) * INDEX + FIELD"

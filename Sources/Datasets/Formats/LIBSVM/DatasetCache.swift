@@ -1,7 +1,8 @@
 // Reads and writes the binary cache of a data set. The reading thread writes it; all workers load it.
 //
-// Layout, little-endian: `CacheHeader` (18 words of 8 bytes), 8-byte row offsets (rows + 1), 4-byte indices, float values, float labels. If floats do
-// not hold all labels, the labels follow as 8-byte floats. If these do not hold them either, their 2-byte remainders follow.
+// Layout, little-endian: `CacheHeader` (18 words of 8 bytes), 8-byte row offsets (rows + 1), 4-byte indices, float
+// values, float labels. If floats cannot represent all labels exactly, the labels follow again as 8-byte floats. If
+// these are not exact either, their 2-byte remainders follow.
 
 internal import Glibc
 internal import Platform
@@ -25,7 +26,8 @@ struct DatasetCache {
         try file.commit()
     }
 
-    /// The data set; nil if there is no cache, or if it belongs to another state of the source or another version of the format.
+    /// Loads the data set. Returns nil if there is no cache, if the source has changed since, or if the cache has
+    /// another format version.
     ///
     /// Throws if the file is not a cache, or if it is truncated or damaged.
     func load(
@@ -33,7 +35,7 @@ struct DatasetCache {
     ) throws(InputError) -> (dataset: SparseDataset, textBytes: Int)? {
         // Opening a pipe must not wait for a writer.
         let descriptor = unsafe open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
-        // If the name is too long, there cannot be a file with it.
+        // A name that is too long for the file system also means that there is no cache.
         if descriptor < 0 && (errno == ENOENT || errno == ENAMETOOLONG) { return nil }
         defer { if descriptor >= 0 { close(descriptor) } }
         var status = stat()

@@ -49,13 +49,14 @@ public struct DatasetFile: Sendable {
 
     /// Loads the rows with all workers of the team.
     ///
-    /// With a cache: loads it if the size and the modification time of the source are unchanged; otherwise reads the source and writes the cache. If
-    /// a cache next to the source cannot be written, the rows are returned all the same, and `cacheFailure` has the reason.
+    /// With a cache: loads it if the size and the modification time of the source are unchanged; otherwise reads the
+    /// source and writes the cache. If a cache next to the source cannot be written, the rows are returned all the
+    /// same, and `cacheFailure` has the reason.
     ///
     /// If the data are already open, pass them as `input`. They are read from there, unless the cache is valid.
     ///
-    /// Throws `InputError` as `LIBSVMReader.read` does, if the cache is damaged, or if the source of a cache is not a regular file. Throws
-    /// `FileWriteError` if a cache at a path of its own cannot be written.
+    /// Throws `InputError` as `LIBSVMReader.read` does, if the cache is damaged, or if the source of a cache is not a
+    /// regular file. Throws `FileWriteError` if a cache at an explicit path cannot be written.
     public func load(team: WorkerTeam, from input: DataInput? = nil) throws -> Loaded {
         let start = monotonicNanoseconds()
         func loaded(
@@ -107,7 +108,7 @@ public struct DatasetFile: Sendable {
     /// Whether the path is a regular file. This does not open it, because opening a pipe would wait for a writer. A
     /// missing file or a directory counts as regular, so that opening it later reports the error.
     private var isRegularFile: Bool {
-        // These paths may stand for another file next time.
+        // These paths may refer to a different file on the next run, so they cannot be cached.
         if ["-", "/dev/stdin"].contains(path) || ["/dev/fd/", "/proc/self/fd/"].contains(where: path.hasPrefix) {
             return false
         }

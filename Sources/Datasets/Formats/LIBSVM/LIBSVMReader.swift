@@ -1,4 +1,4 @@
-// Reads LIBSVM text into a data set. The reading thread asks for rounds of text and has the workers parse them.
+// Reads LIBSVM text into a data set. The reading thread fetches the text in portions, and the workers parse them.
 
 public import Platform
 
@@ -9,7 +9,7 @@ public import Platform
 /// Then they parse straight into the arrays. The result does not depend on the number of workers. Besides the arrays,
 /// memory holds two rounds of text.
 public struct LIBSVMReader: Sendable {
-    /// Bytes of text in a round.
+    /// The number of bytes of text that are read and parsed at a time.
     public var roundBytes = 16 << 20
     /// The approximate number of bytes in a chunk.
     public var chunkBytes: Int
@@ -32,7 +32,7 @@ public struct LIBSVMReader: Sendable {
         try read(DataInput(path, format: .libsvm))
     }
 
-    /// Reads the rows of open data; throws as `read(_:)` of a path does.
+    /// Reads the rows of an opened input. Throws the same errors as the overload that takes a path.
     public func read(_ input: DataInput) throws(InputError) -> (dataset: SparseDataset, textBytes: Int) {
         try input.unchanged { () throws(InputError) in
             if input.isSparseMatrix, let zip = input.zip {

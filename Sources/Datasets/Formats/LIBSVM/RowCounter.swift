@@ -2,7 +2,8 @@
 
 internal import Glibc
 
-/// The contents of a chunk of text, as far as they can be counted without parsing numbers. Pass 2 can then parse straight into the arrays.
+/// The counts of a chunk of text that can be found without parsing numbers. With them, pass 2 can parse straight into
+/// the arrays.
 struct RowCounts: Equatable {
     /// Lines that are neither blank nor only a comment.
     var rows = 0
@@ -19,9 +20,11 @@ struct RowCounts: Equatable {
     private typealias Lanes = SIMD32<UInt8>
     private typealias Mask = SIMDMask<SIMD32<Int8>>
 
-    /// Counts only newlines and colons. Nil if that would be wrong, because there is a comment, or a line that does not begin like a number.
+    /// The fast path, which counts only newlines and colons. Returns nil if that would be wrong, because the text has a
+    /// comment or a line that does not begin like a number.
     ///
-    /// Uses only masks and comparisons for equality: Swift 6.3 compiles `<=`, `replace` and `&` of 32 bytes to a loop over them.
+    /// Uses only masks and comparisons for equality: Swift 6.3 compiles `<=`, `replace` and `&` of 32 bytes to a loop
+    /// over them.
     private static func countPlain(_ begin: UnsafePointer<UInt8>, _ end: UnsafePointer<UInt8>) -> RowCounts? {
         if unsafe !beginsNumber(begin[0]) { return nil }
         var counts = RowCounts()

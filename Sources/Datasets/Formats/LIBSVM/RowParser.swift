@@ -36,7 +36,7 @@ private let greatestIndex: UInt64 = 4_294_967_294
     /// Whether the rows have libffm's `FIELD:INDEX:VALUE`. The field is skipped, and the indices may have any order.
     var hasFields = false
 
-    /// Whether the first pair of the text has a field; nil if there is no pair.
+    /// Whether the text's first feature has libffm's form `FIELD:INDEX:VALUE`; nil if there is no feature.
     func findsFields() -> Bool? {
         var p = unsafe begin
         while unsafe startOfRow(&p) {
@@ -46,12 +46,12 @@ private let greatestIndex: UInt64 = 4_294_967_294
         return nil
     }
 
-    /// Fills exactly these rows and nonzeros of the target, and appends the remainders of labels that Double does not hold. Returns the largest index
-    /// and whether there is a feature 0; throws the error in the first bad line.
+    /// Fills exactly these rows and nonzeros of the target. Labels that a Double cannot hold exactly also get an entry
+    /// in `remainders`. Returns the largest index, and whether there is a feature 0. Throws at the first bad line.
     func parse(
         into target: RowTarget, rows: Range<Int>, nonzeros: Range<Int>, remainders: inout [LabelRemainder]
     ) throws(RowFault) -> (greatest: UInt32, hasZero: Bool) {
-        // Each format gets a loop without the tests of the other.
+        // Each format gets its own loop, so that neither pays for the other's checks.
         unsafe hasFields
             ? try parse(target, rows, nonzeros, &remainders, hasFields: true)
             : try parse(target, rows, nonzeros, &remainders, hasFields: false)
@@ -130,7 +130,8 @@ private let greatestIndex: UInt64 = 4_294_967_294
 
     // MARK: The hot part
 
-    /// A single digit, or a digit, a point and up to 15 digits; nil for anything else.
+    /// Parses the common short values: a single digit, or a digit, a point and up to 15 digits. Returns nil for
+    /// anything else.
     @inline(__always)
     private func shortValue(_ q: inout UnsafePointer<UInt8>, _ powers: UnsafePointer<Double>) -> Float? {
         let integer = unsafe q[0] &- 48

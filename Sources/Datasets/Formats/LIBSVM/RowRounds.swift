@@ -3,7 +3,7 @@
 internal import Glibc
 internal import Platform
 
-/// Converts rounds of text to compressed sparse rows.
+/// Converts LIBSVM text to compressed sparse rows, one portion (round) at a time.
 struct RowRounds: ~Copyable {
     private let name: String
     private let team: WorkerTeam
@@ -15,7 +15,7 @@ struct RowRounds: ~Copyable {
     private var remainders: [LabelRemainder] = []
     private var greatestIndex = 0
     private var hasZero = false
-    /// Whether the text is libffm's; nil until a row has had a feature.
+    /// Whether the text is in libffm's format; nil until the first feature has been seen.
     private var hasFields: Bool?
     private var lines = 0
     private var textBytes = 0
@@ -145,7 +145,7 @@ struct RowRounds: ~Copyable {
     }
 }
 
-/// Consecutive lines of a round, and the ranges that they fill.
+/// A range of consecutive lines, and the rows and nonzeros that they fill.
 private struct Chunk {
     var text = 0..<0
     var counts = RowCounts()

@@ -16,7 +16,7 @@ struct MatrixMarketHeader {
     private let dataStart: Int
     private let name: String
 
-    /// Returns nil if the text is in another format. Throws unless it is a matrix of real numbers with coordinates.
+    /// Returns nil if the text is in another format. Throws unless it is a real matrix in coordinate format.
     init?(_ text: UnsafeBufferPointer<UInt8>, name: String, needsValues: Bool) throws(InputError) {
         var position = unsafe try ByteOrderMark.length(in: text, name: name)
         guard unsafe text[position...].starts(with: Self.banner) else { return nil }
@@ -48,9 +48,9 @@ struct MatrixMarketHeader {
         self.name = name
     }
 
-    /// The entries of the half that the file leaves out, as text to append, and their number.
+    /// For a symmetric matrix, returns the mirrored entries as text to append, and their number.
     ///
-    /// Throws if the file has entries in both halves, because they would count twice.
+    /// Throws if the file has entries on both sides of the diagonal, because they would count twice.
     func otherHalf(of text: UnsafeBufferPointer<UInt8>) throws(InputError) -> (text: [UInt8], count: Int) {
         if symmetry == "general" { return ([], 0) }
         var lines: [UInt8] = []
@@ -90,7 +90,7 @@ struct MatrixMarketHeader {
             expected: "\(entries), as the header says" + (found < entries ? "; the file may be cut off" : ""))
     }
 
-    /// The words of the line at `position`, which moves to the next line.
+    /// Returns the words of the line at `position`, and advances `position` to the next line.
     private static func words(in text: UnsafeBufferPointer<UInt8>, at position: inout Int) -> [String] {
         var line: [UInt8] = []
         while unsafe position < text.count && text[position] != UInt8(ascii: "\n") {

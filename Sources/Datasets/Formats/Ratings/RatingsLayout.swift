@@ -18,7 +18,7 @@ struct RatingsLayout {
 
     static let expected = "a user, an item and a rating in each line"
 
-    /// What is known about a table of ratings before it is read.
+    /// The options with which a file of ratings is parsed as a table.
     static func tableOptions(_ options: RatingsReader.Options) -> TableOptions {
         TableOptions(
             expected: expected, hasNames: options.header.hasNames, separator: options.separator,
@@ -27,7 +27,7 @@ struct RatingsLayout {
             areNames: { areNames($0, wanted: options.columns) })
     }
 
-    /// Whether the fields of a line are column names; nil if nothing in them shows it.
+    /// Whether the fields of a line are column names; nil if the line alone does not tell.
     private static func areNames(_ fields: [String], wanted: [String]?) -> Bool? {
         func isNumber(_ text: String) -> Bool { DecimalMark.allCases.contains { WrittenNumber.isOne(text, $0) } }
         if hasAny(of: wanted, fields) { return true }
@@ -36,7 +36,7 @@ struct RatingsLayout {
         }
         if fields.contains(where: isNumber) { return nil }
         if RatingColumns(fields).areKnown { return true }
-        // A pair to score has no number either.
+        // Two fields without a number may be a user and an item to predict, so they do not count as a header.
         return fields.count > 2 ? nil : false
     }
 
@@ -47,7 +47,7 @@ struct RatingsLayout {
 
     /// Throws if there is no column for the ratings, unless `needsRatings` is false.
     init(_ table: Table, name: String, options: RatingsReader.Options) throws(InputError) {
-        // Prose such as `# MovieLens user ratings` names no columns.
+        // A comment in prose, such as `# MovieLens user ratings`, is not a header.
         let names = table.head.names.flatMap { names in
             let isProse = table.head.areNamesInComment && !RatingColumns.areNamed(by: names)
             return isProse && !Self.hasAny(of: options.columns, names) ? nil : names
@@ -67,7 +67,7 @@ struct RatingsLayout {
         self.roles = roles
         columnNames = columns.map { names != nil && !fields[$0].isEmpty ? fields[$0] : "\($0 + 1)" }
 
-        // Only the ratings show the decimal mark, because names may look like numbers.
+        // Detect the decimal mark from the ratings only, because the names of users and items may look like numbers.
         let shown = columns.count == 3 ? table.decimal(ofColumn: columns[2]) : (mark: .point, isDoubtful: false)
         let decimal = options.decimal ?? shown.mark ?? .comma
         syntax = CSVSyntax(

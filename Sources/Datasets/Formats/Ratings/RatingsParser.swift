@@ -11,9 +11,9 @@ import Platform
     let end: UnsafePointer<UInt8>
     let layout: RatingsLayout
 
-    /// Fills `rows` and returns their number. `users` and `items` number the names.
+    /// Fills `rows` and returns their number. The tables `users` and `items` assign numbers to the names.
     ///
-    /// Adds the bytes of each line whose rating is missing, and of each empty row, to `unrated`. Its row has the value NaN.
+    /// A line without a rating, or an empty row, gets the value NaN, and its byte range is added to `unrated`.
     func parse(
         into rows: UnsafeMutablePointer<Rating>, users: inout NameTable, items: inout NameTable,
         unrated: inout [Range<Int>]
@@ -30,7 +30,7 @@ import Platform
         lines: while unsafe cursor.startRecord(keeping: emptyRows) {
             var q = unsafe cursor.p
             if unsafe cursor.skipEmptyRow() {
-                // No model has the empty name.
+                // Use the empty name, which no model has, so that the user and the item count as unknown.
                 unsafe rows[row] = Rating(user: UInt32(users.insert("")), item: UInt32(items.insert("")), value: .nan)
                 unsafe unrated.append(q - base..<cursor.p - base)
                 row += 1
@@ -51,7 +51,7 @@ import Platform
                     if role == .item {
                         unsafe (rating.item, isNew) = items.number(key, text)
                     } else if key == lastKey && length <= 8 {
-                        // Files are often sorted by user.
+                        // Files are often sorted by user, so reuse the previous line's number without a lookup.
                         (rating.user, isNew) = (lastUser, false)
                     } else {
                         unsafe (rating.user, isNew) = users.number(key, text)
@@ -65,7 +65,7 @@ import Platform
                     unsafe q += length + 1
                     continue
                 }
-                // The line has quotes, blanks, unusual numbers or too few fields.
+                // Use the slow path, because the line has quotes, spaces, unusual numbers or too few fields.
                 unsafe rows[row] = try careful(&cursor, &users, &items, &unrated)
                 row += 1
                 continue lines
@@ -95,13 +95,14 @@ import Platform
             (word &- 0x0101_0101_0101_0101) & ~word & 0x8080_8080_8080_8080
         }
 
-        /// Not 0 if a byte is below `#`: a blank, a control character or a quote, which plain fields do not have.
+        /// Nonzero if a byte is below `#`, such as a space, a control character or a quote. Such fields need the slow
+        /// path.
         @inline(__always) static func special(_ word: UInt64) -> UInt64 {
             (word &- 0x2323_2323_2323_2323) & ~word & 0x8080_8080_8080_8080
         }
     }
 
-    /// The length of the field at `q`, up to its separator; nil if the field is not plain.
+    /// The length of the field at `q`, up to its separator; nil if it has a space, a control character or a quote.
     @inline(__always)
     private static func plainLength(_ q: UnsafePointer<UInt8>, _ separators: UInt64, _ end: UnsafePointer<UInt8>)
         -> Int?

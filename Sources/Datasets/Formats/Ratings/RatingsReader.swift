@@ -18,11 +18,11 @@ public struct RatingsReader: Sendable {
         public var separator: UInt8?
         /// The decimal mark of the ratings. Default: detected.
         public var decimal: DecimalMark?
-        /// Whether the file must have a column of ratings. If so, lines with a missing rating are left out. If not, every line
-        /// becomes a row, so a missing rating in such a column is refused.
+        /// Whether the file must have a column of ratings. If true, lines with a missing rating are left out. If false,
+        /// every line becomes a row, so a missing rating is an error if the file has that column.
         public var needsRatings = true
-        /// Whether each line with separators must become a row, as for predictions. A missing user or item is then
-        /// unknown, and if a rating is missing, the file is read without any.
+        /// Whether each line with separators must become a row, as for predictions. A missing user or item then counts
+        /// as unknown. If any rating is missing, all ratings are ignored.
         package var needsEveryRow = false
         /// The users and items of the training data. By default, every user and item in the file counts as known.
         public var like: (users: NameTable, items: NameTable)?
@@ -122,7 +122,7 @@ public struct RatingsReader: Sendable {
                 throw unsafe InputError(fault, in: text, of: name)
             }
             notes.append(unsafe "left out: " + EditedText.describe(unrated, lacking: "rating", in: text))
-            // A second pass also drops the users and items that occur only in these lines.
+            // Parse again without these lines, which also drops the users and items that occur only in them.
             let rest = unsafe try EditedText(text, blanking: unrated)
             defer { withExtendedLifetime(rest) {} }
             chunks = chunks.map { Chunk(text: $0.text) }
@@ -187,8 +187,8 @@ public struct RatingsReader: Sendable {
         return (users.names, items.names, unknown)
     }
 
-    /// The names of all chunks, or the `known` ones; the number there of each name of each chunk; and how many distinct
-    /// names are unknown.
+    /// Numbers the names of all chunks consistently. Returns the common table (`known`, if given), each chunk's mapping
+    /// into that table, and the number of distinct names that `known` lacks.
     private static func numbering(
         _ tables: [NameTable], like known: NameTable?
     ) -> (names: NameTable, numbers: [[UInt32]], unknown: Int) {

@@ -1,4 +1,4 @@
-// Gives ratings the numbers that a saved model has for their users and items. One thread calls it, and all cores work.
+// Renumbers users and items to match those of a saved model. One thread calls it, and all cores work.
 
 package import Platform
 internal import Synchronization
@@ -8,8 +8,8 @@ extension RatingsDataset {
 
     /// Divides the ratings into those for training and those that are held out, if any.
     ///
-    /// With `known`, all its users and items keep their numbers, also those without a rating here. Those that only the
-    /// training ratings have come after them.
+    /// If `known` is given, all its users and items keep their numbers, even if they have no rating here. New users and
+    /// items of the training ratings are numbered after them.
     package func split(_ holdOut: HoldOut?, seed: UInt64, after known: Names?) throws(InputError) -> (
         rest: RatingsDataset, held: RatingsDataset?
     ) {
@@ -31,7 +31,8 @@ extension RatingsDataset {
         let names = (known.users.adding(rest.users), known.items.adding(rest.items))
         let train = try rest.renumbered(0..<rest.rowCount, as: names, name: name)
         guard let held else { return (train, nil) }
-        // `held` has lost the names that `rest` lacks, but the model may know them.
+        // Rebuild the held-out rows from the original. `held` marks names as unknown if `rest` lacks them, but the
+        // model may know them.
         return (train, try renumbered(heldRows, as: names, name: held.name))
     }
 
@@ -64,7 +65,7 @@ extension RatingsDataset {
             columnNames: columnNames)
     }
 
-    /// 1 for each number below `limit` that one of `count` rows has, and 0 for the others.
+    /// Returns a flag for each number below `limit`: 1 if it occurs in any of the `count` rows, otherwise 0.
     private static func marks(below limit: Int, in count: Int, number: (_ row: Int) -> Int?) -> [UInt8] {
         var marks = [UInt8](repeating: 0, count: limit)
         unsafe marks.withUnsafeMutableBufferPointer { buffer in
@@ -73,7 +74,8 @@ extension RatingsDataset {
                 for row in rows {
                     guard let marked = number(row) else { continue }
                     let mark = unsafe (marks + marked).atomic
-                    // Relaxed: the end of the loop orders the stores. The load keeps a frequent mark's cache line shared.
+                    // Relaxed: the end of the loop orders the stores. Loading first avoids repeated writes to the cache
+                    // line of a frequent number.
                     if unsafe mark.pointee.load(ordering: .relaxed) == 0 {
                         unsafe mark.pointee.store(1, ordering: .relaxed)
                     }
@@ -83,7 +85,8 @@ extension RatingsDataset {
         return marks
     }
 
-    /// What training ratings add to a model, whose users and items have the lowest numbers.
+    /// The users and items that training ratings add to a saved model. The model's own users and items have the lowest
+    /// numbers.
     package struct Growth: Sendable {
         /// The share of the ratings' users and items that are new. Each counts once for each of its ratings.
         package let newShare: Double

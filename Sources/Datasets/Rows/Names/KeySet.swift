@@ -1,4 +1,4 @@
-// Finds the keys that several rows have. All cores fill a set; afterwards any thread may search it.
+// Finds keys that occur in more than one row. All cores fill the set; afterwards any thread may search it.
 
 internal import Kernels
 internal import Platform
@@ -6,9 +6,9 @@ internal import Synchronization
 
 /// A hash set of the 64-bit keys of some rows. It takes 12 bytes for each row.
 struct KeySet: ~Copyable {
-    /// The complement of a key, or 0 if the slot is free.
+    /// Each slot holds the bitwise complement of a key, or 0 if it is free.
     private let slots: PageBuffer<UInt64>
-    /// The number of rows whose key an earlier row has.
+    /// The number of rows whose key also occurs in an earlier row.
     let repeats: Int
 
     /// The set of the keys of `count` rows. A row may have no key, and no key may be `UInt64.max`.

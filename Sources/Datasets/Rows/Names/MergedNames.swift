@@ -5,9 +5,9 @@ internal import Platform
 /// The distinct names of several lists, numbered as if one thread had inserted them all in order.
 struct MergedNames {
     let table: NameTable
-    /// The number of each name of the joined lists.
+    /// For each entry of the concatenated lists, its number in `table`.
     let numbers: [UInt32]
-    /// For each name of `table`, the place in the joined lists at which it first occurs.
+    /// For each name in `table`, the index of its first occurrence in the concatenated lists.
     let firsts: [Int]
     private let places: [Range<Int>]
 
@@ -27,7 +27,7 @@ struct MergedNames {
         places = consecutiveRanges(lists.map(\.count))
     }
 
-    /// `numbers`, with an array for each list.
+    /// `numbers`, split into one array per input list.
     var numbersByList: [[UInt32]] {
         let length = Blocks.length(forRowsOf: numbers.count / max(1, places.count))
         return Blocks.elements(of: places.count, length: length) { Array(numbers[places[$0]]) }

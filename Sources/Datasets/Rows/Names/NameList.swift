@@ -8,7 +8,7 @@ struct NameList: Sendable, Equatable {
     private(set) var bytes: [UInt8] = []
     private var ends: [Int] = []
 
-    /// The names through plain pointers, which threads can share without counting references.
+    /// Raw pointers to the names, which threads can share without reference counting.
     @unsafe struct Texts {
         fileprivate let bytes: UnsafeBufferPointer<UInt8>
         fileprivate let ends: UnsafeBufferPointer<Int>
@@ -49,7 +49,7 @@ struct NameList: Sendable, Equatable {
 
     var count: Int { ends.count }
 
-    /// The place of name k in `bytes`.
+    /// The range of name k in `bytes`.
     func range(_ k: Int) -> Range<Int> { (k == 0 ? 0 : ends[k - 1])..<ends[k] }
 
     mutating func append(_ text: UnsafeBufferPointer<UInt8>) {

@@ -28,7 +28,7 @@ public struct NameTable: Sendable {
 
     public var count: Int { list.count }
 
-    /// The name with a number.
+    /// The name that has this number.
     public subscript(number: Int) -> String { String(decoding: list.bytes[list.range(number)], as: UTF8.self) }
 
     /// The number of a name; nil if it is not in the table.
@@ -36,7 +36,7 @@ public struct NameTable: Sendable {
         unsafe Self.withKey(of: name) { key, text in unsafe find(key, text).number }
     }
 
-    /// The same for a text that is not empty, and after which 7 bytes are readable.
+    /// Like `number(of:)`, but faster. The text must not be empty, and the 7 bytes after it must be readable.
     func number(ofPadded text: UnsafeBufferPointer<UInt8>) -> Int? {
         unsafe find(Self.key(text.baseAddress!, text.count), text).number
     }
@@ -46,7 +46,7 @@ public struct NameTable: Sendable {
         unsafe Self.withKey(of: name) { key, text in unsafe Int(number(key, text).number) }
     }
 
-    /// The first name that differs from another one only in no-break spaces; nil if there is none.
+    /// The first name that differs from another name only in no-break spaces; nil if there is none.
     package var nearlyTwice: String? {
         // A no-break space is 0xC2 0xA0 in UTF-8. Hardly any names have one.
         let bytes = list.bytes
@@ -84,7 +84,7 @@ public struct NameTable: Sendable {
         return name.withUTF8 { unsafe body(key(ofUnpadded: $0), $0) }
     }
 
-    /// The key of a text after which no byte may be readable.
+    /// Like `key`, but never reads beyond the end of the text.
     private static func key(ofUnpadded text: UnsafeBufferPointer<UInt8>) -> UInt64 {
         unsafe withUnsafeTemporaryAllocation(of: UInt8.self, capacity: text.count + 8) { padded in
             let start = padded.baseAddress!
@@ -155,10 +155,10 @@ public struct NameTable: Sendable {
 
     // MARK: Many names at once
 
-    /// Creates the table of a list without repeated names, on all cores.
+    /// Builds the table on all cores, from a list that has no duplicates.
     init(distinct list: NameList) { _ = index(list) }
 
-    /// For each name of a list, the first place that has the same name.
+    /// For each name in a list, the index of its first occurrence.
     static func earliestPlaces(in list: NameList) -> [Int32] {
         var table = NameTable()
         let places = table.index(list)
@@ -185,7 +185,7 @@ public struct NameTable: Sendable {
         if Blocks.matches(of: list.count, where: { slots[places[$0]].number != $0 }) > 0 { return nil }
     }
 
-    /// The names with a newline between each two.
+    /// The names, joined by newlines.
     package var lines: String {
         let lines = unsafe list.withTexts { texts in
             NameList(count: count) { k, line in
@@ -196,9 +196,10 @@ public struct NameTable: Sendable {
         return String(decoding: lines.bytes, as: UTF8.self)
     }
 
-    /// Replaces the names with `list`, and returns the slot of each. A repeated name gets the number of its first place.
+    /// Replaces the names with `list`, and returns the slot of each. A repeated name gets the index of its first
+    /// occurrence as its number.
     ///
-    /// The threads decide which name gets which slot, but not its number.
+    /// The slots depend on the timing of the threads, but the numbers do not.
     private mutating func index(_ list: NameList) -> [Int] {
         precondition(list.count < Self.limit, "more than \(Self.limit) names")
         let bits = max(10, Int.bitWidth - (2 * list.count).leadingZeroBitCount)
@@ -224,7 +225,8 @@ public struct NameTable: Sendable {
         }
     }
 
-    /// Finds the slot of name k while other threads do so for other names, and lowers the slot's number to k.
+    /// Finds or claims the slot of name k while other threads insert other names. The slot keeps the lowest index of
+    /// all equal names.
     @inline(__always) private static func claimSlot(
         from start: Int, in slots: UnsafeMutableBufferPointer<Slot>, for k: Int, key: UInt64, isSame: (Int) -> Bool
     ) -> Int {

@@ -68,7 +68,7 @@ extension RatingsDataset {
     }
 }
 
-/// The users, or the items, of the rows that are not held out, in the order in which they first occur there.
+/// Renumbers the users, or the items, in the order in which they first occur in the rows that are not held out.
 private struct Remaining {
     let names: NameTable
     /// The new number for each old one, or `Rating.unknown`.
@@ -77,7 +77,7 @@ private struct Remaining {
     let unusedCount: Int
 
     init(_ old: NameTable, isHeld: [Bool], number: (_ row: Int) -> UInt32) {
-        // Both are above all rows.
+        // Two markers that are larger than any row index.
         let (unused, onlyHeld) = (Int.max, Int.max - 1)
         var firstRows = Blocks.elements(of: old.count) { _ in unused }
         unsafe firstRows.withUnsafeMutableBufferPointer { buffer in
@@ -86,8 +86,8 @@ private struct Remaining {
                 for row in rows {
                     let first = unsafe (firstRows + Int(number(row))).atomic
                     let own = isHeld[row] ? onlyHeld : row
-                    // Relaxed: only the minimum counts, and the end of the loop orders it. The load keeps the cache
-                    // line of a frequent name shared.
+                    // Relaxed: only the minimum matters, and the end of the loop orders it. Loading first avoids
+                    // repeated writes to the cache line of a frequent name.
                     if unsafe own < first.pointee.load(ordering: .relaxed) {
                         unsafe first.pointee.min(own, ordering: .relaxed)
                     }

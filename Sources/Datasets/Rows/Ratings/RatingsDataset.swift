@@ -142,7 +142,7 @@ public final class RatingsDataset: Sendable {
         (occurrences(below: users) { $0.user }, occurrences(below: items) { $0.item })
     }
 
-    /// How many ratings have each number below `limit`.
+    /// For each user or item number below `limit`, counts the ratings that have it.
     @inline(__always) private func occurrences(below limit: Int, of number: (Rating) -> UInt32) -> [Int] {
         var counts = Blocks.elements(of: limit) { _ in 0 }
         unsafe counts.withUnsafeMutableBufferPointer { counts in
@@ -153,7 +153,8 @@ public final class RatingsDataset: Sendable {
                 unsafe (totals + Int(entry.number)).atomic.pointee.add(entry.count, ordering: .relaxed)
             }
             Blocks.forEach(of: rowCount) { rows in
-                // Recent numbers are counted here first, so that the cores do not fight over the totals of frequent ones.
+                // Each thread counts in a small cache first, so that cores do not contend for the totals of frequent
+                // users or items.
                 let size = 1 << 12
                 var recent = Array(repeating: (number: Rating.unknown, count: 0), count: size)
                 for row in rows {
